@@ -20,7 +20,7 @@ use tokio::sync::watch;
 
 static RELOAD_FAILED: Warning = Warning {
     cause: "the last reload of the configuration has failed, so the previous one is in force",
-    fix: "correct the file with `trefoil check`, and send SIGHUP",
+    fix: "correct the error that the log and `trefoil check` name, and send SIGHUP",
 };
 
 static RESTART_NEEDED: Warning = Warning {

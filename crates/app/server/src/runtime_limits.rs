@@ -41,7 +41,7 @@ pub struct RuntimeLimits {
 
 static INVALID: Warning = Warning {
     cause: "the runtime file is invalid, so its last valid version is in force",
-    fix: "correct the file with `trefoil check`",
+    fix: "correct the file of `runtime_config.file`, whose error is in the log",
 };
 
 /// Limits by tenant.

@@ -15,7 +15,9 @@ use crate::{
 };
 use ::alertmanager::AlertmanagerService;
 use anyhow::{Context as _, Result};
-use api::context::{Access, Context, ContextParts, Core, Incidents, Process, RuleServices, Services};
+use api::context::{
+    Access, Context, ContextParts, Core, Incidents, Process, RuleServices, Services, SignalStore,
+};
 use api::own_changes::OwnChanges;
 use auth::Tenancy;
 use auth::audit::AuditLog;
@@ -29,7 +31,7 @@ use dashboards::DashboardStore;
 use deletion::deletes::DeleteRequests;
 use error_groups::MarkStore;
 use fleet::detail::DetailRequests;
-use model::{Tenant, TenantLimits};
+use model::{PerSignal, Tenant, TenantLimits};
 use push_admission::samples::StoredMetricMetadata;
 use quota::Quotas;
 use rules::source::RuleFiles;
@@ -121,20 +123,7 @@ pub async fn start(
     let quotas = foundation.quotas();
     let deletes = deletes::start(config, &mut by_signal, bucket, &quotas, pool, node.maintenance())?;
     sampling::start(config, stores, &by_signal, bucket, limits, pins.clone(), node.maintenance())?;
-    let query_memory = api::context::query_memory(config);
-    let delta_sums = by_signal.metrics.delta_sums(limits, &query_memory, pool, registry);
-    let core = Core {
-        config: config.clone(),
-        stores: by_signal,
-        delta_sums: node.share_delta_sums(delta_sums, pool),
-        limits: node.limits(limits.clone()),
-        clock: clock.clone(),
-        registry: registry.clone(),
-        pool: pool.clone(),
-        query_memory,
-        quotas,
-        admission: ha_tracker::start(config, bucket, node).await?,
-    };
+    let core = start_core(foundation, by_signal, quotas).await?;
     let shared = SharedWithRuler::start(foundation, &core, pins, &deletes)?;
     let (rule_files, watched_rule_files) = watch::channel(lifecycle::rule_files(config));
     let (objects, span_metrics) = (ClusterObjects::new(config, registry)?, span_metrics(node, &core));
@@ -179,6 +168,24 @@ pub async fn start(
     let running =
         RunningServices { rules, alertmanager, span_metrics, metadata, usage, reloaded, consumers, holders };
     Ok((context, running, handoff))
+}
+
+async fn start_core(foundation: &Foundation, stores: PerSignal<SignalStore>, quotas: Quotas) -> Result<Core> {
+    let Foundation { config, clock, registry, pool, bucket, limits, node, .. } = foundation;
+    let query_memory = api::context::query_memory(config);
+    let delta_sums = stores.metrics.delta_sums(limits, &query_memory, pool, registry);
+    Ok(Core {
+        config: config.clone(),
+        stores,
+        delta_sums: node.share_delta_sums(delta_sums, pool),
+        limits: node.limits(limits.clone()),
+        clock: clock.clone(),
+        registry: registry.clone(),
+        pool: pool.clone(),
+        query_memory,
+        quotas,
+        admission: ha_tracker::start(config, bucket, node).await?,
+    })
 }
 
 /// Services that both the ruler and the handlers use.

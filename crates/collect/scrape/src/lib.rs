@@ -25,6 +25,7 @@ mod settings;
 mod share;
 mod status;
 mod target;
+mod target_settings;
 
 pub use endpoint::is_loopback;
 pub use scraper::{Environment, Scraper, WeakScraper};

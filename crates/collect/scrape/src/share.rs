@@ -7,7 +7,7 @@ mod claims;
 mod messages;
 
 use crate::endpoint::Endpoint;
-use crate::target::TargetSettings;
+use crate::target_settings::TargetSettings;
 use base::{Error, Result};
 use bytes::Bytes;
 use claims::{Claims, PeerClaims};
@@ -18,6 +18,7 @@ use hashbrown::HashMap;
 use model::BoxFuture;
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
+use std::collections::BTreeSet;
 use std::sync::{Arc, Once, Weak};
 use std::time::Duration;
 use tokio::sync::watch;
@@ -124,6 +125,11 @@ impl Share {
         let id = TargetId::of(endpoint);
         let is_handed_on = self.own.lock().get(&id).is_some_and(|target| target.handed_on_at.is_some());
         self.others.lock().ranks_first(id, &self.peers.own_name(), self.peers.is_fit(), is_handed_on)
+    }
+
+    /// The other nodes that may own targets. One that has just died still does, until the others take them over.
+    pub fn possible_owners(&self) -> BTreeSet<Arc<str>> {
+        self.peers.names().into_iter().chain(self.others.lock().nodes_with_targets()).collect()
     }
 
     /// Waits until this node knows the claims of the others, which takes a round after its start and after a pause.

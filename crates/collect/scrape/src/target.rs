@@ -8,13 +8,12 @@ use crate::failure_log;
 use crate::fetch::{self, Answer, FetchError};
 use crate::report::{ExtraReport, Report, ReportSeries};
 use crate::series_cache::SeriesCache;
-use crate::settings::JobSettings;
 use crate::share::{Claim, Share, TargetId};
 use crate::status::{Health, TargetStatus};
+use crate::target_settings::TargetSettings;
 use crate::{MetricDescription, Receiver};
 use base::unit::{MS_NS, Period, SECOND_NS};
 use base::{ErrorKind, Result, masked};
-use connect::HttpClient;
 use model::{Batch, BatchBuilder};
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -34,18 +33,6 @@ const INLINE_BYTES_MAX: usize = 32 << 10;
 
 /// Shortest time between two warnings about one target, so that one which flaps does not fill the log.
 const WARNING_PAUSE: Duration = Duration::from_secs(600);
-
-/// Everything that a reload can change about a target.
-pub struct TargetSettings {
-    /// Settings of the job.
-    pub job: Arc<JobSettings>,
-    /// Address and labels.
-    pub endpoint: Arc<Endpoint>,
-    /// Client for requests.
-    pub client: HttpClient,
-    /// Error of all scrapes, because the job has too many targets.
-    pub error: Option<String>,
-}
 
 /// Command for the task of a target.
 #[derive(Clone)]

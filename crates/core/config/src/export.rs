@@ -25,7 +25,7 @@ settings! {
         signals: Vec<String> = Vec::new(),
         /// First day to export, such as `2026-03-01`. Empty: the day before the server first writes to this destination.
         from: String = String::new(),
-        /// Time to wait for late data after a day has ended. Data that arrives after the export of its day is not exported.
+        /// Time to wait for late data after a day has ended. A day that gets data after that is exported again.
         delay: Period = Period(3 * HOUR_NS),
         /// Interval between checks for days that are due, and between attempts after a failure.
         check_interval: Period = Period(10 * MINUTE_NS),

@@ -66,6 +66,11 @@ impl Coverage {
     }
 }
 
+/// The times of the `rows` of a series that are samples, and not exemplars.
+pub fn sample_times_ns(rows: &model::RowColumns) -> impl Iterator<Item = i64> {
+    rows.rows().filter(|row| !model::sample::is_exemplar(row.body)).map(|row| row.ts_ns)
+}
+
 /// For each of the `times_ns` of the samples of a series, whether a sum has that sample. `record_of` returns the record of the series'
 /// sum on a day.
 ///

@@ -15,7 +15,9 @@ mod skip;
 mod sum;
 mod value;
 
-pub use coverage::{Coverage, RECORD_NAME, Record, Stretch, decode_untrusted, repeated_samples};
+pub use coverage::{
+    Coverage, RECORD_NAME, Record, Stretch, decode_untrusted, repeated_samples, sample_times_ns,
+};
 pub use day::Day;
 pub use downsample::{Resolution, downsample};
 pub use metric_type::{DeclaredTypes, MetricType, evident_type, is_companion_name};

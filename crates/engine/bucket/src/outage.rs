@@ -136,8 +136,9 @@ mod tests {
             assert_eq!(bucket.unless_away(bucket.get("a")).await.unwrap_err().kind(), ErrorKind::Unavailable);
             assert_eq!(started.elapsed().as_secs(), waited);
         }
-        bucket.set_connection(Connection::Works);
         tokio::time::sleep(PROBE_INTERVAL).await;
+        bucket.set_connection(Connection::Works);
+        tokio::time::sleep(PROBE_PAUSE_MAX / 2).await;
         assert!(bucket.unless_away(bucket.get("a")).await.is_err(), "this read starts the probe");
         tokio::time::sleep(Duration::from_millis(1)).await;
         assert_eq!(bucket.unless_away(bucket.get("a")).await.unwrap(), "1");

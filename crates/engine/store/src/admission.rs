@@ -2,7 +2,7 @@
 //!
 //! A stream is active from its first row until it has received no row for a while, whether its rows are in
 //! memory or already in blocks. So a flush does not change what the limits allow. It also ends when its rows are deleted.
-//! The streams in memory are a cache of that fact, which [`stored`] fills.
+//! The streams in memory are a cache of that fact, which [`crate::active_streams`] fills.
 //!
 //! Beyond the limit on their number, new streams are rejected for the senders that have used it up
 //! ([`base::shares`]).
@@ -11,10 +11,9 @@
 //!
 //! If neither the number of streams nor their rate is limited, as for traces, no state is kept.
 
-mod stored;
-
 use base::shares::{Shares, UsedBy};
 use base::unit::ByteSize;
+use futures_util::future::{BoxFuture, Shared};
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
 use model::batch::BatchStream;
@@ -36,7 +35,17 @@ pub struct Admission {
     groups: Mutex<BTreeMap<String, ActiveStreams>>,
     /// The matchers of recent delete requests, each with the time until which it ends streams. Their rows are still stored.
     deletions: Mutex<Vec<(Vec<Matcher>, i64)>>,
-    search: Mutex<stored::StreamSearch>,
+    pub search: Mutex<StreamSearch>,
+}
+
+/// The state of the search for the active streams in the stored rows.
+#[derive(Debug, Default)]
+pub struct StreamSearch {
+    /// Ends with the last search, or when new streams have waited long enough for it. It is `None` if stored rows may have active
+    /// streams that this node lacks.
+    pub wait: Option<Shared<BoxFuture<'static, ()>>>,
+    /// Monotonic time of the last batch.
+    pub batch_ns: i64,
 }
 
 #[derive(Debug, Default)]
@@ -182,7 +191,9 @@ fn register<'s>(
     policies: &IngestionPolicies,
 ) -> u64 {
     let mut created = 0;
-    for (labels, fingerprint, last_ns) in streams {
+    for (labels, fingerprint, last_ns) in
+        streams.filter(|(labels, ..)| !signal.is_exempt_from_limits(*labels))
+    {
         let ActiveStreams { streams, shares, oldest_ns, .. } = group_of(groups, policies.of_stream(labels));
         *oldest_ns = last_ns.min(*oldest_ns);
         match streams.entry(fingerprint) {
@@ -245,13 +256,13 @@ impl Admission {
         for (position, stream) in checked {
             let slot = match streams.entry(stream.fingerprint()) {
                 Entry::Occupied(slot) => slot.into_mut(),
+                // The server's own streams neither take a place from the tenant, nor can it silence them by using up the limit.
+                Entry::Vacant(_) if signal.is_exempt_from_limits(stream.labels) => continue,
                 Entry::Vacant(slot) => match counts.take(shares, StreamOwner::of(signal, stream.labels)) {
                     Ok(holder) => {
                         admitted.created += 1;
                         slot.insert(ActiveStream { last_ns: now_ns, tokens: f32::MAX, holder })
                     }
-                    // Otherwise a tenant could silence the audit log by using up the limit.
-                    Err(_) if signal.is_exempt_from_limits(stream.labels) => continue,
                     Err(reason) => {
                         admitted.refused.push(RejectedStream { stream: position, reason });
                         continue;
@@ -270,7 +281,7 @@ impl Admission {
     }
 
     /// Whether `batch` has a stream that is not active here, and that a limit would count.
-    fn counts_new_stream(&self, batch: &Batch, limits: &Limits, policies: &IngestionPolicies) -> bool {
+    pub fn counts_new_stream(&self, batch: &Batch, limits: &Limits, policies: &IngestionPolicies) -> bool {
         let has_limit = StreamCounts::new(batch, limits, &IngestionPolicy::default()).is_limited()
             || policies.any(|own| own.limits_streams());
         let groups = self.groups.lock();
@@ -295,7 +306,7 @@ impl Admission {
 
     /// Registers the streams of all nodes with recent rows, each with its fingerprint and the time of its last row. Returns the number
     /// of new streams.
-    fn register_stored<'s>(
+    pub fn register_stored<'s>(
         &self,
         signal: Signal,
         streams: impl Iterator<Item = (LabelsRef<'s>, u64, i64)>,

@@ -8,6 +8,8 @@
 //! was downsampled ([`Downsampling`]), so that it is rewritten once for each set of rules, and so that
 //! queries read the segments of its series.
 
+mod overlaps;
+
 use crate::block::{BlockMeta, Downsampling};
 use crate::block_cache::RoundTrips;
 use crate::catalogue::Change;
@@ -20,6 +22,7 @@ use model::BoxFuture;
 use model::limits::DownsamplingRule;
 use model::pinned::PinnedRows;
 use model::{Deletion, LabelsRef, Matcher, RowColumns, RowSelector, ScanStats, Tenant, TimeRange};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 /// Rules of one tenant, the one with the longest interval first.
@@ -142,9 +145,27 @@ impl Engine {
     ) -> Result<usize> {
         let Some(mut pinned) = self.pinned_rows(tenant, now_ns).await else { return Ok(0) };
         let (mut declared, mut rewritten) = (None, 0);
-        let blocks = self.catalogue.state().blocks(tenant, TimeRange::ALL);
-        for meta in blocks {
+        let mut blocks = VecDeque::from(self.catalogue.state().blocks(tenant, TimeRange::ALL));
+        // A compaction can give several blocks, so only this bound makes sure that the round ends.
+        let mut merges_left = blocks.len();
+        while let Some(meta) = blocks.pop_front() {
             let Some((due, downsampled)) = rules.due(&meta, &pinned, now_ns) else { continue };
+            if merges_left > 0 {
+                match self
+                    .merge_overlap(&meta, |other| rules.due(other, &pinned, now_ns).is_some(), mode)
+                    .await
+                {
+                    Ok(Some(merged)) => {
+                        blocks.extend(merged.into_iter().map(Arc::new));
+                        merges_left -= 1;
+                        continue;
+                    }
+                    Ok(None) => {}
+                    Err(MergeError::Input(_, error) | MergeError::Other(error)) => {
+                        tracing::warn!(%tenant, block = meta.name, %error, "cannot compact a block with its overlaps; downsampling it alone");
+                    }
+                }
+            }
             let (declared, names) = match self.type_evidence(&meta, &mut declared).await {
                 Ok(evidence) => evidence,
                 Err(error) => {

@@ -26,12 +26,12 @@ struct Substitutes {
 }
 
 /// The samples that were taken out of a batch.
-pub struct ReplacedSamples {
+pub struct ReplacedRows {
     count: u64,
     example: String,
 }
 
-impl ReplacedSamples {
+impl ReplacedRows {
     /// The answer to the sender.
     pub fn error(&self) -> Error {
         Error::invalid(format!(
@@ -50,7 +50,7 @@ impl Engine {
     pub async fn without_replaced_samples(
         self: &Arc<Self>,
         batch: Batch,
-    ) -> Result<(Batch, Option<ReplacedSamples>)> {
+    ) -> Result<(Batch, Option<ReplacedRows>)> {
         let Some((min_ns, max_ns)) = self.signal.has_floats().then(|| extent_ns(&batch)) else {
             return Ok((batch, None));
         };
@@ -116,9 +116,7 @@ impl Substitutes {
                     (stored.entry(run.stream.fingerprint).or_default(), run.rows.into_plain());
                 lease.grow((rows.len() * size_of::<(Segment, i64)>()) as u64)?;
                 segments.extend(rows.rows().filter_map(|row| Segment::of_row(&row)));
-                times_ns.extend(
-                    rows.rows().filter(|row| !model::sample::is_exemplar(row.body)).map(|row| row.ts_ns),
-                );
+                times_ns.extend(aggregation::sample_times_ns(&rows));
             }
         }
         for (fingerprint, (segments, mut times_ns)) in
@@ -159,7 +157,7 @@ impl Substitutes {
         Ok(())
     }
 
-    fn remove_from(&self, batch: &Batch) -> (Batch, Option<ReplacedSamples>) {
+    fn remove_from(&self, batch: &Batch) -> (Batch, Option<ReplacedRows>) {
         let mut output = BatchBuilder::new(batch.tenant().clone(), batch.signal(), batch.received_ns());
         let mut replaced = None;
         for stream in batch.streams() {
@@ -173,8 +171,7 @@ impl Substitutes {
                 if is_in_sum || next.is_some_and(|segment| segment.start_ns < row.ts_ns) {
                     let example =
                         || format!("that of {} at {}", stream.labels, model::time::rfc3339(row.ts_ns));
-                    replaced.get_or_insert_with(|| ReplacedSamples { count: 0, example: example() }).count +=
-                        1;
+                    replaced.get_or_insert_with(|| ReplacedRows { count: 0, example: example() }).count += 1;
                 } else {
                     output.add_row(row);
                 }

@@ -41,6 +41,7 @@
 //!
 //! The engine is the same for all signals, and leaves the bodies of rows to `model` and `page`.
 
+mod active_streams;
 mod admission;
 mod aggregation_state;
 mod append;

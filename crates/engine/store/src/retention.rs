@@ -35,7 +35,7 @@ pub struct RetentionStats {
 
 /// Blocks that lose all or some of their rows.
 #[derive(Debug, Default)]
-struct Expired {
+struct ExpiredBlocks {
     /// Blocks whose rows have all expired, by tenant.
     whole: Vec<Arc<BlockMeta>>,
     /// Blocks of several days that are beyond the size limit, each with the time of the oldest row that it keeps.
@@ -46,7 +46,7 @@ struct Expired {
 ///
 /// An import leaves blocks that hold history beside current rows. Nothing tells how their size is spread over their days, so they lose
 /// the older half of their time in each pass until they fit.
-fn beyond_size(mut blocks: Vec<Arc<BlockMeta>>, size_max: u64) -> Expired {
+fn beyond_size(mut blocks: Vec<Arc<BlockMeta>>, size_max: u64) -> ExpiredBlocks {
     let first_day_end_ns = |meta: &BlockMeta| meta.max_ns.min(meta.min_ns.saturating_add(DAY_NS));
     blocks.sort_by_key(|meta| std::cmp::Reverse(first_day_end_ns(meta)));
     let mut size = 0;
@@ -55,7 +55,7 @@ fn beyond_size(mut blocks: Vec<Arc<BlockMeta>>, size_max: u64) -> Expired {
         size <= size_max
     });
     let kept = kept.count();
-    let (beyond, mut expired) = (blocks.split_off(kept), Expired::default());
+    let (beyond, mut expired) = (blocks.split_off(kept), ExpiredBlocks::default());
     let expired_until_ns = beyond.first().map_or(i64::MIN, |newest| first_day_end_ns(newest));
     for meta in beyond {
         if meta.max_ns <= expired_until_ns {
@@ -74,7 +74,7 @@ fn expired_blocks(
     rules_by_tenant: &mut RulesByTenant<'_>,
     (config, signal): (&Config, Signal),
     now_ns: i64,
-) -> Expired {
+) -> ExpiredBlocks {
     let (mut beyond_period, mut kept) = (Vec::new(), Vec::new());
     for tenant in state.tenants() {
         let rules = rules_by_tenant.get(tenant);
@@ -87,7 +87,7 @@ fn expired_blocks(
         }
     }
     let size_max = PerSignal::from(config.compactor.retention_sizes())[signal].0;
-    let mut expired = if size_max > 0 { beyond_size(kept, size_max) } else { Expired::default() };
+    let mut expired = if size_max > 0 { beyond_size(kept, size_max) } else { ExpiredBlocks::default() };
     expired.whole.extend(beyond_period);
     expired.whole.sort_by(|a, b| a.tenant.cmp(&b.tenant));
     expired
@@ -117,7 +117,7 @@ impl Engine {
     }
 
     /// Blocks that are beyond their period at `now_ns` or beyond the size limit.
-    fn expired_blocks(&self, now_ns: i64) -> Expired {
+    fn expired_blocks(&self, now_ns: i64) -> ExpiredBlocks {
         expired_blocks(
             &self.catalogue.state(),
             &mut self.retention_rules(),

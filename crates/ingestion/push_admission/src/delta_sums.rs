@@ -7,13 +7,11 @@
 //! Nothing is kept between pushes. The stored samples are the sum, and also show which deltas it has. So any process can continue a
 //! sum, and two processes that add the same delta write the same row.
 
-mod delta;
 mod stored;
 mod sum;
 mod turns;
 
-pub(crate) use delta::Delta;
-
+use crate::delta::{Delta, DeltaId};
 use crate::samples::{SampleRejectReason, count_discarded};
 use base::metrics::Registry;
 use base::{ByteBudget, Error, OpaqueArc, Pool, Result};
@@ -135,7 +133,7 @@ fn with_sums(batch: &Batch, mut sums: Sums, buckets_max: usize) -> (Batch, LateD
 
 /// Decodes any bytes as a delta and as the mark of one, and adds the delta to itself. The fuzz target calls this.
 pub fn decode_untrusted(bytes: &[u8]) {
-    let _ = delta::DeltaId::parse(&String::from_utf8_lossy(bytes));
+    let _ = DeltaId::parse(&String::from_utf8_lossy(bytes));
     let mut sum = Sum::new(Labels::default());
     let rows = [0, 1 << 30].map(|ts_ns| RowRef { ts_ns, body: bytes, metadata: LabelsRef::EMPTY });
     rows.iter().filter_map(Delta::decode).for_each(|delta| sum.expect(delta));

@@ -3,6 +3,7 @@
 //! Rows that fail a check are rejected one by one; the rest of the push is stored, and the response names
 //! what was rejected and why.
 
+mod delta;
 pub mod delta_sums;
 mod holders;
 pub mod lines;

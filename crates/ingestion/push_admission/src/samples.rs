@@ -11,7 +11,7 @@ mod sample_time;
 mod standby;
 mod stored_metadata;
 
-use crate::delta_sums::Delta;
+use crate::delta::Delta;
 use base::unit::MS_NS;
 pub use ha_tracker::{Arbiter, Candidate, Election, HaTracker};
 pub use metric_metadata::{CachedMetadata, MetadataByMetric, MetricMetadataCache};

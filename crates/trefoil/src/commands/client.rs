@@ -129,7 +129,7 @@ impl Client {
         Ok(())
     }
 
-    /// Sends a GET request and parses the JSON response. Prints its warnings.
+    /// Sends a GET request and parses the JSON response. Prints its warnings and infos.
     pub async fn get(&self, path: &str, params: &[(&str, String)]) -> Result<serde_json::Value> {
         let url = format!("{}{path}", self.base_url);
         let request = self.with_credentials(self.http.get(&url)).query(params);
@@ -146,7 +146,7 @@ impl Client {
                 self.base_url
             )
         })?;
-        let warnings = json["warnings"].as_array().into_iter().flatten();
+        let warnings = ["warnings", "infos"].into_iter().filter_map(|field| json[field].as_array()).flatten();
         warnings.filter_map(serde_json::Value::as_str).for_each(|warning| self.warn(warning));
         Ok(json)
     }

@@ -110,9 +110,7 @@ fn print(status: &Status, disks: &[DiskReport]) -> Result<()> {
     }
     let colors = Colors::stdout();
     status.problems.iter().for_each(|problem| println!("{}", colors.warning(problem)));
-    bail!(
-        "the cluster is not healthy: data is missing, the loss of one more node may lose data, or a node is unfit"
-    )
+    bail!("the cluster is not healthy, for the reasons above")
 }
 
 async fn confirm_loss(options: ConfirmLossOptions) -> Result<()> {

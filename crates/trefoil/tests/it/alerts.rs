@@ -77,6 +77,12 @@ async fn a_kill_resets_no_alert() {
     server.start().await;
     push_load(&server).await;
     let before = settled_alerts(&server).await;
+    // The API shows the result of an evaluation before that is stored.
+    wait_for("later evaluations", async || {
+        let query = r#"min(count_over_time(ALERTS{alertstate="firing"}[5m])) >= 3"#;
+        server.get("/prometheus/api/v1/query", &[("query", query)]).await["result"][0].is_object()
+    })
+    .await;
     server.kill();
     tokio::time::sleep(Duration::from_secs(2)).await;
     server.start().await;

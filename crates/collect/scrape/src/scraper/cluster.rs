@@ -83,7 +83,7 @@ impl Scraper {
                 |error| Error::unavailable(format!("the targets of the node {name} are missing: {error}"));
             share.ask(&name, message, LIST_TIMEOUT).await.map_err(missing)
         };
-        join_all(share.peers.names().into_iter().map(ask)).await
+        join_all(share.possible_owners().into_iter().map(ask)).await
     }
 
     fn node_list(&self) -> NodeList {

@@ -107,6 +107,11 @@ impl PeerClaims {
         self.ranks(id).all(|(rank, _)| own <= rank)
     }
 
+    pub fn nodes_with_targets(&self) -> Vec<Arc<str>> {
+        let has_targets = |peer: &Peer| peer.claims.as_ref().is_some_and(|claims| !claims.targets.is_empty());
+        self.0.iter().filter(|(_, peer)| has_targets(peer)).map(|(name, _)| name.clone()).collect()
+    }
+
     pub fn is_held(&self, id: TargetId) -> bool {
         self.ranks(id).next().is_some()
     }

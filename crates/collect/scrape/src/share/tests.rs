@@ -9,7 +9,7 @@ use config::discovery::StaticTargetsConfig;
 use config::scrape::{GlobalConfig, ScrapeConfig};
 use model::sample::{Sample, is_stale};
 use model::{Batch, Tenant};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 const NAMES: [&str; 3] = ["node-0", "node-1", "node-2"];
@@ -26,13 +26,13 @@ enum Fault {
 }
 
 /// Samples by the name of their metric and by their target.
-type Stored = BTreeMap<(String, String), Vec<(i64, f64)>>;
+type SamplesBySeries = BTreeMap<(String, String), Vec<(i64, f64)>>;
 
 struct World {
     clock: Clock,
     scrapers: Mutex<BTreeMap<&'static str, WeakScraper>>,
     faults: Mutex<BTreeSet<(&'static str, Fault)>>,
-    stored: Mutex<Stored>,
+    stored: Mutex<SamplesBySeries>,
     requests: AtomicUsize,
 }
 
@@ -58,7 +58,8 @@ impl Peers for Node {
     }
 
     fn names(&self) -> Vec<Arc<str>> {
-        NAMES.into_iter().filter(|name| *name != self.0).map(Arc::from).collect()
+        let is_running = |name: &&'static str| !self.1.faults.lock().contains(&(*name, Fault::Killed));
+        NAMES.into_iter().filter(|name| *name != self.0).filter(is_running).map(Arc::from).collect()
     }
 
     fn send(&self, name: &str, message: Bytes, _: Duration) -> BoxFuture<'_, Result<Bytes>> {
@@ -205,6 +206,10 @@ async fn each_target_has_one_scraper_and_each_node_about_a_third() {
     }
     let (described, warnings) = cluster.scrapers[0].descriptions("orders_total").await;
     assert_eq!((described.iter().flat_map(|target| &target.metrics).count(), warnings.len()), (300, 0));
+
+    cluster.world.faults.lock().insert((NAMES[2], Fault::Killed));
+    let warnings = &cluster.scrapers[0].lists_of_peers().await[1].warnings;
+    assert!(warnings[0].starts_with("the targets of the node node-2 are missing"), "{warnings:?}");
 }
 
 #[tokio::test(start_paused = true)]

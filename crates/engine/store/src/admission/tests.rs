@@ -197,8 +197,7 @@ fn a_service_that_has_used_up_the_limit_does_not_stop_others() {
 fn series_of_one_metric_have_a_limit_of_their_own() {
     let limits =
         Limits { max_global_series_per_metric: 4, max_global_series_per_user: 0, ..Limits::default() };
-    let admission = Admission::default();
-    let admit = |metric: &str, jobs: std::ops::Range<u32>, leaders| {
+    let admit = |admission: &Admission, metric: &str, jobs: std::ops::Range<u32>, leaders| {
         let mut batch = BatchBuilder::new(Tenant::single(), Signal::Sample, 0);
         for job in jobs {
             let labels = Labels::from_pairs([("__name__", metric), ("job", &job.to_string())]);
@@ -207,7 +206,13 @@ fn series_of_one_metric_have_a_limit_of_their_own() {
         }
         admission.admit(&batch.build().with_leaders(leaders), &limits, &Default::default(), 0).refused
     };
-    let refused = admit("orders", 0..6, 1);
+    let admission = Admission::default();
+    let refused = admit(&admission, "orders", 0..6, 1);
     assert_eq!((refused.len(), &refused[0].reason), (2, &RejectReason::OwnerLimit { limit: 4 }));
-    assert_eq!(admit("visits", 0..4, 2).len(), 2, "a node has its part");
+    assert_eq!(admit(&Admission::default(), "visits", 0..4, 2).len(), 2, "a node has its part");
+    assert_eq!(
+        admit(&admission, "visits", 0..6, 2).len(),
+        2,
+        "a node that counts the series of others has the whole limit"
+    );
 }

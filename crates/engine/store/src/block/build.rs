@@ -138,7 +138,7 @@ impl BlockBuilder {
         let number = self.number_of(stream)?;
         let bytes: u64 = chunks.iter().map(|rows| rows.slice(0..rows.rows.len()).raw_bytes()).sum();
         self.rows += rows as u64;
-        if self.facts.signal == Signal::Sample {
+        if self.facts.signal.has_floats() {
             let segments =
                 chunks.iter().flat_map(|rows| rows.rows.rows()).filter_map(|row| Segment::of_row(&row));
             let intervals_ns = segments.map(|segment| segment.interval_ns);

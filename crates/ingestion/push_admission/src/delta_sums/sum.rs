@@ -3,7 +3,7 @@
 //! Each delta has one sample. Usually that is at the end of the delta's interval, and exceeds the sample before it by the delta. Every
 //! other sample names its delta in its metadata (`docs/format/batch.md`).
 
-use super::delta::{Delta, DeltaId};
+use crate::delta::{Delta, DeltaId};
 use base::unit::{DAY_NS, MINUTE_NS, MS_NS};
 use model::sample::{Histogram, ResetHint, Sample, is_stale};
 use model::{Labels, RowColumns, RowRef};

@@ -137,9 +137,9 @@ async fn the_mark_of_a_delta_never_changes() {
 }
 
 /// A store that cannot read its rows from some time on.
-struct Truncated(MemoryStore, i64);
+struct TruncatedStore(MemoryStore, i64);
 
-impl Select for Truncated {
+impl Select for TruncatedStore {
     fn select(&self, selection: Selection) -> RunStream {
         selection.completeness.report_missing("a node is down".to_owned()).unwrap();
         let range = TimeRange::new(selection.range.start_ns, (START_MS + self.1 * 1000) * MS_NS);
@@ -156,7 +156,7 @@ async fn a_sum_that_may_lack_a_sample_falls_only_to_zero() {
     let store = MemoryStore::new();
     process(&store).append(floats(&[(0, 10, 100.0), (10, 20, 9.0)])).await.unwrap();
     for delta in [(10, 20, 9.0), (20, 30, 1.0)] {
-        process_with(&store, Truncated(store.clone(), 15)).append(floats(&[delta])).await.unwrap();
+        process_with(&store, TruncatedStore(store.clone(), 15)).append(floats(&[delta])).await.unwrap();
     }
     assert_eq!(shown(&store).await, "0 0, 10000 100, 20000 109, 20001 0, 30000 1*");
 }

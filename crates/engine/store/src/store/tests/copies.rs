@@ -87,6 +87,8 @@ impl Replicate for Followers {
 async fn a_flush_covers_the_copies_of_a_cancelled_append() {
     let setup = TestSetup::new();
     let (store, (sender, mut copies)) = (setup.open().await, tokio::sync::mpsc::channel(1));
+    // A new stream would first wait for the search for active ones.
+    push(&store, "a", &[(0, "first")]).await;
     store.set_replicate(Arc::new(Followers(sender)));
     assert!(store.append(batch("a", &[(1, "row")])).now_or_never().is_none());
     let LogCopy { segment, sequence, .. } =

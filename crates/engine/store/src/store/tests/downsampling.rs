@@ -33,12 +33,15 @@ async fn open(setup: &TestSetup) -> Arc<Store> {
     Arc::new(store)
 }
 
-/// Appends a counter that is reset every 100 minutes, and a gauge that goes up and down in an hour and a half with some noise.
+/// Sample number `at` of a gauge that goes up and down in an hour and a half with some noise.
+fn gauge(at: i64) -> f64 {
+    100.0 + 50.0 * (at as f64 / 57.3).sin() + (at * 7919 % 101) as f64 / 10.0
+}
+
+/// Appends a counter that is reset every 100 minutes, and the [`gauge`].
 async fn fill(store: &Store) {
     let mut batch = BatchBuilder::new(Tenant::single(), Signal::Sample, NOW_NS);
     let counter = |at: i64| (at % 400 * 7 + at % 3) as f64;
-    let noise = |at: i64| (at * 7919 % 101) as f64 / 10.0;
-    let gauge = |at: i64| 100.0 + 50.0 * (at as f64 / 57.3).sin() + noise(at);
     for (name, value) in [("requests_total", &counter as &dyn Fn(i64) -> f64), ("temperature", &gauge)] {
         for at in 0..SAMPLES {
             let body = model::sample::float_body(value(at));
@@ -136,6 +139,27 @@ async fn only_an_answer_from_downsampled_samples_says_that_it_is_approximate() {
     store.engine.downsample(NOW_NS, CompactionMode::Forced).await.unwrap();
     assert!(infos(START_NS).await.contains("interval of 5m, so results for that time are approximate"));
     assert_eq!(infos(START_NS + DAY_NS).await, "");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn samples_that_were_sent_twice_are_downsampled_as_if_they_had_been_sent_once() {
+    let mut answers = Vec::new();
+    for repeated_count in [0, SAMPLES / 7] {
+        let setup = setup(&[("", 30, 30)]);
+        let store = open(&setup).await;
+        fill(&store).await;
+        let mut batch = BatchBuilder::new(Tenant::single(), Signal::Sample, NOW_NS);
+        for at in (0..repeated_count).map(|number| 7 * number) {
+            let body = model::sample::float_body(gauge(at));
+            let row = RowRef { ts_ns: START_NS + at * STEP_NS, body: &body, metadata: LabelsRef::EMPTY };
+            batch.add_rows(Labels::from_pairs([("__name__", "temperature"), ("job", "a")]).as_ref(), [row]);
+        }
+        store.append(batch.build()).await.unwrap();
+        store.flush(None).await.unwrap();
+        store.engine.downsample(NOW_NS, CompactionMode::Forced).await.unwrap();
+        answers.push(answer(&store, "avg_over_time(temperature[30m])").await);
+    }
+    assert!(difference(&answers[0], &answers[1]) == 0.0);
 }
 
 #[tokio::test(flavor = "multi_thread")]

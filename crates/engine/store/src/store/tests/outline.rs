@@ -97,7 +97,9 @@ async fn a_store_reads_all_parts_only_when_it_maintains_them() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn older_blocks_are_reported_as_missing_while_the_bucket_is_away() {
-    let setup = TestSetup::new();
+    // With a limit on streams, the push would read the older blocks to find the active streams.
+    let limits = Limits { max_global_streams_per_user: 0, ..Limits::default() }.fixed();
+    let setup = TestSetup { limits, ..TestSetup::new() };
     let store = started_from_outline(&setup).await;
     push(&store, "a", &[(NOW_NS + 4000, "new")]).await;
     store.flush(None).await.unwrap();

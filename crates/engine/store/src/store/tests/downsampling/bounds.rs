@@ -91,8 +91,7 @@ async fn write(store: &Store, series: &BTreeMap<&str, SampleList>, received_ns: 
         }
         batch.end_stream(Labels::from_pairs([("__name__", *name), ("series", *name)]).as_ref());
     }
-    assert_eq!(store.append(batch.build()).await.unwrap().rejected, []);
-    store.flush(None).await.unwrap();
+    write_unchecked(store, batch.build()).await;
 }
 
 /// The answer at each multiple of 20 minutes. A histogram is replaced by its count.

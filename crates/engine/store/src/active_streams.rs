@@ -18,15 +18,6 @@ const QUIET_NS: i64 = 5 * base::unit::SECOND_NS;
 /// Time for which new streams wait for a search. It covers the two seconds that a hanging node costs a query.
 const WAIT_MAX: Duration = Duration::from_millis(2500);
 
-/// The state of the search for the streams of one tenant.
-#[derive(Debug, Default)]
-pub struct StreamSearch {
-    /// Ends with the last search, or after [`WAIT_MAX`]. It is `None` if stored rows may have active streams that this node lacks.
-    wait: Option<Shared<BoxFuture<'static, ()>>>,
-    /// Monotonic time of the last batch.
-    batch_ns: i64,
-}
-
 impl Engine {
     /// Makes the active streams of `tenant` complete, if a limit has to decide on a new stream of `batch`.
     pub async fn find_active_streams(
