@@ -322,7 +322,8 @@ async fn downsampling_spares_pins_and_works_before_and_after_aggregation() {
         let pinned = Selection { signal, range, matchers, ..selection(Direction::Forward) };
         runs(&metrics.store, pinned).await.iter().map(|run| run.rows.ts_ns().len()).sum::<usize>()
     };
-    assert_eq!((downsample().await, pinned_rows().await), (5, 6 * 40));
+    // The two blocks of the first pod overlap, so they become one.
+    assert_eq!((downsample().await, pinned_rows().await), (4, 6 * 40));
     metrics.pins.0.lock().0.clear();
     downsample().await;
     assert!(pinned_rows().await < 40);
