@@ -56,7 +56,7 @@ async fn send(server: &Server, flush: u32) {
 
 #[tokio::test]
 #[ignore = "needs a long run in a process of its own"]
-async fn live_bytes_level_off_over_five_days_of_flushes() {
+async fn live_bytes_level_off_over_ten_days_of_flushes() {
     let (clock, mut server) = (TestClock::start(), Server::with_defaults());
     server.add_config(
         "compactor: {retention_enabled: true}\n\
@@ -65,7 +65,7 @@ async fn live_bytes_level_off_over_five_days_of_flushes() {
     server.start().await;
     // The mean of each day, because the bytes rise and fall with compaction.
     let mut means = Vec::new();
-    for day in 0..5 {
+    for day in 0..10 {
         let mut sum = 0;
         for flush in day * DAY_FLUSHES..(day + 1) * DAY_FLUSHES {
             send(&server, flush).await;
@@ -87,5 +87,6 @@ async fn live_bytes_level_off_over_five_days_of_flushes() {
         server.metric("trefoil_store_blocks", "").await < f64::from(DAY_FLUSHES),
         "blocks are not compacted"
     );
-    assert!(means[4] < means[2] + means[2] / 20, "{means:?}");
+    // Bounded lists, such as that of deleted blocks, take some days to fill.
+    assert!(means[9] < means[4] + means[4] / 20, "{means:?}");
 }
