@@ -1,6 +1,7 @@
 //! The senders, readers and receivers around the servers. Each module plays some of them, and judges by what they see.
 
 mod comparison;
+mod maintenance;
 mod objects;
 mod pages;
 mod recovery;
@@ -23,6 +24,7 @@ pub async fn run(world: &Rc<World>) {
         Workload::Samples => rows::run(world, Signal::Samples).boxed_local(),
         Workload::Spans => rows::run(world, Signal::Spans).boxed_local(),
         Workload::Objects => objects::run(world).boxed_local(),
+        Workload::Maintenance => maintenance::run(world).boxed_local(),
         Workload::Comparison => comparison::run(world).boxed_local(),
     });
     tokio::join!(

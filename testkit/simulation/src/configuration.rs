@@ -19,6 +19,9 @@ pub const DEFAULT_TENANT: &str = "fake";
 pub const TEAM_TENANT: &str = "team";
 /// The tenant that has more streams than its limit allows.
 pub const LIMITED_TENANT: &str = "limited";
+/// The tenant that gets lines of earlier days.
+pub const ARCHIVE_TENANT: &str = "archive";
+pub const ARCHIVE_RETENTION_DAYS: u32 = 3;
 
 pub fn tenant_of(service: Service) -> &'static str {
     if service.is_scraped() { DEFAULT_TENANT } else { TEAM_TENANT }
@@ -27,7 +30,8 @@ pub fn tenant_of(service: Service) -> &'static str {
 pub fn files(history: &History, node: NodeId) -> Vec<(&'static str, Value)> {
     let settings = &history.settings;
     let token = json!({
-        "name": "operator", "tenant": DEFAULT_TENANT, "tenants": [DEFAULT_TENANT, TEAM_TENANT, LIMITED_TENANT], "created": "2030-01-01T00:00:00Z", "sha256": OPERATOR_TOKEN_SHA256,
+        "name": "operator", "tenant": DEFAULT_TENANT, "tenants": [DEFAULT_TENANT, TEAM_TENANT, LIMITED_TENANT, ARCHIVE_TENANT],
+        "created": "2030-01-01T00:00:00Z", "sha256": OPERATOR_TOKEN_SHA256,
         "permissions": {"read": true, "write": true, "admin": true},
     });
     let mut files = vec![
@@ -36,7 +40,11 @@ pub fn files(history: &History, node: NodeId) -> Vec<(&'static str, Value)> {
         ("tokens.json", json!({"version": 2, "tokens": [token]})),
         (
             "limits.yaml",
-            json!({"overrides": {LIMITED_TENANT: {"max_global_streams_per_user": settings.streams_max}, TEAM_TENANT: {"accept_ha_samples": true}}}),
+            json!({"overrides": {
+                LIMITED_TENANT: {"max_global_streams_per_user": settings.streams_max},
+                TEAM_TENANT: {"accept_ha_samples": true},
+                ARCHIVE_TENANT: {"retention_period": format!("{ARCHIVE_RETENTION_DAYS}d")},
+            }}),
         ),
     ];
     if history.node(node).has_rule_file {
@@ -59,6 +67,8 @@ fn server(history: &History, id: NodeId) -> Value {
         "compactor": {
             "compaction_interval": period(settings.compaction_interval_s),
             "retention_delete_delay": period(2 * settings.compaction_interval_s),
+            "retention_enabled": true,
+            "delete_request_cancel_period": "1m",
             "dense_encoding_after": period(3 * settings.compaction_interval_s),
         },
         "ruler": {"evaluation_interval": period(settings.evaluation_interval_s), "resend_delay": period(settings.evaluation_interval_s)},

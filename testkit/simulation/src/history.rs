@@ -90,6 +90,8 @@ pub enum Workload {
     Spans,
     /// Silences, rules, dashboards and tokens are created and deleted.
     Objects,
+    /// Lines of earlier days, with a pin, a retention period and a delete request.
+    Maintenance,
     /// Sums and admissions, for the comparison with the same history without faults.
     Comparison,
 }

@@ -64,6 +64,7 @@ fn origins(target: &str) -> &'static [Origin] {
             Files("crates/engine/index/src/keys", ".manifest"),
             Files("crates/engine/index/src/keys", ".keys"),
             Files("crates/engine/index/src/keys", ".labels"),
+            Files("crates/engine/index/src/keys", ".coverage"),
         ],
         "label_policy" => &[Tests("crates/access/auth/src/label_policy")],
         "token_file" => &[Files("crates/access/auth/src/token/golden", ".json")],

@@ -9,6 +9,7 @@ mod document_repair;
 mod ha_keepers;
 mod http;
 mod ingest_rule_peers;
+mod peer_reports;
 mod rules;
 mod scrape_peers;
 mod service_graph;
@@ -60,7 +61,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use store::{Maintains, Phase, disk_id};
+use store::{Division, Phase, Rank, disk_id};
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 use volume::WalVolume;
@@ -366,12 +367,19 @@ impl ClusterNode {
         Arc::new(owners)
     }
 
-    /// Tells which blocks this process compacts and deletes: each signal has one compactor.
-    pub fn maintenance(&self) -> Maintains {
-        let members = self.members.clone();
+    /// Tells which blocks this process compacts and deletes.
+    pub fn division(&self) -> Division {
+        let (members, bucket) = (self.members.clone(), self.disks.bucket().clone());
+        let rank_for = move |work: &str| {
+            let (ranked, view) = (members.ranked(Role::Compactor, work), members.view());
+            Some(Rank {
+                index: ranked.iter().position(|member| view.is_own(&member.name))?,
+                count: ranked.len(),
+            })
+        };
         match self.network {
-            Some(_) => Arc::new(move |signal| members.owns(Role::Compactor, signal.name())),
-            None => Arc::new(|_| true),
+            Some(_) => Division::new(Arc::new(rank_for), bucket),
+            None => Division::alone(bucket),
         }
     }
 

@@ -10,11 +10,11 @@ use export::daily::{DailyExport, ExportedDays, Node, Settings};
 use model::late_days::{LateDays, LateDaysQuery};
 use model::{BoxFuture, Operate as _, PerSignal, Select, Signal, Tenant};
 use std::sync::Arc;
-use store::{Maintains, Store};
+use store::{Division, Store};
 
 struct ExportingNode {
     cluster: Arc<dyn Cluster>,
-    maintains: Maintains,
+    division: Division,
     stores: PerSignal<Arc<Store>>,
     visible_rows: PerSignal<Arc<dyn Select>>,
 }
@@ -25,7 +25,7 @@ impl Node for ExportingNode {
     }
 
     fn exports(&self, signal: Signal) -> bool {
-        (self.maintains)(signal)
+        self.division.leads(signal)
     }
 
     fn tenants(&self, signal: Signal) -> Vec<Tenant> {
@@ -62,7 +62,7 @@ pub fn start(
         destination: Settings::open_destination(&core.config, bucket)?,
         node: Box::new(ExportingNode {
             cluster,
-            maintains: node.maintenance(),
+            division: node.division(),
             stores: stores.shared(),
             visible_rows: core.stores.as_ref().map(|store| store.select.clone()),
         }),

@@ -10,7 +10,7 @@ use deletion::deletes::{DeleteRequests, StaleMarkerFilter, VisibleRows};
 use model::{PerSignal, Signal, Tenant};
 use quota::Quotas;
 use std::sync::Arc;
-use store::Maintains;
+use store::Division;
 use tenant_state::{Documents, StateKind};
 
 /// Mode of tenants whose rows are removed from storage.
@@ -26,7 +26,7 @@ pub fn start(
     bucket: &Bucket,
     quotas: &Quotas,
     pool: &Pool,
-    maintains: Maintains,
+    division: Division,
 ) -> Result<Arc<DeleteRequests>> {
     let operate = stores.as_ref().map(|store| store.operate.clone());
     let requests =
@@ -49,7 +49,7 @@ pub fn start(
     let quotas = quotas.clone();
     let worker = WorkerConfig {
         cancel_period_ns: config.compactor.delete_request_cancel_period.ns(),
-        is_active: maintains,
+        owns_tenant: Box::new(move |signal, tenant| division.owns_tenant(signal, tenant)),
         deletes: Box::new(move |tenant| quotas.limits(tenant).deletion_mode == DELETES),
     };
     task::spawn("deletes", worker::run(requests.clone(), operate, worker));

@@ -18,7 +18,7 @@ use quota::Quotas;
 use std::io::Read as _;
 use std::path::Path;
 use std::sync::Arc;
-use store::{Phase, SharedResources};
+use store::{Division, Phase, SharedResources};
 use tempfile::TempDir;
 use tenant_state::{Documents, Edit, StateKind};
 
@@ -86,7 +86,8 @@ async fn open(file: &Path, port: Option<u16>) -> Result<IncidentViewer> {
         registry.clone(),
         pool.clone(),
     );
-    let stores = Stores::open(&shared.with_maintenance(Arc::new(|_| false))).await?;
+    let no_maintenance = Division::new(Arc::new(|_| None), bucket.clone());
+    let stores = Stores::open(&shared.with_division(no_maintenance)).await?;
     wait_until_ready(&stores).await?;
     // Queries without times are about the incident.
     let clock = Clock::manual(manifest.range().end_ns);

@@ -5,13 +5,13 @@ use model::Signal;
 use pins::{PinService, PinStore};
 use std::sync::Arc;
 use std::time::Duration;
-use store::Maintains;
+use store::Division;
 
 /// Longest time between two updates of the pins. A shorter interval of the compactor applies, as it does to retention.
 const INTERVAL_MAX: Duration = Duration::from_secs(600);
 
 /// Creates the service, and starts to measure pins and to delete expired ones.
-pub fn start(core: &Core, store: Arc<PinStore>, maintains: Maintains) -> Arc<PinService> {
+pub fn start(core: &Core, store: Arc<PinStore>, division: Division) -> Arc<PinService> {
     store.set_quotas(core.quotas.clone());
     let service = Arc::new(PinService {
         store,
@@ -25,12 +25,12 @@ pub fn start(core: &Core, store: Arc<PinStore>, maintains: Maintains) -> Arc<Pin
     let interval = if interval.is_zero() { INTERVAL_MAX } else { interval.min(INTERVAL_MAX) };
     let maintained = service.clone();
     task::spawn_restarting("pins", move || {
-        let (service, maintains) = (maintained.clone(), maintains.clone());
+        let (service, division) = (maintained.clone(), division.clone());
         async move {
             let mut reported = Vec::new();
             loop {
                 tokio::time::sleep(interval).await;
-                service.maintain(maintains(Signal::Line), &mut reported).await;
+                service.maintain(division.leads(Signal::Line), &mut reported).await;
             }
         }
     });

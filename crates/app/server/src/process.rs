@@ -89,7 +89,7 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     )
     .with_selector_parser(query::parse_row_selector)
     .with_pins(pins.clone())
-    .with_maintenance(node.maintenance())
+    .with_division(node.division())
     .with_copies(node.has_copies());
     let stores = Stores::open(&shared).await?;
     // The stores lock the directory, so a second server that starts there by mistake leaves the record alone.

@@ -7,7 +7,7 @@ use bucket::Bucket;
 use config::Config;
 use deletion::sampling::{Sampler, SamplerParts};
 use model::{PerSignal, Signal, TenantLimits};
-use store::Maintains;
+use store::Division;
 use tenant_state::{Documents, StateKind};
 
 /// Starts to sample the traces of tenants that have set `trace_sampling_after`.
@@ -21,7 +21,7 @@ pub fn start(
     bucket: &Bucket,
     limits: &TenantLimits,
     pins: std::sync::Arc<pins::PinStore>,
-    maintains: Maintains,
+    division: Division,
 ) -> Result<()> {
     let store = stores.shared().traces;
     let sampler = Sampler::new(SamplerParts {
@@ -33,7 +33,7 @@ pub fn start(
         clock: bucket.clock().clone(),
         interval: store::rewriting_interval(config).duration(),
         tenants: Box::new(move || store.tenants_with_blocks()),
-        is_active: Box::new(move || maintains(Signal::Span)),
+        is_active: Box::new(move || division.leads(Signal::Span)),
     });
     let sampler = std::sync::Arc::new(sampler);
     task::spawn_restarting("trace_sampling", move || {

@@ -121,8 +121,8 @@ pub async fn start(
     let older_blocks = older_blocks::start(config, bucket, stores, &mut by_signal, &node.name()).await?;
     let forwarder = remote_write::start(config, tenancy, &mut by_signal.metrics, registry, clock)?;
     let quotas = foundation.quotas();
-    let deletes = deletes::start(config, &mut by_signal, bucket, &quotas, pool, node.maintenance())?;
-    sampling::start(config, stores, &by_signal, bucket, limits, pins.clone(), node.maintenance())?;
+    let deletes = deletes::start(config, &mut by_signal, bucket, &quotas, pool, node.division())?;
+    sampling::start(config, stores, &by_signal, bucket, limits, pins.clone(), node.division())?;
     let core = start_core(foundation, by_signal, quotas).await?;
     let shared = SharedWithRuler::start(foundation, &core, pins, &deletes)?;
     let (rule_files, watched_rule_files) = watch::channel(lifecycle::rule_files(config));
@@ -233,10 +233,10 @@ impl SharedWithRuler {
             ingest_rules,
             tenant_rules,
             detail,
-            pins: crate::pinning::start(core, pins, node.maintenance()),
+            pins: crate::pinning::start(core, pins, node.division()),
             marks,
             integrations: crate::integration_alerts::open_catalog(&foundation.config)?,
-            usage: crate::usage_records::start(core, stores, bucket, deletes, node.maintenance())?,
+            usage: crate::usage_records::start(core, stores, bucket, deletes, node.division())?,
         })
     }
 }

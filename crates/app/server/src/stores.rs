@@ -2,12 +2,13 @@
 //! threads.
 
 use anyhow::{Context as _, Result};
+use api::cluster::MaintenanceReport;
 use api::context::SignalStore;
 use futures_util::future::{join_all, select_all};
 use model::{PerSignal, Signal};
 use std::sync::Arc;
 use std::time::Duration;
-use store::{Phase, SharedResources, Store};
+use store::{MaintenanceShare, Phase, SharedResources, Store};
 use tokio::sync::watch;
 
 /// Longest and shortest time between two searches for deleted blocks in caches.
@@ -68,6 +69,21 @@ impl Stores {
     pub fn receive_times_ns(&self) -> Option<Vec<i64>> {
         let times: Option<Vec<_>> = self.0.values().into_iter().map(Store::receive_times_ns).collect();
         times.map(|times| times.concat())
+    }
+
+    /// The share of this process, which is called `node`, in the maintenance of each signal.
+    pub fn maintenance_reports(&self, node: &str) -> Vec<MaintenanceReport> {
+        let report = |signal: Signal| {
+            let MaintenanceShare { is_leader, days, backlog } = self.0[signal].maintenance_share();
+            MaintenanceReport {
+                node: node.to_owned(),
+                signal: signal.name().to_owned(),
+                is_leader,
+                days,
+                backlog,
+            }
+        };
+        Signal::ALL.map(report).into()
     }
 
     /// Makes the blocks visible that other processes have written until now. A failure is only logged.

@@ -8,7 +8,7 @@ use bucket::Bucket;
 use deletion::deletes::DeleteRequests;
 use model::Signal;
 use std::sync::Arc;
-use store::Maintains;
+use store::Division;
 use tenant_state::{Documents, StateKind};
 use usage::{UsageParts, UsageService};
 
@@ -21,7 +21,7 @@ pub fn start(
     stores: &Stores,
     bucket: &Bucket,
     deletes: &Arc<DeleteRequests>,
-    maintains: Maintains,
+    division: Division,
 ) -> Result<Arc<UsageService>> {
     let (interval, stores) = (core.config.trefoil.usage_save_interval, stores.shared());
     ensure!(interval.ns() >= SECOND_NS, "trefoil.usage_save_interval is {interval}; set it to at least 1s");
@@ -41,12 +41,12 @@ pub fn start(
     let (for_reads, for_ledger) = (service.clone(), service.clone());
     task::spawn_restarting("usage_reads", move || for_reads.clone().keep_reads(interval.duration()));
     task::spawn_restarting("usage_ledger", move || {
-        let (service, maintains) = (for_ledger.clone(), maintains.clone());
+        let (service, division) = (for_ledger.clone(), division.clone());
         async move {
             loop {
                 tokio::time::sleep(interval.duration()).await;
                 for signal in Signal::ALL {
-                    if maintains(signal) {
+                    if division.leads(signal) {
                         service.update_ledger(signal).await;
                     }
                 }

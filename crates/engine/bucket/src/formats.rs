@@ -78,6 +78,8 @@ stored_formats! {
     Pins: 2, "pins", Folder("pins");
     PushgatewayGroups: 2, "Pushgateway groups", Folder("pushgateway");
     CompressedBatches: 3, "compressed batches", Embedded;
+    CompactManifests: 4, "compact manifests of key indexes", Magic(b"TFM\x02");
+    DividedMaintenance: 4, "several compactors for one signal", Embedded;
 }
 
 impl StoredFormat {

@@ -7,6 +7,8 @@
 //! A lookup reads one directory and one segment, however many blocks the index has. Keys are hashes of which 40 bits are kept, so
 //! an index may return a block that lacks the key, but never misses a block that has it.
 
+mod block_name;
+mod coverage;
 mod labels;
 mod manifest;
 mod merge;
@@ -14,6 +16,8 @@ mod part;
 mod rice;
 mod sort;
 
+pub use block_name::BlockName;
+pub use coverage::Coverage;
 pub use labels::{BlockSet, LabelSummary, SummaryWriter};
 pub use manifest::{IndexedBlock, Manifest, PartMeta};
 pub use merge::{KeyMerger, MergeStep};
@@ -39,9 +43,10 @@ fn block_of(entry: u64) -> u32 {
     (entry % BLOCKS_MAX as u64) as u32
 }
 
-/// Decodes `bytes` as a manifest, a directory, a segment and a summary of labels, without checksums. This is the entry point of the fuzz target.
+/// Decodes `bytes` as a manifest, a coverage, a directory, a segment and a summary of labels, without checksums. This is the entry point of the fuzz target.
 pub fn decode_untrusted(bytes: &[u8]) {
     let _ = Manifest::decode_unchecked(bytes);
+    let _ = Coverage::decode_unchecked(bytes);
     let directory = Directory::unchecked(bytes.to_vec());
     for segment in directory.segments().take(8) {
         let _ = segment.decode_unchecked(bytes, 1000, |_| true);

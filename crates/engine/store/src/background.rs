@@ -73,7 +73,7 @@ pub async fn run(engine: Arc<Engine>) {
         () = &mut ended => return,
     }
     spawn_loop(&mut loops, "catalogue", &engine, |engine| Box::pin(run_catalogue_loop(engine)));
-    // The following loops need the complete catalogue, because they treat a block that its state lacks as deleted.
+    // The following loops need the names of all blocks, because they treat a block that its state lacks as deleted.
     tokio::select! {
         () = read_blocks_for_maintenance(&engine) => {}
         () = &mut ended => return,
@@ -100,6 +100,10 @@ fn spawn_loop(
     });
 }
 
+fn takes_part(engine: &Engine) -> bool {
+    engine.division.takes_part(engine.signal)
+}
+
 /// Returns when the bucket has confirmed the catalogue, and this has all blocks or can read the older ones by day.
 async fn read_older_blocks(engine: &Engine) {
     while !engine.catalogue.is_read() {
@@ -116,15 +120,14 @@ async fn read_older_blocks(engine: &Engine) {
     }
 }
 
-/// Returns when this process has the task of maintaining the signal, and its catalogue has all blocks
-/// permanently.
+/// Returns when this process takes part in the maintenance of the signal, and its catalogue has the names of all blocks.
 async fn read_blocks_for_maintenance(engine: &Engine) {
     loop {
-        if !(engine.maintains)(engine.signal) {
+        if !takes_part(engine) {
             tokio::time::sleep(engine.config.tuning.tick.duration()).await;
             continue;
         }
-        let Err(error) = engine.catalogue.complete_state().await else { return };
+        let Err(error) = engine.catalogue.state_for_maintenance().await else { return };
         tracing::warn!(%error, "cannot read all blocks of the catalogue for compaction and retention; will try again");
         tokio::time::sleep(OLDER_BLOCKS_PAUSE.duration()).await;
     }
@@ -134,11 +137,12 @@ async fn run_catalogue_loop(engine: &Engine) {
     let mut refresh = Schedule::new(REFRESH_INTERVAL, engine.clock.now_ns());
     loop {
         if refresh.is_due(engine.clock.now_ns()) {
+            engine.measure_share();
             if let Err(error) = engine.catalogue.refresh_if_changed().await {
                 tracing::warn!(%error, "cannot read new catalogue entries; will try again");
             } else if let Err(error) = engine.catalogue.maintain().await {
                 tracing::warn!(%error, "cannot check the parts of the catalogue; will try again");
-            } else if (engine.maintains)(engine.signal)
+            } else if engine.division.leads(engine.signal)
                 && let Err(error) = engine.catalogue.check_base().await
             {
                 tracing::warn!(%error, "cannot check whether the catalogue is whole; will try again");
@@ -206,7 +210,7 @@ async fn run_retention_loop(engine: &Engine) {
     let mut retention = Schedule::new(retention_interval(engine), now_ns);
     loop {
         let now_ns = engine.clock.confirmed_ns();
-        if retention.is_due(now_ns) && (engine.maintains)(engine.signal) {
+        if retention.is_due(now_ns) && takes_part(engine) {
             engine.report_round("remove blocks beyond their retention period", engine.retain(now_ns).await);
         }
         tokio::time::sleep(engine.config.tuning.tick.duration()).await;
@@ -243,33 +247,40 @@ async fn run_compaction_loop(engine: &Engine) {
         let now_ns = engine.clock.confirmed_ns();
         let is_urgent = urgent_retention.is_due(now_ns) && engine.is_disk_full();
         // Rules for single rows come first: their rewrite also removes expired streams, so a block is rewritten once.
-        if row_retention.is_due(now_ns) && (engine.maintains)(engine.signal) {
+        if row_retention.is_due(now_ns) && takes_part(engine) {
             engine.report_round(
                 "remove expired data from blocks",
                 engine.drop_expired_rows(now_ns, CompactionMode::Background).await,
             );
         }
-        if (retention.is_due(now_ns) || is_urgent) && (engine.maintains)(engine.signal) {
+        if (retention.is_due(now_ns) || is_urgent) && takes_part(engine) {
             engine.report_round(
                 "remove expired streams from blocks",
                 engine.drop_expired_streams(now_ns, CompactionMode::Background).await,
             );
         }
-        if aggregation.is_due(now_ns) && (engine.maintains)(engine.signal) {
+        if aggregation.is_due(now_ns) && takes_part(engine) {
             engine.aggregate_labels(now_ns, CompactionMode::Background, PLAN_BYTES).await;
         }
-        if downsampling.is_due(now_ns) && (engine.maintains)(engine.signal) {
+        if downsampling.is_due(now_ns) && takes_part(engine) {
             engine.report_round(
                 "downsample old samples",
                 engine.downsample(now_ns, CompactionMode::Background).await,
             );
         }
-        if compaction.is_due(now_ns) && (engine.maintains)(engine.signal) {
+        if compaction.is_due(now_ns) && takes_part(engine) {
             engine.report_round("compact blocks", engine.compact(CompactionMode::Background).await);
-            if orphans.is_due(now_ns) {
+            let leads = engine.division.leads(engine.signal);
+            // The search also finds lost blocks, but only among those that are loaded.
+            if (leads || !engine.catalogue.state().is_complete()) && orphans.is_due(now_ns) {
                 engine.report_round("search for orphaned objects", engine.mark_orphans(now_ns).await);
             }
-            engine.report_round("delete the objects of removed blocks", engine.delete_removed(now_ns).await);
+            if leads {
+                engine.report_round(
+                    "delete the objects of removed blocks",
+                    engine.delete_removed(now_ns).await,
+                );
+            }
         }
         tokio::time::sleep(engine.config.tuning.tick.duration()).await;
     }
@@ -280,7 +291,7 @@ async fn run_dense_encoding_loop(engine: &Engine) {
     let mut encoding = Schedule::new(engine.config.compactor.compaction_interval, engine.clock.now_ns());
     let mut failed = hashbrown::HashSet::new();
     loop {
-        if encoding.is_due(engine.clock.now_ns()) {
+        if encoding.is_due(engine.clock.now_ns()) && takes_part(engine) {
             engine.report_round(
                 "encode old blocks densely",
                 engine.encode_old_blocks(CompactionMode::Background, &mut failed).await,
@@ -294,10 +305,7 @@ async fn run_dense_encoding_loop(engine: &Engine) {
 async fn run_key_index_loop(engine: &Engine) {
     let mut indexing = Schedule::new(engine.config.compactor.compaction_interval, engine.clock.now_ns());
     loop {
-        if indexing.is_due(engine.clock.now_ns())
-            && (engine.maintains)(engine.signal)
-            && !engine.is_disk_full()
-        {
+        if indexing.is_due(engine.clock.now_ns()) && takes_part(engine) && !engine.is_disk_full() {
             engine.report_round(
                 "write key indexes",
                 engine.maintain_key_indexes(CompactionMode::Background).await,

@@ -27,13 +27,14 @@ mod local;
 mod lost_parts;
 mod older_days;
 mod outline;
+mod own_days;
 mod parts;
 mod peer_outline;
 mod repair;
 mod state;
 mod union;
 
-pub(crate) use blocks::{Day, ListedBlock, TenantBlocks};
+pub(crate) use blocks::{Day, ListedBlock, NameHash, TenantBlocks, date_of};
 pub use entry::{
     Change, Checkpoint, Header, ObjectKind, PartList, PartMeta, TakenRecords, Tombstone, decode, decode_part,
     decode_with_parts, encode, encode_part, encode_with_parts,
@@ -100,6 +101,8 @@ pub struct Catalogue {
     completing: Mutex<()>,
     /// Set permanently by [`Catalogue::complete_state`], whose callers treat a block that the state lacks as deleted.
     needs_all_blocks: AtomicBool,
+    /// Set permanently by [`Catalogue::state_for_maintenance`], whose callers do the same with a name that the state lacks.
+    needs_all_names: AtomicBool,
     policy: PartPolicy,
     /// Blocks for queries that the state does not cover.
     older: OlderDays,
@@ -178,6 +181,7 @@ impl Catalogue {
             log,
             completing: Mutex::default(),
             needs_all_blocks: AtomicBool::new(false),
+            needs_all_names: AtomicBool::new(false),
             policy: PartPolicy::default(),
             older: OlderDays::default(),
             flushes: FlushGroup::default(),
@@ -339,8 +343,8 @@ impl Catalogue {
         time_ns.is_some_and(|time_ns| (0..age_ns).contains(&(self.clock.now_ns() - time_ns)))
     }
 
-    /// Does the periodic work on a large catalogue, after a refresh. The process that maintains the signal writes snapshots, because
-    /// those that commit lack the blocks for them. Other processes give up older blocks.
+    /// Does the periodic work on a large catalogue, after a refresh. The leader of the signal writes snapshots, because those that
+    /// commit lack the blocks for them. Each process gives up the older blocks that it does not work on.
     ///
     /// # Errors
     /// Errors of [`Catalogue::refresh`].
@@ -349,15 +353,15 @@ impl Catalogue {
             if !self.is_read() {
                 return Ok(());
             }
+            if self.older.has_met_damage() {
+                self.read_all_blocks().await?;
+            }
             {
                 let (mut log, state) = (self.log.lock().await, self.state());
-                if state.is_complete() && !self.is_stale(&log) && self.writes_parts(&state, &log.days) {
+                if state.has_all_names() && !self.is_stale(&log) && self.writes_parts(&state, &log.days) {
                     self.maintain_log(&mut log).await;
                     self.audit_parts(&mut log).await?;
                 }
-            }
-            if self.older.has_met_damage() {
-                self.read_all_blocks().await?;
             }
             self.limit_memory().await
         })
@@ -368,7 +372,7 @@ impl Catalogue {
             let tip = self.tip.lock();
             (tip.entries, tip.lines)
         };
-        if !state.is_complete() || entries < SNAPSHOT_ENTRIES_MIN.min(self.policy.snapshot_entries) {
+        if !state.has_all_names() || entries < SNAPSHOT_ENTRIES_MIN.min(self.policy.snapshot_entries) {
             return false;
         }
         let is_worth_it = lines * SNAPSHOT_RATIO >= state.line_count();
@@ -377,12 +381,12 @@ impl Catalogue {
             // delays its snapshot, because a snapshot without parts would make every node read all blocks.
             return is_worth_it && (!log.days.has_parts() || entries >= UNMAINTAINED_ENTRIES);
         }
-        // Normally only the process that maintains the signal writes a snapshot with parts. Each process numbers the positions
+        // Normally only the leader of the signal writes a snapshot with parts. Each process numbers the positions
         // of blocks differently, so two writers could not reuse each other's parts.
-        if (self.policy.maintains)() {
+        if (self.policy.leads)() {
             is_worth_it || !log.days.has_parts() || entries >= self.policy.snapshot_entries
         } else {
-            entries >= UNMAINTAINED_ENTRIES
+            state.is_complete() && entries >= UNMAINTAINED_ENTRIES
         }
     }
 

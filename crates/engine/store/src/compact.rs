@@ -11,6 +11,7 @@ mod dense;
 mod merger;
 mod orphan;
 mod plan;
+mod round;
 mod stream_merge;
 
 use crate::block::{BlockMeta, BlockOptions, Layout};
@@ -18,13 +19,15 @@ use crate::block_cache::RoundTrips;
 use crate::catalogue::{Change, Tombstone};
 use crate::engine::Engine;
 use crate::sync_points::SyncPoint;
+use base::unit::DAY_NS;
 use base::{Error, ErrorKind, Result};
 pub use block_cursor::BlockCursor;
 use hashbrown::HashSet;
 pub use merger::{MergeError, MergeStep, MergeTarget, MergedBlock, Merger};
-use model::{BoxFuture, Deletion, ScanStats, Tenant};
+use model::{BoxFuture, Deletion, ScanStats, Tenant, TimeRange};
 pub(crate) use orphan::ORPHAN_AGE_NS;
 use plan::CompactionPolicy;
+pub use round::{MaintenanceShare, Round};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -62,6 +65,9 @@ pub struct MergeOutput {
     pub rewritten: u64,
 }
 
+/// Chooses the inputs of a compaction among blocks in the order of the catalogue; none if no compaction is worth the work.
+type MergePlanner = Box<dyn Fn(&[Arc<BlockMeta>]) -> Vec<Arc<BlockMeta>> + Send>;
+
 /// Treatment of a new block whose name has a tombstone. Its commit is refused until the deletion is done.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum RemovedName {
@@ -72,7 +78,7 @@ enum RemovedName {
 }
 
 impl Engine {
-    /// Compacts small blocks of all tenants until nothing is left to compact. The future can be dropped at
+    /// Compacts small blocks of the own days until nothing is left to compact. The future can be dropped at
     /// any point.
     ///
     /// # Errors
@@ -86,38 +92,108 @@ impl Engine {
                 CompactionMode::Background => self.catalogue.refresh_if_changed().await?,
                 CompactionMode::Forced => self.catalogue.refresh().await?,
             }
-            let tenants: Vec<Tenant> = self.catalogue.state().tenants().cloned().collect();
-            let mut refused = HashSet::new();
-            for tenant in tenants {
-                while let Some(inputs) = self.next_merge(&tenant, &*unmergeable | &refused, mode).await? {
-                    if let Err(error) = self.merge(&inputs, mode, &mut unmergeable, &mut done).await {
-                        let Some(meta) = self.refused_block(&error, &inputs).await else { return Err(error) };
-                        refused.insert(meta.name.clone());
-                        continue;
-                    }
-                    // Compacting restored blocks can give a block whose name has a tombstone, so that the commit is refused.
-                    // The inputs then wait until that object is deleted.
-                    let state = self.catalogue.state();
-                    if inputs
-                        .iter()
-                        .all(|meta| state.has(&tenant, &meta.name) && !unmergeable.contains(&meta.name))
-                    {
-                        break;
-                    }
+            // The output of a compaction can belong to a later day than its inputs.
+            loop {
+                let merges_before = done.merges;
+                let mut round =
+                    self.round("compaction", mode, self.days_to_compact(&unmergeable, mode).await?);
+                while let Some(meta) = round.next() {
+                    let result = self.compact_day(&meta, mode, &mut unmergeable, &mut done).await;
+                    round.note(&meta, result).await;
+                }
+                if round.finish(done.merges)? == merges_before || mode == CompactionMode::Background {
+                    return Ok(done);
                 }
             }
-            Ok(done)
         })
     }
 
+    /// One block of each own day that is worth a compaction.
+    async fn days_to_compact(
+        &self,
+        unmergeable: &HashSet<String>,
+        mode: CompactionMode,
+    ) -> Result<Vec<Arc<BlockMeta>>> {
+        let mut due = Vec::new();
+        for blocks in self.own_blocks(mode).await?.chunk_by(|one, next| one.tenant == next.tenant) {
+            let Some(plan) = self.merge_planner(&blocks[0].tenant, unmergeable.clone(), mode) else {
+                continue;
+            };
+            let mut blocks = blocks.to_vec();
+            let plan_days = move || -> Vec<_> {
+                blocks.sort_by_key(|meta| meta.day());
+                blocks
+                    .chunk_by(|one, next| one.day() == next.day())
+                    .filter_map(|day| plan(day).pop())
+                    .collect()
+            };
+            due.extend(self.pool.run(plan_days).await?);
+        }
+        Ok(due)
+    }
+
+    /// Compacts the day of `meta`, as long as this process owns it.
+    async fn compact_day(
+        &self,
+        meta: &BlockMeta,
+        mode: CompactionMode,
+        unmergeable: &mut HashSet<String>,
+        done: &mut CompactionStats,
+    ) -> Result<()> {
+        let mut refused = HashSet::new();
+        while self.owns_block(meta, mode)
+            && let Some(inputs) = self.next_merge(meta, &*unmergeable | &refused, mode).await?
+        {
+            if let Err(error) = self.merge(&inputs, mode, unmergeable, done).await {
+                let Some(input) = self.refused_block(&error, &inputs).await else { return Err(error) };
+                refused.insert(input.name.clone());
+                continue;
+            }
+            // Compacting restored blocks can give a block whose name has a tombstone, so that the commit is refused.
+            // The inputs then wait until that object is deleted.
+            let state = self.catalogue.state();
+            if inputs
+                .iter()
+                .all(|input| state.has(&input.tenant, &input.name) && !unmergeable.contains(&input.name))
+            {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Chooses the next blocks to compact in the day of `meta`.
     async fn next_merge(
         &self,
-        tenant: &Tenant,
-        unmergeable: HashSet<String>,
+        meta: &BlockMeta,
+        mut skipped: HashSet<String>,
         mode: CompactionMode,
     ) -> Result<Option<Vec<Arc<BlockMeta>>>> {
+        let (tenant, start_ns) = (&meta.tenant, meta.day().saturating_mul(DAY_NS));
+        let day = TimeRange::new(start_ns, start_ns.saturating_add(DAY_NS));
+        let of_day = self.catalogue.state().known_blocks_in(tenant, day);
+        let max_ns = of_day.iter().map(|block| block.max_ns).fold(meta.max_ns, i64::max);
+        // The plan also needs the overlapping blocks of other days, so that rows with equal time keep their order.
+        let blocks =
+            self.catalogue.blocks(tenant, TimeRange::new(start_ns, max_ns.saturating_add(1))).await?;
+        skipped
+            .extend(blocks.iter().filter(|block| block.day() != meta.day()).map(|block| block.name.clone()));
+        let Some(plan) = self.merge_planner(tenant, skipped, mode) else { return Ok(None) };
+        let inputs = self.pool.run(move || plan(&blocks)).await?;
+        // The inputs stay on the disk beside the outputs for a while, so the outputs must fit without using the reserve.
+        let size_bytes: u64 = inputs.iter().map(|input| input.size_bytes).sum();
+        Ok((!inputs.is_empty() && size_bytes <= self.spare_bytes()).then_some(inputs))
+    }
+
+    /// The planner for the blocks of `tenant`; `None` while they must not be compacted.
+    fn merge_planner(
+        &self,
+        tenant: &Tenant,
+        skipped: HashSet<String>,
+        mode: CompactionMode,
+    ) -> Option<MergePlanner> {
         // Without the separation times, a compaction could mix rows that are to be deleted with rows that were ingested later.
-        let Ok(separation_times) = self.separation_times(tenant) else { return Ok(None) };
+        let separation_times = self.separation_times(tenant).ok()?;
         let policy = CompactionPolicy {
             separation_times: &[],
             block_bytes: self.config.tuning.block_bytes.0,
@@ -126,16 +202,10 @@ impl Engine {
             fresh_ns: self.config.compactor.compaction_interval.ns(),
             is_forced: mode == CompactionMode::Forced,
         };
-        let blocks = self.catalogue.state().blocks(tenant, model::TimeRange::ALL);
-        let plan = move || {
+        Some(Box::new(move |blocks| {
             let policy = CompactionPolicy { separation_times: &separation_times, ..policy };
-            plan::plan_merge(&blocks, &unmergeable, policy)
-        };
-        // The inputs stay on the disk beside the outputs for a while, so the outputs must fit without using the reserve.
-        let fits = |inputs: &Vec<Arc<BlockMeta>>| {
-            inputs.iter().map(|meta| meta.size_bytes).sum::<u64>() <= self.spare_bytes()
-        };
-        Ok(self.pool.run(plan).await?.filter(fits))
+            plan::plan_merge(blocks, &skipped, policy).unwrap_or_default()
+        }))
     }
 
     /// Compacts `inputs`. Adds blocks that cannot be compacted to `unmergeable`.
@@ -222,8 +292,24 @@ impl Engine {
             let all_listed = |state: &crate::catalogue::State| {
                 inputs.iter().all(|meta| state.has(&meta.tenant, &meta.name))
             };
-            self.catalogue.commit_when(&change, all_listed).await
+            let is_replaced = self.catalogue.commit_when(&change, all_listed).await?;
+            if !is_replaced && !all_listed(&self.catalogue.state()) {
+                self.discard(change.added, at_ns).await?;
+            }
+            Ok(is_replaced)
         })
+    }
+
+    /// Marks the outputs of a job that has lost its inputs for deletion. As orphans, they would keep rows for another day that the
+    /// faster job has erased.
+    async fn discard(&self, mut outputs: Vec<BlockMeta>, at_ns: i64) -> Result<()> {
+        let state = self.catalogue.state();
+        outputs.retain(|meta| !state.has(&meta.tenant, &meta.name) && !state.has_tombstone(&meta.name));
+        if !outputs.is_empty() {
+            let tombstone = |BlockMeta { tenant, name, .. }| Tombstone { tenant, name, at_ns };
+            self.remove_unlisted(outputs.into_iter().map(tombstone).collect()).await?;
+        }
+        Ok(())
     }
 
     /// Replaces one block by its rewritten form. Returns false only if the block is no longer listed.

@@ -9,6 +9,7 @@
 
 use crate::block::BlockMeta;
 use crate::block_cache::RoundTrips;
+use crate::catalogue::{Day, NameHash, State};
 use crate::compact::{BlockCursor, CompactionMode, MergeError};
 use crate::engine::Engine;
 use crate::flush::FlushReason;
@@ -27,6 +28,37 @@ const RECENT_NS: i64 = MINUTE_NS;
 pub fn removed_rows<'r>(rows: &'r RowColumns, remaining: &'r RowColumns) -> impl Iterator<Item = RowRef<'r>> {
     let mut remaining = remaining.rows().peekable();
     rows.rows().filter(move |row| remaining.next_if_eq(row).is_none())
+}
+
+/// Progress of one deletion.
+#[derive(Default)]
+struct Progress {
+    /// Blocks that need no more work.
+    clean: HashSet<NameHash>,
+    /// Blocks whose objects are missing.
+    lost: Vec<Arc<BlockMeta>>,
+    /// Number of deleted rows.
+    rows: u64,
+}
+
+impl Progress {
+    /// Whether a block may still have rows of `deletion`.
+    fn is_open(&self, meta: &BlockMeta, deletion: &dyn Deletion) -> bool {
+        meta.overlaps(deletion.range())
+            && deletion.concerns(meta.received_min_ns, meta.received_max_ns)
+            && !self.clean.contains(&NameHash::of(&meta.name))
+    }
+
+    /// Folders of the days that may still have rows of `deletion`.
+    fn open_days(&self, state: &State, deletion: &dyn Deletion) -> Vec<Arc<str>> {
+        let is_open = |day: &Day| {
+            day.blocks().any(|block| self.is_open(&block.meta, deletion))
+                || day.unloaded_names().any(|name| !self.clean.contains(&name))
+        };
+        let days =
+            state.blocks_of(deletion.tenant()).into_iter().flat_map(|blocks| blocks.days(deletion.range()));
+        days.filter(|(_, day)| is_open(day)).map(|(folder, _)| folder.clone()).collect()
+    }
 }
 
 impl Engine {
@@ -99,11 +131,7 @@ impl Engine {
                 heads.iter().flat_map(|head| head.fingerprints(wanted.matchers())).collect::<Vec<_>>()
             };
             let mut ended = tenant.admission.remove(&self.pool.run(in_heads).await?, until_ns);
-            let mut blocks = self
-                .catalogue
-                .state_of(&tenant.name, deletion.range())
-                .await?
-                .blocks(&tenant.name, deletion.range());
+            let mut blocks = self.catalogue.blocks(&tenant.name, deletion.range()).await?;
             blocks.retain(|meta| meta.received_max_ns >= since_ns);
             for meta in &blocks {
                 let block = self.block_cache.get(meta, &ScanStats::default(), &RoundTrips::default()).await?;
@@ -145,36 +173,54 @@ impl Engine {
         mode: CompactionMode,
     ) -> BoxFuture<'a, Result<u64>> {
         Box::pin(async move {
-            let (mut clean, mut deleted): (HashSet<String>, u64) = Default::default();
-            let mut lost: Vec<Arc<BlockMeta>> = Vec::new();
+            let mut progress = Progress::default();
             loop {
                 // Meanwhile, another process may have compacted blocks that still had such rows.
                 self.catalogue.refresh().await?;
-                let mut blocks =
-                    self.catalogue.complete_state().await?.blocks(deletion.tenant(), deletion.range());
-                let concerns =
-                    |meta: &BlockMeta| deletion.concerns(meta.received_min_ns, meta.received_max_ns);
-                blocks.retain(|meta| !clean.contains(&meta.name) && concerns(meta));
-                if blocks.is_empty() {
-                    return self.check_none_listed(&lost).map(|()| deleted);
+                let folders =
+                    progress.open_days(&*self.catalogue.state_for_maintenance().await?, &**deletion);
+                if folders.is_empty() {
+                    return self.check_none_listed(&progress.lost).map(|()| progress.rows);
                 }
-                for meta in &blocks {
-                    let result = self.delete_from_block(meta, deletion, mode, &mut clean).await;
-                    // A lost block must not keep the rows of the other blocks in the bucket.
-                    if result.is_err() && self.is_lost(meta).await? {
-                        lost.push(meta.clone());
-                        clean.insert(meta.name.clone());
-                        continue;
+                let mut result = Ok(());
+                for folder in folders {
+                    match self.delete_from_day(&folder, deletion, mode, &mut progress).await {
+                        Err(error) if self.bucket.is_outage(&error) => return Err(error),
+                        deleted => result = result.and(deleted),
                     }
-                    deleted += result.map_err(|error| match error {
-                        MergeError::Input(_, error) | MergeError::Other(error) => {
-                            let text = format!("cannot delete data from the block {}", meta.name);
-                            Error::new(error.kind(), text).with_source(error)
-                        }
-                    })?;
                 }
+                result?;
             }
         })
+    }
+
+    /// Removes the rows of `deletion` from the blocks in `folder`. Only one day is loaded at a time.
+    async fn delete_from_day(
+        &self,
+        folder: &str,
+        deletion: &Arc<dyn Deletion>,
+        mode: CompactionMode,
+        progress: &mut Progress,
+    ) -> Result<()> {
+        for meta in &self.catalogue.blocks_in_folder(deletion.tenant(), folder).await? {
+            if !progress.is_open(meta, &**deletion) {
+                progress.clean.insert(NameHash::of(&meta.name));
+                continue;
+            }
+            match self.delete_from_block(meta, deletion, mode, &mut progress.clean).await {
+                Ok(rows) => progress.rows += rows,
+                // A lost block must not keep the rows of the other blocks in the bucket.
+                Err(_) if self.is_lost(meta).await? => {
+                    progress.lost.push(meta.clone());
+                    progress.clean.insert(NameHash::of(&meta.name));
+                }
+                Err(MergeError::Input(_, error) | MergeError::Other(error)) => {
+                    let text = format!("cannot delete data from the block {}", meta.name);
+                    return Err(Error::new(error.kind(), text).with_source(error));
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Fails while the catalogue lists one of the `lost` blocks. Its object may return, and a finished request hides no rows.
@@ -196,7 +242,7 @@ impl Engine {
         meta: &Arc<BlockMeta>,
         deletion: &Arc<dyn Deletion>,
         mode: CompactionMode,
-        clean: &mut HashSet<String>,
+        clean: &mut HashSet<NameHash>,
     ) -> Result<u64, MergeError> {
         if !self.catalogue.state().has(&meta.tenant, &meta.name) {
             return Ok(0);
@@ -211,7 +257,7 @@ impl Engine {
         };
         let matching = self.pool.run(matching).await??;
         if !self.has_rows_of(matching, deletion).await? {
-            clean.insert(meta.name.clone());
+            clean.insert(NameHash::of(&meta.name));
             return Ok(0);
         }
         let budget = self.compaction_memory.clone();
@@ -219,7 +265,7 @@ impl Engine {
             move || BlockCursor::new(block.clone(), &(0..block.meta().streams).collect::<Vec<_>>(), &budget);
         let input = self.pool.run(open).await??;
         let output = self.write_remaining(vec![input], Some(deletion.clone()), mode).await?;
-        let names: Vec<String> = output.metas.iter().map(|meta| meta.name.clone()).collect();
+        let names: Vec<_> = output.metas.iter().map(|meta| NameHash::of(&meta.name)).collect();
         if !self.replace_one(meta, output.metas).await? {
             return Ok(0);
         }

@@ -70,7 +70,7 @@ async fn missing_bytes(engine: &Engine) -> u64 {
 pub fn free<'a>(engines: &'a [&'a Arc<Engine>], missing_bytes: u64) -> BoxFuture<'a, Result<()>> {
     Box::pin(async move {
         let (mut blocks, mut freed_bytes, mut result) = (Vec::new(), 0, Ok(()));
-        for engine in engines.iter().filter(|engine| (engine.maintains)(engine.signal)) {
+        for engine in engines.iter().filter(|engine| engine.division.leads(engine.signal)) {
             let now_ns = engine.clock.confirmed_ns();
             engine.catalogue.complete_state().await?;
             engine.catalogue.refresh().await?;
@@ -158,12 +158,11 @@ impl Engine {
 
     /// Deletes what the background work would delete later: expired blocks and the objects of removed ones.
     async fn delete_unneeded(&self) -> Result<()> {
-        if !(self.maintains)(self.signal) {
+        if !self.division.takes_part(self.signal) {
             return Ok(());
         }
-        self.catalogue.complete_state().await?;
-        let now_ns = self.clock.confirmed_ns();
-        let deleted = self.delete_removed_after(now_ns, DELETE_DELAY).await;
+        let (now_ns, leads) = (self.clock.confirmed_ns(), self.division.leads(self.signal));
+        let deleted = if leads { self.delete_removed_after(now_ns, DELETE_DELAY).await } else { Ok(0) };
         if self.config.compactor.retention_enabled {
             self.retain(now_ns).await?;
         }

@@ -13,7 +13,7 @@ mod overlaps;
 use crate::block::{BlockMeta, Downsampling};
 use crate::block_cache::RoundTrips;
 use crate::catalogue::Change;
-use crate::compact::{BlockCursor, CompactionMode, MergeError};
+use crate::compact::{BlockCursor, CompactionMode, MergeError, Round};
 use crate::engine::Engine;
 use aggregation::{DeclaredTypes, Resolution, evident_type, is_companion_name};
 use base::{ErrorKind, Result};
@@ -22,7 +22,6 @@ use model::BoxFuture;
 use model::limits::DownsamplingRule;
 use model::pinned::PinnedRows;
 use model::{Deletion, LabelsRef, Matcher, RowColumns, RowSelector, ScanStats, Tenant, TimeRange};
-use std::collections::VecDeque;
 use std::sync::Arc;
 
 /// Rules of one tenant, the one with the longest interval first.
@@ -118,8 +117,12 @@ impl Engine {
     /// [`ErrorKind::Unavailable`]. Blocks that were already rewritten stay so.
     pub fn downsample(&self, now_ns: i64, mode: CompactionMode) -> BoxFuture<'_, Result<usize>> {
         Box::pin(async move {
-            let (state, mut rewritten) = (self.catalogue.state(), 0);
-            for tenant in state.tenants().filter(|_| self.signal.has_floats()) {
+            if !self.signal.has_floats() {
+                return Ok(0);
+            }
+            let (mut round, mut rewritten) = (self.round("downsampling", mode, Vec::new()), 0);
+            for blocks in self.own_blocks(mode).await?.chunk_by(|one, next| one.tenant == next.tenant) {
+                let tenant = &blocks[0].tenant;
                 let limits = (self.limits)(tenant);
                 let parse = |text: &str| (self.parse_selector)(self.signal, text);
                 let rules = match DownsamplingRules::new(&limits.downsampling, parse) {
@@ -130,25 +133,28 @@ impl Engine {
                         continue;
                     }
                 };
-                rewritten += self.downsample_tenant(tenant, &rules, now_ns, mode).await?;
+                round.waiting = blocks.to_vec().into();
+                rewritten += self.downsample_tenant(tenant, &mut round, &rules, now_ns, mode).await;
             }
-            Ok(rewritten)
+            round.finish(rewritten)
         })
     }
 
+    /// Downsamples the blocks of `tenant` that wait in `round` and are due.
     async fn downsample_tenant(
         &self,
         tenant: &Tenant,
+        round: &mut Round<'_>,
         rules: &DownsamplingRules,
         now_ns: i64,
         mode: CompactionMode,
-    ) -> Result<usize> {
-        let Some(mut pinned) = self.pinned_rows(tenant, now_ns).await else { return Ok(0) };
+    ) -> usize {
+        let Some(mut pinned) = self.pinned_rows(tenant, now_ns).await else { return 0 };
         let (mut declared, mut rewritten) = (None, 0);
-        let mut blocks = VecDeque::from(self.catalogue.state().blocks(tenant, TimeRange::ALL));
         // A compaction can give several blocks, so only this bound makes sure that the round ends.
-        let mut merges_left = blocks.len();
-        while let Some(meta) = blocks.pop_front() {
+        let mut merges_left = self.catalogue.state().block_count();
+        round.waiting.retain(|meta| rules.due(meta, &pinned, now_ns).is_some());
+        while let Some(meta) = round.next() {
             let Some((due, downsampled)) = rules.due(&meta, &pinned, now_ns) else { continue };
             if merges_left > 0 {
                 match self
@@ -156,7 +162,7 @@ impl Engine {
                     .await
                 {
                     Ok(Some(merged)) => {
-                        blocks.extend(merged.into_iter().map(Arc::new));
+                        round.waiting.extend(merged.into_iter().map(Arc::new));
                         merges_left -= 1;
                         continue;
                     }
@@ -169,7 +175,7 @@ impl Engine {
             let (declared, names) = match self.type_evidence(&meta, &mut declared).await {
                 Ok(evidence) => evidence,
                 Err(error) => {
-                    self.report_failed_rewrite(&meta, error).await?;
+                    round.note(&meta, self.report_failed_rewrite(&meta, error)).await;
                     continue;
                 }
             };
@@ -177,12 +183,13 @@ impl Engine {
             let dropped =
                 Arc::new(DroppedRows { tenant: tenant.clone(), rules: due, is_legacy, declared, names });
             let dropped = pinned.overlapping(meta.min_ns, meta.max_ns).exempt_from(dropped);
-            rewritten += usize::from(self.rewrite_rows(&meta, dropped, downsampled, mode).await?);
+            let result = self.rewrite_rows(&meta, dropped, downsampled, mode).await;
+            rewritten += usize::from(round.note(&meta, result).await == Some(true));
             // A rewrite takes long enough for somebody to pin rows of the next block.
             let Some(current) = self.pinned_rows(tenant, now_ns).await else { break };
             pinned = current;
         }
-        Ok(rewritten)
+        rewritten
     }
 
     /// Returns [`DroppedRows::declared`] and [`DroppedRows::names`] for a block. `declared` caches the declared types for the
@@ -208,10 +215,10 @@ impl Engine {
         Ok((declared, self.pool.run(names).await?))
     }
 
-    /// Logs that a block stays as it is. Returns the error instead if other blocks would fail, too.
-    async fn report_failed_rewrite(&self, meta: &Arc<BlockMeta>, error: base::Error) -> Result<()> {
+    /// Logs that a block stays as it is. Returns the error instead if it may pass.
+    fn report_failed_rewrite(&self, meta: &BlockMeta, error: base::Error) -> Result<()> {
         if matches!(error.kind(), ErrorKind::Cancelled | ErrorKind::Unavailable) {
-            return self.refused_block(&error, std::slice::from_ref(meta)).await.map(drop).ok_or(error);
+            return Err(error);
         }
         tracing::error!(tenant = %meta.tenant, block = meta.name, %error, "cannot downsample a block; will try again");
         self.metrics.compaction_failures.inc();
@@ -234,7 +241,7 @@ impl Engine {
             match self.try_rewrite_rows(meta, dropped, downsampled, mode).await {
                 Ok(is_rewritten) => Ok(is_rewritten),
                 Err(MergeError::Input(_, error) | MergeError::Other(error)) => {
-                    self.report_failed_rewrite(meta, error).await.map(|()| false)
+                    self.report_failed_rewrite(meta, error).map(|()| false)
                 }
             }
         })

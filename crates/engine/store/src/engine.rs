@@ -1,8 +1,7 @@
 //! State that all parts of a store share, and its life cycle.
 
 use crate::aggregation_state::AggregationState;
-use crate::catalogue::Catalogue;
-use crate::catalogue::{PartPolicy, PeerCatalogue};
+use crate::catalogue::{Catalogue, PeerCatalogue};
 use crate::follow::Followers;
 use crate::loaded_indexes::KeyIndexes;
 use crate::log_copies::CopyLog;
@@ -160,13 +159,6 @@ impl Engine {
         let EngineParts { signal, shared, wal, writer, copies } = parts;
         let metrics = Metrics::new(&shared.registry, signal);
         metrics.show_wal_as_loki(wal.metrics());
-        let (maintains, gate) = (shared.maintains.clone(), shared.bucket.clone());
-        let policy = PartPolicy {
-            all_read_parts: Some(Arc::new(move || gate.may_write(bucket::StoredFormat::CatalogueParts))),
-            maintains: Arc::new(move || maintains(signal)),
-            cache_bytes: shared.memory.query_bytes / 4,
-            ..PartPolicy::default()
-        };
         Self {
             flush_bytes: if signal.has_floats() {
                 shared.memory.sample_flush_bytes
@@ -176,7 +168,7 @@ impl Engine {
             retention_schedule: tokio::sync::Mutex::default(),
             trimmed_blocks: Mutex::default(),
             catalogue: Catalogue::new(shared.bucket.clone(), signal, writer, shared.clock.clone())
-                .with_policy(policy),
+                .with_policy(shared.part_policy_of(signal)),
             peer_catalogue: PeerCatalogue::default(),
             lost_blocks: Arc::new(LostBlockList::new(metrics.damaged_reads.clone())),
             key_indexes: KeyIndexes::default(),

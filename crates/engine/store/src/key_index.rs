@@ -2,17 +2,19 @@
 //!
 //! ```text
 //! keys/logs/TENANT/manifests/MIN_MAX_HASH.manifest   the blocks and the parts of an index
+//! keys/logs/TENANT/manifests/TIME_HASH.coverage      the parts of a large catalogue whose blocks are all in indexes
 //! keys/logs/TENANT/parts/HASH.keys                   the entries of a range of keys
 //! keys/logs/TENANT/labels/MIN_MAX_HASH.labels        the names and values of the labels in an index
 //! ```
 //!
-//! Each process stores the keys of the blocks that it writes ([`emit`]). One process merges these indexes, and reads the blocks
-//! that are in none ([`maintain`]).
+//! Each process stores the keys of the blocks that it writes ([`emit`]). The owner of a tenant merges these indexes, and the owner of
+//! a day reads its blocks that are in none ([`maintain`]).
 //!
 //! Indexes are made of blocks and can be made again. The catalogue does not know them. A block is left out of a query only if an index
 //! lists its name and lacks a key that each matching row has. Whatever else happens, the block is read.
 
 mod build;
+mod coverage;
 mod emit;
 mod find;
 mod labels;
@@ -131,7 +133,7 @@ impl Engine {
 
     async fn list_key_indexes(&self, tenant: &Tenant) -> Result<IndexSet> {
         let listed = self.bucket.list(&manifest_folder(self.signal, tenant)).await?;
-        let names = listed.into_iter().map(|object| object.name).filter(|name| name.ends_with(".manifest"));
+        let names = listed.into_iter().map(|object| object.name);
         Ok(self.key_indexes.of(tenant).set_listing(names.collect(), self.clock.now_ns()))
     }
 

@@ -115,14 +115,16 @@ impl Engine {
         Box::pin(async move {
             let mut finished = self.aggregation.finished.lock().await;
             let has_rules = |tenant: &&Tenant| {
-                self.signal.has_floats() && !(self.limits)(tenant).label_aggregation.is_empty()
+                self.signal.has_floats()
+                    && !(self.limits)(tenant).label_aggregation.is_empty()
+                    && self.owns_tenant(tenant, mode)
             };
             let tenants: Vec<Tenant> = self.catalogue.state().tenants().filter(has_rules).cloned().collect();
             finished.retain(|tenant, _| tenants.contains(tenant));
             let (began, mut replaced) = (Instant::now(), 0);
             for tenant in &tenants {
                 let Some(conditions) = self.aggregation_conditions(tenant, now_ns).await else { continue };
-                let blocks = self.catalogue.state().blocks(tenant, TimeRange::ALL);
+                let Some(blocks) = self.blocks_to_aggregate(tenant, TimeRange::ALL).await else { continue };
                 let mut days = BTreeSet::new();
                 blocks
                     .iter()
@@ -134,7 +136,7 @@ impl Engine {
                     if conditions.rules.selectors().len() == 0 || began.elapsed() > ROUND_TIME {
                         break;
                     }
-                    let blocks = self.catalogue.state().blocks(tenant, day.range());
+                    let Some(blocks) = self.blocks_to_aggregate(tenant, day.range()).await else { break };
                     let hash = conditions.hash(&blocks);
                     // An import of old data should end first.
                     let settled_ns = now_ns.saturating_sub(self.config.compactor.compaction_interval.ns());
@@ -164,6 +166,12 @@ impl Engine {
             }
             replaced
         })
+    }
+
+    /// Returns the blocks in `range`, or logs why the tenant has to wait.
+    async fn blocks_to_aggregate(&self, tenant: &Tenant, range: TimeRange) -> Option<Vec<Arc<BlockMeta>>> {
+        let blocks = self.catalogue.blocks(tenant, range).await;
+        blocks.inspect_err(|error| tracing::warn!(%tenant, %error, "label aggregation is waiting")).ok()
     }
 
     /// Returns the current conditions, or logs why the tenant has to wait.
@@ -200,7 +208,7 @@ impl Engine {
         while let Some(shard @ (number, count)) = shards.pop() {
             // Held during compaction as well, so that only one store at a time needs the memory for it.
             let _turn = self.unmergeable_blocks.lock().await;
-            let state = self.catalogue.state();
+            let state = self.catalogue.state_of(tenant, TimeRange::ALL).await?;
             let interval_ns = |meta: &Arc<BlockMeta>| Some(meta.downsampled?.interval_ns);
             let longest_ns = state.blocks(tenant, day.range()).iter().filter_map(interval_ns).max();
             let range = day.read_range(longest_ns.unwrap_or(0));

@@ -33,6 +33,8 @@
 //!
 //! **Label aggregation** (`Engine::aggregate_labels`). Replaces old series of metrics by their sums.
 //!
+//! In a cluster, the compactors divide this maintenance (`Division`), and each works through its days in rounds (`Engine::round`).
+//!
 //! # Crash safety
 //!
 //! Acknowledged rows are in the WAL until the catalogue lists the blocks that contain them. Each step can be
@@ -57,6 +59,7 @@ mod decimals;
 mod deletion;
 pub mod disk_id;
 mod disk_space;
+mod division;
 mod downsampling;
 mod engine;
 mod flush;
@@ -101,16 +104,17 @@ mod writer_name;
 pub use aggregation::MetricType;
 pub use aggregation_state::{PolicyLabels, ReadMetricTypes};
 pub use background::rewriting_interval;
-pub use compact::{CompactionMode, CompactionStats};
+pub use compact::{CompactionMode, CompactionStats, MaintenanceShare};
 pub use copy_blocks::{
     BlockBackup, BlockCopy, BlockRestore, Conflict, CopyStats, LeftOutRows, LiveBlocks, RestoreOutcome,
     SamplingMarks, StoredForm, TracedRow, block_names_text, folder_bucket, read_block_list, write_block_list,
 };
 pub use disk_space::{Disk, DiskKind};
+pub use division::{Division, Rank};
 pub use engine::Phase;
 pub use import_blocks::import_blocks;
 pub use log_files::LogFiles;
-pub use resources::{Maintains, SharedResources};
+pub use resources::SharedResources;
 pub use retention::RetentionStats;
 pub use retention::preview::{ExpiredRows, expired_rows};
 pub use retention_rules::SelectorParser;

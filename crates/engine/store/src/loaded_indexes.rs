@@ -4,18 +4,18 @@ mod pending;
 
 pub use pending::{BlockIndex, HOLD_NS, PendingIndexes};
 
-use crate::catalogue::{Day, ListedBlock, TenantBlocks};
+use crate::catalogue::{Day, ListedBlock, NameHash, TenantBlocks};
 use base::ErrorKind;
 use base::unit::HOUR_NS;
 use hashbrown::{HashMap, HashTable};
-use index::keys::{Manifest, PartMeta};
+use index::keys::{Coverage, Manifest, PartMeta};
 use model::{Signal, Tenant, TimeRange};
 use parking_lot::Mutex;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicI64};
 use std::sync::{Arc, Weak};
 use tokio::sync::OnceCell;
-use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
+use xxhash_rust::xxh3::xxh3_128;
 
 /// A manifest with more blocks than this leaves the memory when it was not used for [`UNUSED_MANIFEST_NS`].
 const KEPT_BLOCKS_MAX: usize = 4096;
@@ -61,6 +61,8 @@ pub type IndexSet = Arc<[Arc<ListedIndex>]>;
 pub struct TenantIndexes {
     /// The indexes, and the time at which they were listed.
     pub listed: Mutex<Option<(IndexSet, i64)>>,
+    /// The newest coverage in the last listing.
+    pub coverage: Mutex<Option<Arc<ListedCoverage>>>,
     /// Held while they are listed for queries.
     pub refreshing: Arc<tokio::sync::Mutex<()>>,
     /// Set when the last lookup has found many full blocks in no index.
@@ -71,6 +73,12 @@ pub struct TenantIndexes {
     pub is_busy: AtomicBool,
     /// Blocks that are in no index, by the folder of their day.
     unindexed: Mutex<HashMap<Arc<str>, Arc<UnindexedBlocks>>>,
+}
+
+/// A coverage of which the name is known. It is read when a query needs it.
+pub struct ListedCoverage {
+    pub name: String,
+    pub content: OnceCell<Coverage>,
 }
 
 /// Blocks of one state of a day that some indexes lack.
@@ -131,7 +139,7 @@ pub struct KeyIndex {
 impl KeyIndex {
     pub fn new(name: String, manifest: Manifest) -> Self {
         let blocks = || (0u32..).zip(&manifest.blocks);
-        let hash = |number: &u32| xxh3_64(manifest.blocks[*number as usize].name.as_bytes());
+        let hash = |number: &u32| NameHash::of(&manifest.blocks[*number as usize].name.text()).0;
         let mut numbers = HashTable::with_capacity(manifest.blocks.len());
         for (number, _) in blocks() {
             numbers.insert_unique(hash(&number), number, hash);
@@ -156,8 +164,8 @@ impl KeyIndex {
     }
 
     /// A new index in `folder`, and the stored form of its manifest.
-    pub fn encode(folder: &str, manifest: Manifest) -> (Self, Vec<u8>) {
-        let (bytes, mut index) = (manifest.encode(), Self::new(String::new(), manifest));
+    pub fn encode(folder: &str, manifest: Manifest, encode: fn(&Manifest) -> Vec<u8>) -> (Self, Vec<u8>) {
+        let (bytes, mut index) = (encode(&manifest), Self::new(String::new(), manifest));
         let (min_ns, max_ns) = index.times_ns;
         index.name = format!("{folder}/{min_ns}_{max_ns}_{:032x}.manifest", xxh3_128(&bytes));
         (index, bytes)
@@ -165,8 +173,14 @@ impl KeyIndex {
 
     /// Number of the block with this name, if the index has it.
     pub fn number_of(&self, block: &str) -> Option<u32> {
-        let is_it = |number: &u32| &*self.manifest.blocks[*number as usize].name == block;
-        self.numbers.find(xxh3_64(block.as_bytes()), is_it).copied()
+        let is_it = |number: &u32| self.manifest.blocks[*number as usize].name.is(block);
+        self.numbers.find(NameHash::of(block).0, is_it).copied()
+    }
+
+    /// Whether the index has the block whose name has this hash.
+    pub fn has(&self, name: NameHash) -> bool {
+        let is_it = |number: &u32| NameHash::of(&self.manifest.blocks[*number as usize].name.text()) == name;
+        self.numbers.find(name.0, is_it).is_some()
     }
 
     /// Like [`KeyIndex::number_of`], and faster for a block of another time.
@@ -183,7 +197,7 @@ impl KeyIndex {
 }
 
 /// Times of the oldest and of the newest row, if the name of a manifest has them.
-fn times_in_name(name: &str) -> Option<(i64, i64)> {
+pub fn times_in_name(name: &str) -> Option<(i64, i64)> {
     let (min_ns, rest) = name.rsplit_once('/')?.1.split_once('_')?;
     Some((min_ns.parse().ok()?, rest.split_once('_')?.0.parse().ok()?))
 }
@@ -193,9 +207,15 @@ fn time_span(times_ns: impl Iterator<Item = (i64, i64)>) -> (i64, i64) {
 }
 
 impl TenantIndexes {
-    /// Makes the manifests `names` the indexes. Those that were read stay in memory.
-    pub fn set_listing(&self, names: Vec<String>, now_ns: i64) -> IndexSet {
-        let mut listed = self.listed.lock();
+    /// Takes the manifests and the newest coverage among the objects `names`. Those that were read stay in memory.
+    pub fn set_listing(&self, mut names: Vec<String>, now_ns: i64) -> IndexSet {
+        let (mut listed, mut coverage) = (self.listed.lock(), self.coverage.lock());
+        let newest = names.iter().filter(|name| name.ends_with(".coverage")).max();
+        if newest != coverage.as_ref().map(|known| &known.name) {
+            *coverage =
+                newest.map(|name| Arc::new(ListedCoverage { name: name.clone(), content: OnceCell::new() }));
+        }
+        names.retain(|name| name.ends_with(".manifest"));
         let usable = listed
             .iter()
             .flat_map(|(set, _)| set.iter())

@@ -3,7 +3,7 @@
 //! stream.
 
 use base::metrics::{Counter, Gauge, Histogram, Metric, Registry, Series};
-use hashbrown::HashSet;
+use hashbrown::{HashMap, HashSet};
 use model::{Signal, Tenant};
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -23,6 +23,16 @@ static STREAMS_REFUSED: Metric = Metric::counter(
     "trefoil_store_refused_streams_total",
     "New streams that were rejected, by the selector that has used up the tenant's limit, if there is one.",
     &["signal", "tenant", "selector"],
+);
+static OWNED_DAYS: Metric = Metric::gauge(
+    "trefoil_store_maintained_days",
+    "Days whose blocks this process maintains, counted for each tenant.",
+    &["signal"],
+);
+static BACKLOG: Metric = Metric::gauge(
+    "trefoil_store_maintenance_backlog",
+    "Maintenance jobs of this process that are due, running or have failed.",
+    &["signal", "work"],
 );
 static RUNS: Metric = Metric::gauge("trefoil_store_runs", "Runs of rows in memory.", &["signal"]);
 static FLUSHING: Metric =
@@ -308,6 +318,10 @@ pub struct Metrics {
     signal: Signal,
     /// Selectors that the counter of rejected streams has.
     selectors: Arc<Mutex<HashSet<String>>>,
+    /// Backlog of each kind of maintenance that has had a round.
+    backlogs: Arc<Mutex<HashMap<&'static str, Gauge>>>,
+    /// Days that this process maintains.
+    pub owned_days: Gauge,
     pub memory_runs: Gauge,
     /// Tenants that are being flushed.
     pub flush_queue: Gauge,
@@ -383,6 +397,8 @@ impl Metrics {
             registry: registry.clone(),
             signal,
             selectors: Arc::default(),
+            backlogs: Arc::default(),
+            owned_days: gauge(&OWNED_DAYS),
             memory_runs: gauge(&RUNS),
             flush_queue: gauge(&FLUSHING),
             flush_failures: counter(&FLUSH_FAILURES),
@@ -437,6 +453,17 @@ impl Metrics {
         if self.signal.has_loki_metrics() {
             self.registry.add_alias(metric, values, series);
         }
+    }
+
+    /// The backlog of one kind of maintenance.
+    pub fn backlog(&self, work: &'static str) -> Gauge {
+        let register = || self.registry.gauge(&BACKLOG, &[self.signal.name(), work]);
+        self.backlogs.lock().entry(work).or_insert_with(register).clone()
+    }
+
+    /// The backlogs of all kinds of maintenance.
+    pub fn backlogs(&self) -> Vec<Gauge> {
+        self.backlogs.lock().values().cloned().collect()
     }
 
     /// Metrics of `tenant`.

@@ -2,6 +2,8 @@
 
 use crate::block_cache::BlockCache;
 use crate::block_disk::BlockDisk;
+use crate::catalogue::PartPolicy;
+use crate::division::{Division, Rank};
 use crate::head::HeadBudget;
 use crate::result_cache::ResultCache;
 use crate::retention_rules::SelectorParser;
@@ -10,7 +12,7 @@ use base::{ByteBudget, Clock, Error, Pool};
 use bucket::Bucket;
 use config::{Config, MemoryPlan};
 use hashbrown::HashSet;
-use model::{ReadPins, Signal, TenantLimits};
+use model::{ReadPins, Signal, Tenant, TenantLimits};
 use std::sync::Arc;
 use tokio::sync::{Mutex, Semaphore};
 
@@ -60,15 +62,13 @@ pub struct SharedResources {
     pub(crate) parse_selector: SelectorParser,
     /// Pins, whose rows only delete requests remove.
     pub(crate) pins: Option<Arc<dyn ReadPins>>,
-    /// Signals whose blocks this process compacts and deletes.
-    pub(crate) maintains: Maintains,
+    /// Tells which blocks this process compacts and deletes.
+    pub(crate) division: Division,
+    /// Sizes at which a catalogue is stored in parts.
+    pub(crate) part_policy: PartPolicy,
     /// Whether other nodes get copies of the records in the write-ahead logs.
     pub(crate) is_copied: bool,
 }
-
-/// Whether this process compacts and deletes the blocks of a signal. Of several processes over one bucket,
-/// one should.
-pub type Maintains = Arc<dyn Fn(Signal) -> bool + Send + Sync>;
 
 impl SharedResources {
     /// Creates budgets and caches with the sizes in `config`.
@@ -92,6 +92,7 @@ impl SharedResources {
         Self {
             config,
             memory,
+            division: Division::alone(bucket.clone()),
             bucket,
             block_disk,
             limits,
@@ -109,7 +110,7 @@ impl SharedResources {
                 Err(Error::bug(format!("this store cannot parse the selector {selector}")))
             },
             pins: None,
-            maintains: Arc::new(|_| true),
+            part_policy: PartPolicy::default(),
             is_copied: false,
         }
     }
@@ -129,8 +130,31 @@ impl SharedResources {
 
     /// Sets which blocks this process compacts and deletes. Without it, it is all of them.
     #[must_use]
-    pub fn with_maintenance(self, maintains: Maintains) -> Self {
-        Self { maintains, ..self }
+    pub fn with_division(self, division: Division) -> Self {
+        Self { division, ..self }
+    }
+
+    /// The policy for the catalogue of `signal`.
+    pub(crate) fn part_policy_of(&self, signal: Signal) -> PartPolicy {
+        let (bucket, limits, division) = (self.bucket.clone(), self.limits.clone(), self.division.clone());
+        let (for_leading, for_sharing) = (division.clone(), division.clone());
+        let held_days = move |tenant: &Tenant| {
+            // Label aggregation goes through all days of a tenant in each round.
+            let is_aggregated = signal.has_floats() && !limits(tenant).label_aggregation.is_empty();
+            if is_aggregated && division.owns_tenant(signal, tenant) {
+                Some(Rank::ALONE)
+            } else {
+                division.rank(signal, tenant)
+            }
+        };
+        PartPolicy {
+            all_read_parts: Some(Arc::new(move || bucket.may_write(bucket::StoredFormat::CatalogueParts))),
+            leads: Arc::new(move || for_leading.leads(signal)),
+            shares_maintenance: Arc::new(move || for_sharing.shares(signal)),
+            held_days: Arc::new(held_days),
+            cache_bytes: self.memory.query_bytes / 4,
+            ..self.part_policy.clone()
+        }
     }
 
     /// Tells that other nodes get copies of the records in the write-ahead logs.

@@ -11,13 +11,14 @@ mod streams;
 mod tenant_rules;
 
 use crate::block::BlockMeta;
-use crate::catalogue::{Change, State, Tombstone};
+use crate::catalogue::{Change, Tombstone};
+use crate::compact::CompactionMode;
 use crate::engine::Engine;
 use crate::sync_points::SyncPoint;
 use base::Result;
 use base::unit::{DAY_NS, Period};
 use config::Config;
-use model::{BoxFuture, PerSignal, PinnedRows, Signal, Tenant, TimeRange};
+use model::{BoxFuture, PerSignal, PinnedRows, Signal, Tenant};
 use pinned::PinReader;
 use std::sync::Arc;
 use tenant_rules::RulesByTenant;
@@ -68,25 +69,21 @@ fn beyond_size(mut blocks: Vec<Arc<BlockMeta>>, size_max: u64) -> ExpiredBlocks 
     expired
 }
 
-/// Blocks that are beyond their period at `now_ns` or beyond the size limit of `signal`.
+/// Most bytes of all blocks of `signal`; 0 for no limit.
+fn size_max(config: &Config, signal: Signal) -> u64 {
+    PerSignal::from(config.compactor.retention_sizes())[signal].0
+}
+
+/// Those of `blocks` that are beyond their period at `now_ns`, or beyond `size_max`.
 fn expired_blocks(
-    state: &State,
+    blocks: Vec<Arc<BlockMeta>>,
     rules_by_tenant: &mut RulesByTenant<'_>,
-    (config, signal): (&Config, Signal),
+    size_max: u64,
     now_ns: i64,
 ) -> ExpiredBlocks {
-    let (mut beyond_period, mut kept) = (Vec::new(), Vec::new());
-    for tenant in state.tenants() {
-        let rules = rules_by_tenant.get(tenant);
-        for meta in state.blocks(tenant, TimeRange::ALL) {
-            if rules.as_ref().is_some_and(|rules| rules.has_expired(&meta, now_ns)) {
-                beyond_period.push(meta);
-            } else {
-                kept.push(meta);
-            }
-        }
-    }
-    let size_max = PerSignal::from(config.compactor.retention_sizes())[signal].0;
+    let (beyond_period, kept): (Vec<_>, Vec<_>) = blocks.into_iter().partition(|meta| {
+        rules_by_tenant.get(&meta.tenant).is_some_and(|rules| rules.has_expired(meta, now_ns))
+    });
     let mut expired = if size_max > 0 { beyond_size(kept, size_max) } else { ExpiredBlocks::default() };
     expired.whole.extend(beyond_period);
     expired.whole.sort_by(|a, b| a.tenant.cmp(&b.tenant));
@@ -116,17 +113,21 @@ impl Engine {
         pinned.ok()
     }
 
-    /// Blocks that are beyond their period at `now_ns` or beyond the size limit.
-    fn expired_blocks(&self, now_ns: i64) -> ExpiredBlocks {
-        expired_blocks(
-            &self.catalogue.state(),
-            &mut self.retention_rules(),
-            (&self.config, self.signal),
-            now_ns,
-        )
+    /// Own blocks that are beyond their period at `now_ns` or beyond the size limit.
+    async fn expired_blocks(&self, now_ns: i64, mode: CompactionMode) -> Result<ExpiredBlocks> {
+        let size_max = size_max(&self.config, self.signal);
+        // The size limit applies to the blocks of all owners together.
+        let blocks = match size_max {
+            0 => self.own_blocks(mode).await?,
+            _ => self.catalogue.complete_state().await?.all_blocks().cloned().collect(),
+        };
+        let mut expired = expired_blocks(blocks, &mut self.retention_rules(), size_max, now_ns);
+        expired.whole.retain(|meta| self.owns_block(meta, mode));
+        expired.cut.retain(|(meta, _)| self.owns_block(meta, mode));
+        Ok(expired)
     }
 
-    /// Removes blocks that are beyond their retention period at `now_ns`, then deletes objects that were
+    /// Removes own blocks that are beyond their retention period at `now_ns`. The leader then deletes the objects that were
     /// removed long enough ago.
     ///
     /// # Errors
@@ -134,7 +135,7 @@ impl Engine {
     pub fn retain(&self, now_ns: i64) -> BoxFuture<'_, Result<RetentionStats>> {
         Box::pin(async move {
             let (mut removed, mut pins) = (Vec::new(), PinReader::new(self, now_ns));
-            for meta in self.expired_blocks(now_ns).whole {
+            for meta in self.expired_blocks(now_ns, CompactionMode::Background).await?.whole {
                 if pins.is_unpinned(&meta).await {
                     removed.push(Tombstone {
                         tenant: meta.tenant.clone(),
@@ -151,7 +152,9 @@ impl Engine {
                 );
                 self.remove_blocks(removed).await?;
             }
-            done.deleted = self.delete_removed(now_ns).await?;
+            if self.division.leads(self.signal) {
+                done.deleted = self.delete_removed(now_ns).await?;
+            }
             Ok(done)
         })
     }

@@ -262,25 +262,14 @@ fn is_expired(period: Period, row_ns: i64, now_ns: i64) -> bool {
     period.ns() > 0 && now_ns >= expiry_ns(period, row_ns)
 }
 
-/// Times at which the blocks of each tenant have to be looked at again. So each block is opened only when one of
-/// its streams has expired.
-#[derive(Debug, Default)]
-pub struct RetentionSchedule(pub HashMap<Tenant, TenantSchedule>);
+/// The next expiry in each block that was opened, by its name.
+pub type RetentionSchedule = HashMap<String, NextExpiry>;
 
-/// Times at which the blocks of one tenant have to be looked at again.
+/// Time at which a block has to be looked at again, unless its rules change.
 #[derive(Debug)]
-pub struct TenantSchedule {
-    /// Rules that the times were computed with.
+pub struct NextExpiry {
     pub rules: Arc<RetentionRules>,
-    /// Times by the names of the blocks that were opened.
-    pub due_ns: HashMap<String, i64>,
-}
-
-impl TenantSchedule {
-    /// A schedule without blocks.
-    pub fn new(rules: Arc<RetentionRules>) -> Self {
-        Self { rules, due_ns: HashMap::new() }
-    }
+    pub at_ns: i64,
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Public interface of a store: opening, shutdown, and the traits of `model` that it implements.
 
 use crate::background;
-use crate::compact::{CompactionMode, CompactionStats};
+use crate::compact::{CompactionMode, CompactionStats, MaintenanceShare};
 use crate::copy_blocks::{folder_bucket, snapshot_blocks};
 use crate::engine::{Engine, EngineParts, Phase};
 use crate::flush::FlushReason;
@@ -130,7 +130,14 @@ impl Store {
     /// `None` until the catalogue has been read from the bucket.
     pub fn receive_times_ns(&self) -> Option<Vec<i64>> {
         let catalogue = &self.engine.catalogue;
-        catalogue.is_read().then(|| catalogue.state().all_blocks().map(|meta| meta.received_max_ns).collect())
+        catalogue
+            .is_read()
+            .then(|| catalogue.state().known_blocks().map(|meta| meta.received_max_ns).collect())
+    }
+
+    /// The share of this process in the maintenance of the blocks.
+    pub fn maintenance_share(&self) -> MaintenanceShare {
+        self.engine.measure_share()
     }
 
     /// Free space and speed of the disk of the write-ahead log.
@@ -176,7 +183,6 @@ impl Store {
     pub fn retain(&self, now_ns: i64) -> BoxFuture<'_, Result<RetentionStats>> {
         Box::pin(async move {
             self.engine.check_ready()?;
-            self.engine.catalogue.complete_state().await?;
             let rewritten = self.engine.drop_expired_rows(now_ns, CompactionMode::Forced).await?;
             let streams = self.engine.drop_expired_streams(now_ns, CompactionMode::Forced).await?;
             let blocks = self.engine.retain(now_ns).await?;
@@ -193,7 +199,6 @@ impl Store {
     pub fn compact_now(&self) -> BoxFuture<'_, Result<CompactionStats>> {
         Box::pin(async move {
             self.engine.check_ready()?;
-            self.engine.catalogue.complete_state().await?;
             let stats = self.engine.compact(CompactionMode::Forced).await?;
             self.engine.encode_old_blocks(CompactionMode::Forced, &mut hashbrown::HashSet::new()).await?;
             self.engine.maintain_key_indexes(CompactionMode::Forced).await?;

@@ -1,6 +1,7 @@
 //! Failures of the background work of a store, and the lasting warnings about them.
 
 use crate::block::BlockMeta;
+use crate::compact::MergeError;
 use crate::engine::Engine;
 use base::{Error, ErrorKind, Result, Warning};
 use std::sync::Arc;
@@ -20,6 +21,25 @@ impl Engine {
     pub fn give_up_on_block(&self) {
         self.metrics.compaction_failures.inc();
         self.registry.warnings().set(&STUCK_BLOCK, self.signal.name(), true);
+    }
+
+    /// Gives up some work on a block after `error`. `work` completes "cannot …".
+    ///
+    /// # Errors
+    /// The cause of `error` if it may pass, so that the next round tries again.
+    pub fn give_up_unless_passing(&self, work: &str, meta: &BlockMeta, error: MergeError) -> Result<()> {
+        match error {
+            MergeError::Other(error)
+                if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Cancelled) =>
+            {
+                Err(error)
+            }
+            MergeError::Input(_, error) | MergeError::Other(error) => {
+                tracing::error!(tenant = %meta.tenant, block = meta.name, %error, "cannot {work}; it stays as it is until the next start");
+                self.give_up_on_block();
+                Ok(())
+            }
+        }
     }
 
     /// The one of `blocks` that has caused `error`, because the working bucket refuses to read it, as it does for an archived object.

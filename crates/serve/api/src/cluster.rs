@@ -124,6 +124,25 @@ pub trait Cluster: Send + Sync {
     fn disks(&self) -> BoxFuture<'_, ClusterDisks> {
         Box::pin(std::future::ready(ClusterDisks::default()))
     }
+
+    /// Asks all nodes for their shares in the maintenance of blocks.
+    fn maintenance(&self) -> BoxFuture<'_, Vec<MaintenanceReport>> {
+        Box::pin(std::future::ready(Vec::new()))
+    }
+}
+
+/// The share of one node in the maintenance of one signal.
+#[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
+pub struct MaintenanceReport {
+    pub node: String,
+    pub signal: String,
+    /// Whether it does the work that concerns the whole signal.
+    #[serde(rename = "leader")]
+    pub is_leader: bool,
+    /// Number of days that it owns, counted for each tenant.
+    pub days: usize,
+    /// Number of jobs that are due, running or have failed.
+    pub backlog: usize,
 }
 
 /// The disks of all nodes.

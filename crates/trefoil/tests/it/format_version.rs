@@ -77,11 +77,11 @@ async fn a_single_server_waits_for_a_day_of_running() {
     server.step_clock(30 * 24 * 3_600_000_000_000);
     clock.advance_in_steps(11 * HOUR, HOUR).await;
     let format = format_of(&server).await;
-    assert_eq!((&format["version"], &format["newest"]), (&json!(1), &json!(3)));
+    assert_eq!((&format["version"], &format["newest"]), (&json!(1), &json!(4)));
     assert!((3000..=3720).contains(&format["rises_in_seconds"].as_i64().unwrap()), "{format}");
     server.step_clock(-30 * 24 * 3_600_000_000_000);
     clock.advance_in_steps(2 * HOUR, HOUR).await;
-    wait_for_value("the version", 3.0, async || server.metric("trefoil_format_version", "in_force").await)
+    wait_for_value("the version", 4.0, async || server.metric("trefoil_format_version", "in_force").await)
         .await;
     assert_new_formats_work(&server).await;
 }
@@ -90,7 +90,7 @@ async fn a_single_server_waits_for_a_day_of_running() {
 async fn new_installations_and_those_without_a_stored_version_have_all_formats_at_once() {
     let (_clock, mut server) = (TestClock::start(), server_with_pins());
     server.start().await;
-    assert_eq!(format_of(&server).await["version"], 3);
+    assert_eq!(format_of(&server).await["version"], 4);
     server.terminate().await;
     fs::remove_dir_all(server.data().join("bucket/cluster/format")).unwrap();
     fs::remove_file(server.data().join("format-version")).unwrap();
@@ -100,7 +100,7 @@ async fn new_installations_and_those_without_a_stored_version_have_all_formats_a
 
     fs::write(server.data().join("bucket/cluster/format/0000000099"), "").unwrap();
     let log = server.refusal().await;
-    assert!(log.contains("has format version 99") && log.contains("reads only up to version 3"), "{log}");
+    assert!(log.contains("has format version 99") && log.contains("reads only up to version 4"), "{log}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -113,10 +113,10 @@ async fn the_command_raises_the_version_of_all_nodes_and_of_later_backups() {
     a.start().await;
     b.start().await;
     let status = run_on(&b, &["cluster", "status", "--wait"]);
-    assert!(status.contains("format version 1: it rises to 3 in "), "{status}");
+    assert!(status.contains("format version 1: it rises to 4 in "), "{status}");
     assert!(status.contains(&format!("  b runs {} (commit ", env!("CARGO_PKG_VERSION"))), "{status}");
 
-    assert!(run_on(&b, &RAISE).contains("has format version 3"));
+    assert!(run_on(&b, &RAISE).contains("has format version 4"));
     wait_for("the other node accepts a mask", async || add_mask(&a, "passwords").await.0 < 300).await;
     a.push_as("a", "line").await;
     a.flush().await;
@@ -177,7 +177,7 @@ async fn earlier_releases_are_admitted_while_they_read_the_version() {
         assert!(!wait_for("the old node ends", async || process.exit_status()).await.success());
         let log = fs::read_to_string(old.dir().join("earlier.log")).unwrap();
         let refusal = format!(
-            r#"has format version 3, but the release of node "old" reads only up to version {version}"#
+            r#"has format version 4, but the release of node "old" reads only up to version {version}"#
         );
         assert!(log.contains(&refusal), "{log}");
     }

@@ -24,6 +24,7 @@ mod cluster;
 mod cluster_alerts;
 mod cluster_deletes;
 mod command_line;
+mod compactors;
 mod crash;
 mod dashboard_limits;
 mod deletes;

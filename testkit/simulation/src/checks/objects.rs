@@ -2,7 +2,7 @@
 
 use crate::client::{Client, Request, text};
 use crate::configuration::TEAM_TENANT;
-use crate::history::{END, FAULTS_END, FaultKind, MINUTE, NodeId, Second, WARM_UP};
+use crate::history::{END, FAULTS_END, MINUTE, NodeId, Second, WARM_UP};
 use crate::pushes;
 use crate::world::{Check, World};
 use hyper::StatusCode;
@@ -109,10 +109,7 @@ async fn check(client: &Client, node: NodeId, object: &Object) {
         _ if history.may_have_lost_data(world.now()) => return,
         _ => return world.fail(Check::Unavailable, format!("cannot read the {kind:?} {name}; {answer}")),
     };
-    // An object that the bucket loses is only on the disks.
-    let may_be_lost = history.faults.iter().any(|fault| matches!(fault.kind, FaultKind::LostObjects { .. }))
-        && history.faults.iter().any(|fault| fault.loses_disk());
-    if exists != object.exists && !may_be_lost {
+    if exists != object.exists && !history.may_lose_objects() {
         let change = if object.exists { "creation" } else { "deletion" };
         world.fail(
             Check::LostChange,

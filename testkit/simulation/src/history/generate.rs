@@ -67,6 +67,9 @@ impl History {
         }
         history.faults.sort_by_key(|fault| fault.time.start);
         history.settings.reads_recorded = chance(random, 35);
+        // A delete request flushes all rows, so some histories must do without one.
+        let maintenance_percent = if history.is_cluster() { 70 } else { 30 };
+        history.workloads.extend(chance(random, maintenance_percent).then_some(Workload::Maintenance));
         history
     }
 
@@ -184,7 +187,7 @@ fn nodes(random: &mut Rng) -> Vec<Node> {
     let count = if chance(random, 27) { pick(random, &[3, 3, 3, 3, 4, 5]) } else { 1 };
     let (role_percent, rule_file_percent) =
         (pick(random, &[100, 100, 60]), pick(random, &[100, 100, 100, 100, 60]));
-    let scrape_percent = pick(random, &[0, 0, 0, 100]);
+    let scrape_percent = pick(random, &[0, 100, 100, 100]);
     let node = |_| Node {
         roles: Role::ALL.into_iter().filter(|_| chance(random, role_percent)).collect(),
         has_rule_file: chance(random, rule_file_percent),

@@ -9,6 +9,12 @@ const FAILOVER_S: Second = MINUTE;
 const SETTLING_S: Second = 3 * MINUTE;
 
 impl History {
+    /// Whether both the bucket and a disk lose content. An object that the bucket loses is only on the disks.
+    pub fn may_lose_objects(&self) -> bool {
+        self.faults.iter().any(|fault| matches!(fault.kind, FaultKind::LostObjects { .. }))
+            && self.faults.iter().any(|fault| fault.loses_disk())
+    }
+
     /// Whether pushes and queries must succeed during all of `time`.
     pub fn must_serve(&self, time: Range<Second>) -> bool {
         self.tolerates(time.start.saturating_sub(FAILOVER_S)..time.end, |_| true)

@@ -1,12 +1,16 @@
 //! The cluster for the HTTP API: ring pages, and requests that another member answers.
 
-use super::disk_peers::{DiskPeers, DiskReports};
+use super::disk_peers::DiskReports;
+use super::peer_reports::PeerReports;
 use super::{ClusterNode, ClusterTime, Network};
 use crate::alerting_switch::AlertingSwitch;
 use crate::older_blocks::MissingRows;
 use crate::sources::Sources;
 use crate::stores::Stores;
-use api::cluster::{Cluster, ClusterHealth, JoinAddressInfo, MemberInfo, Request, Response, no_member};
+use api::cluster::{
+    Cluster, ClusterDisks, ClusterHealth, DiskReport, JoinAddressInfo, MaintenanceReport, MemberInfo,
+    Request, Response, no_member,
+};
 use api::format_version::{FormatInfo, NodeRelease};
 use bucket::{Bucket, StoredFormat};
 use cluster::Members;
@@ -38,7 +42,8 @@ pub struct HttpCluster {
     network: Option<(Forwarder, Arc<Gossip>)>,
     presence: Option<Arc<Presence>>,
     time: ClusterTime,
-    disks: DiskPeers,
+    disks: PeerReports<DiskReport>,
+    maintenance: PeerReports<MaintenanceReport>,
     alerting: AlertingSwitch,
     warnings: base::Warnings,
 }
@@ -52,6 +57,7 @@ impl HttpCluster {
         disks: Arc<DiskReports>,
     ) -> Self {
         let connect = |network: &Network| (Forwarder::new(network.security.clone()), network.gossip.clone());
+        let (own_stores, own_name) = (stores.clone(), node.members.own().name.clone());
         Self {
             stores,
             bucket: node.disks.bucket().clone(),
@@ -65,7 +71,10 @@ impl HttpCluster {
             network: node.network.as_ref().map(connect),
             presence: node.presence.clone(),
             time,
-            disks: DiskPeers::new(node, disks),
+            disks: PeerReports::new(node, "disk_space", move || disks.get()),
+            maintenance: PeerReports::new(node, "maintenance", move || {
+                own_stores.maintenance_reports(&own_name)
+            }),
             alerting: node.alerting,
             warnings: node.warnings.clone(),
         }
@@ -269,8 +278,16 @@ impl Cluster for HttpCluster {
         })
     }
 
-    fn disks(&self) -> BoxFuture<'_, api::cluster::ClusterDisks> {
-        Box::pin(self.disks.disks())
+    fn disks(&self) -> BoxFuture<'_, ClusterDisks> {
+        Box::pin(async move {
+            let (mut disks, unanswered) = self.disks.collect().await;
+            disks.sort_by(|a, b| a.node.cmp(&b.node));
+            ClusterDisks { disks, unanswered }
+        })
+    }
+
+    fn maintenance(&self) -> BoxFuture<'_, Vec<MaintenanceReport>> {
+        Box::pin(async move { self.maintenance.collect().await.0 })
     }
 
     fn confirm_time(&self, time_ns: i64) -> BoxFuture<'_, Vec<api::cluster::TimeConfirmation>> {

@@ -12,12 +12,15 @@ const INTERVAL: Duration = Duration::from_secs(10);
 /// Time between two searches in memory for requests that the holders of derived state lack.
 const DERIVED_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Whether this process deletes the rows that a tenant has of a signal. Of several processes over one bucket, one should.
+pub type OwnsTenant = Box<dyn Fn(Signal, &Tenant) -> bool + Send + Sync>;
+
 /// Settings of the worker.
 pub struct WorkerConfig {
     /// Time for which a request can be cancelled, in nanoseconds. Storage does not change before.
     pub cancel_period_ns: i64,
-    /// Whether this process changes the blocks of a signal. Of several processes over one bucket, one should.
-    pub is_active: Arc<dyn Fn(Signal) -> bool + Send + Sync>,
+    /// Tells which requests this process carries out.
+    pub owns_tenant: OwnsTenant,
     /// Whether the rows of a tenant are deleted, and not only hidden.
     pub deletes: Box<dyn Fn(&Tenant) -> bool + Send + Sync>,
 }
@@ -55,7 +58,8 @@ async fn work(requests: &DeleteRequests, stores: &PerSignal<Arc<dyn Operate>>, c
             if is_any_due && requests.refresh().await.is_ok() && requests.are_current() {
                 delete_due(requests, stores, config).await;
             }
-            requests.erase_expired((config.is_active)(Signal::Line)).await;
+            // One process does this for all tenants.
+            requests.erase_expired((config.owns_tenant)(Signal::Line, &Tenant::single())).await;
         }
         tokio::time::sleep(INTERVAL).await;
     }
@@ -63,7 +67,7 @@ async fn work(requests: &DeleteRequests, stores: &PerSignal<Arc<dyn Operate>>, c
 
 async fn delete_due(requests: &DeleteRequests, stores: &PerSignal<Arc<dyn Operate>>, config: &WorkerConfig) {
     for (tenant, request, deletion) in requests.due(config.cancel_period_ns) {
-        if !(config.is_active)(request.signal) || !(config.deletes)(&tenant) {
+        if !(config.owns_tenant)(request.signal, &tenant) || !(config.deletes)(&tenant) {
             continue;
         }
         // A store that is starting would fail the deletion, and one that cannot start reports that itself.

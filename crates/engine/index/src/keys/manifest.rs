@@ -1,13 +1,15 @@
 //! Manifest of a key index: the list of its blocks and parts (`docs/format/key-index.md`).
 
-use super::{BLOCKS_MAX, stored_key};
+use super::{BLOCKS_MAX, BlockName, stored_key};
 use base::{Error, Result};
 use model::varint;
+use std::collections::{HashMap, HashSet};
 use std::ops::Range;
+use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// Magic and version at the start of a manifest.
-const MAGIC: &[u8; 4] = b"TFM\x01";
+/// Magic at the start of a manifest. The version follows.
+const MAGIC: &[u8; 3] = b"TFM";
 
 /// Bits of the classes that are stored inverted. The first releases wrote these bits as 0 and had no keys of these classes, so a
 /// stored 0 must mean that the class is missing.
@@ -27,8 +29,8 @@ pub struct Manifest {
 /// Block of a key index.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IndexedBlock {
-    /// Name of the part's object. It is derived from the content, so an object with a given name always has the same keys.
-    pub name: Box<str>,
+    /// Name of the block's object. It is derived from the content, so an object with a given name always has the same keys.
+    pub name: BlockName,
     /// Time of the oldest row.
     pub min_ns: i64,
     /// Time of the newest row.
@@ -65,13 +67,30 @@ impl Manifest {
         self.parts.iter().skip(first).take_while(move |part| part.first_key <= key)
     }
 
-    /// Stored form.
+    /// Stored form, in which each prefix of the blocks' names stands once.
     pub fn encode(&self) -> Vec<u8> {
-        let mut out = MAGIC.to_vec();
-        out.extend_from_slice(&self.written_ns.to_le_bytes());
+        let mut numbers: HashMap<Arc<String>, u64> = HashMap::new();
+        self.encode_with(2, |out, name| {
+            let next_number = numbers.len() as u64;
+            let number = *numbers.entry(name.prefix.clone()).or_insert(next_number);
+            varint::put(out, number << 1 | u64::from(name.hash.is_some()));
+            if number == next_number {
+                varint::put_bytes(out, name.prefix.as_bytes());
+            }
+            out.extend(name.hash.iter().flatten());
+        })
+    }
+
+    /// Stored form with whole names, which older releases read.
+    pub fn encode_v1(&self) -> Vec<u8> {
+        self.encode_with(1, |out, name| varint::put_bytes(out, name.text().as_bytes()))
+    }
+
+    fn encode_with(&self, version: u8, mut put_name: impl FnMut(&mut Vec<u8>, &BlockName)) -> Vec<u8> {
+        let mut out = [&MAGIC[..], &[version], &self.written_ns.to_le_bytes()].concat();
         varint::put(&mut out, self.blocks.len() as u64);
         for block in &self.blocks {
-            varint::put_bytes(&mut out, block.name.as_bytes());
+            put_name(&mut out, &block.name);
             out.extend([block.min_ns, block.max_ns].into_iter().flat_map(i64::to_le_bytes));
             out.push(block.missing_classes ^ INVERTED_CLASSES);
         }
@@ -92,10 +111,8 @@ impl Manifest {
     /// [`base::ErrorKind::Corrupt`]; [`base::ErrorKind::Invalid`] for a manifest of a newer program.
     pub fn decode(bytes: &[u8]) -> Result<Self> {
         let damaged = || Error::corrupt("key index: the manifest is damaged");
-        let checked =
-            bytes.split_last_chunk().filter(|(content, sum)| xxh3_64(content).to_le_bytes() == **sum);
-        match checked.ok_or_else(damaged)?.0 {
-            [b'T', b'F', b'M', version @ 2..=u8::MAX, ..] => {
+        match checked_content(bytes).ok_or_else(damaged)? {
+            [b'T', b'F', b'M', version @ 3..=u8::MAX, ..] => {
                 Err(Error::invalid(format!("key index: version {version} is newer than this program")))
             }
             content => Self::decode_unchecked(content).ok_or_else(damaged),
@@ -104,15 +121,21 @@ impl Manifest {
 
     pub(super) fn decode_unchecked(bytes: &[u8]) -> Option<Self> {
         let input = &mut bytes.strip_prefix(MAGIC)?;
+        let [version @ (1 | 2)] = take(input)? else { return None };
+        let (mut known_prefixes, mut numbered_prefixes) = (HashSet::new(), Vec::new());
         let mut manifest = Self { written_ns: i64::from_le_bytes(take(input)?), ..Self::default() };
         for _ in 0..varint::take(input).filter(|count| *count <= BLOCKS_MAX as u64)? {
             manifest.blocks.push(IndexedBlock {
-                name: str::from_utf8(varint::take_bytes(input)?).ok()?.into(),
+                name: match version {
+                    1 => take_whole_name(input, &mut known_prefixes)?,
+                    _ => take_name(input, &mut numbered_prefixes)?,
+                },
                 min_ns: i64::from_le_bytes(take(input)?),
                 max_ns: i64::from_le_bytes(take(input)?),
                 missing_classes: u8::from_le_bytes(take(input)?) ^ INVERTED_CLASSES,
             });
         }
+        manifest.blocks.shrink_to_fit();
         while !input.is_empty() {
             let part = PartMeta {
                 hash: u128::from_le_bytes(take(input)?),
@@ -132,7 +155,32 @@ impl Manifest {
     }
 }
 
-fn take<const N: usize>(input: &mut &[u8]) -> Option<[u8; N]> {
+/// Reads a name of version 1. It shares its prefix with the earlier names.
+fn take_whole_name(input: &mut &[u8], prefixes: &mut HashSet<Arc<String>>) -> Option<BlockName> {
+    let BlockName { prefix, hash } = str::from_utf8(varint::take_bytes(input)?).ok()?.into();
+    prefixes.insert(prefix.clone());
+    Some(BlockName { prefix: prefixes.get(&prefix)?.clone(), hash })
+}
+
+fn take_name(input: &mut &[u8], prefixes: &mut Vec<Arc<String>>) -> Option<BlockName> {
+    let code = varint::take(input)?;
+    let (number, has_hash) = (usize::try_from(code >> 1).ok()?, code & 1 == 1);
+    if number == prefixes.len() {
+        prefixes.push(Arc::new(str::from_utf8(varint::take_bytes(input)?).ok()?.to_owned()));
+    }
+    Some(BlockName {
+        prefix: prefixes.get(number)?.clone(),
+        hash: if has_hash { Some(take(input)?) } else { None },
+    })
+}
+
+/// The bytes before the checksum at the end, if that is right.
+pub(super) fn checked_content(bytes: &[u8]) -> Option<&[u8]> {
+    let (content, sum) = bytes.split_last_chunk()?;
+    (xxh3_64(content).to_le_bytes() == *sum).then_some(content)
+}
+
+pub(super) fn take<const N: usize>(input: &mut &[u8]) -> Option<[u8; N]> {
     let (bytes, rest) = input.split_first_chunk()?;
     *input = rest;
     Some(*bytes)

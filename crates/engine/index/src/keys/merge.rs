@@ -86,7 +86,7 @@ impl KeyMerger {
         for (input, index) in indexes.iter().enumerate() {
             let count = blocks.len();
             let renumber = index.blocks.iter().map(|block| {
-                if !(wanted(&block.name) && names.insert(&block.name)) {
+                if !(wanted(&block.name.text()) && names.insert(&block.name)) {
                     return LEFT_OUT;
                 }
                 blocks.push(block.clone());

@@ -28,7 +28,7 @@ fn find(index: &Manifest, parts: &Parts, key: u64) -> base::Result<BTreeSet<Stri
             segment.find(at(segment.range.clone()), index.blocks.len(), key, &mut found)?;
         }
     }
-    Ok(found.into_iter().map(|number| index.blocks[number as usize].name.to_string()).collect())
+    Ok(found.into_iter().map(|number| index.blocks[number as usize].name.text()).collect())
 }
 
 fn key(number: u64) -> u64 {
@@ -46,7 +46,7 @@ fn key_numbers(block: u64, count: u64) -> impl Iterator<Item = u64> {
 
 fn index_of(blocks: std::ops::Range<u64>, count: u64, parts: &mut Parts) -> Manifest {
     let named = |block: u64| IndexedBlock {
-        name: block.to_string().into(),
+        name: block.to_string().as_str().into(),
         min_ns: -1,
         max_ns: 7,
         missing_classes: 0xf2,
@@ -157,11 +157,57 @@ fn golden_index() {
     let mut parts = Parts::new();
     let index = index_of(0..5, 20, &mut parts);
     if std::env::var_os("TREFOIL_WRITE_GOLDEN").is_some() {
-        std::fs::write(&manifest, index.encode()).unwrap();
+        std::fs::write(&manifest, index.encode_v1()).unwrap();
         std::fs::write(&part, &parts[&index.parts[0].hash]).unwrap();
     }
     let golden = Manifest::decode(&std::fs::read(manifest).unwrap()).unwrap();
     assert_eq!(golden, index);
     let parts = Parts::from([(golden.parts[0].hash, std::fs::read(part).unwrap())]);
     assert_eq!(find(&golden, &parts, key(25)).unwrap(), BTreeSet::from(["1".to_owned(), "2".to_owned()]));
+}
+
+fn with_names(names: &[String]) -> Manifest {
+    let block = |name: &String| IndexedBlock {
+        name: name.as_str().into(),
+        min_ns: -1,
+        max_ns: 7,
+        missing_classes: 2,
+    };
+    Manifest { written_ns: 5, blocks: names.iter().map(block).collect(), parts: Vec::new() }
+}
+
+proptest::proptest! {
+    #[test]
+    fn both_versions_keep_every_name(
+        names in proptest::collection::vec("[aé]{0,2}/?[+Fé0]?[0-9a-f]{31}(\\.block)?", 0..8),
+    ) {
+        let manifest = with_names(&names);
+        for bytes in [manifest.encode(), manifest.encode_v1()] {
+            let blocks = Manifest::decode(&bytes).unwrap().blocks;
+            assert_eq!(Vec::from_iter(blocks.iter().map(|block| block.name.text())), names);
+            for (block, own) in blocks.iter().zip(&names) {
+                assert!(names.iter().all(|name| block.name.is(name) == (name == own)));
+            }
+        }
+    }
+}
+
+#[test]
+fn golden_manifest_with_prefixes_and_golden_coverage() {
+    let golden = |name: &str, bytes: Vec<u8>| {
+        let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src/keys").join(name);
+        if std::env::var_os("TREFOIL_WRITE_GOLDEN").is_some() {
+            std::fs::write(&path, bytes).unwrap();
+        }
+        std::fs::read(path).unwrap()
+    };
+    let name = |(day, hash): (u8, u128)| format!("acme/logs/2025-03-{day}/{hash:032x}.block");
+    let manifest =
+        with_names(&[name((10, 1)), name((11, u128::MAX)), "other".to_owned(), name((10, 1 << 70))]);
+    assert_eq!(Manifest::decode(&golden("golden-v2.manifest", manifest.encode())).unwrap(), manifest);
+    let coverage =
+        Coverage::new(300, vec!["keys/logs/acme/manifests/1_2_0a.manifest".to_owned()], vec![9, 1 << 60]);
+    let stored = golden("golden-v1.coverage", coverage.encode());
+    assert_eq!(Coverage::decode(&stored).unwrap(), coverage);
+    assert!((0..stored.len()).all(|length| Coverage::decode(&stored[..length]).is_err()));
 }

@@ -65,6 +65,11 @@ impl BlockMeta {
         self.size_bytes.saturating_sub(self.tail_bytes)..self.size_bytes
     }
 
+    /// Day of the oldest row, counted from the Unix epoch. The block belongs to that day.
+    pub fn day(&self) -> i64 {
+        self.min_ns.div_euclid(base::unit::DAY_NS)
+    }
+
     /// Whether the block may have rows in `range`.
     pub fn overlaps(&self, range: TimeRange) -> bool {
         range.overlaps(self.min_ns, self.max_ns)

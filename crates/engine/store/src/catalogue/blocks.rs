@@ -1,12 +1,15 @@
 //! Blocks of one tenant, by the day in their names. A change copies the days that it concerns, and a query looks at those of its
 //! time range, so neither depends on how many blocks other days have.
 
+mod unloaded;
+
 use crate::block::BlockMeta;
-use hashbrown::HashTable;
+use hashbrown::{HashMap, HashTable};
 use model::TimeRange;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
+use unloaded::UnloadedBlocks;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Number of blocks from which on a day has [`SHARDS`] tables. Each entry of the log would otherwise copy all blocks of its day.
@@ -16,6 +19,29 @@ const SHARDS: usize = 256;
 /// Position of a block in the order of the catalogue. Several blocks that replace one get its position and a further number.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Position(u64, Box<[u32]>);
+
+/// Hash of the name of a block.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct NameHash(pub u64);
+
+impl NameHash {
+    pub fn of(name: &str) -> Self {
+        Self(hash(name))
+    }
+}
+
+/// Descriptions of blocks that were read for unloaded ones.
+pub(super) type Descriptions = HashMap<NameHash, Arc<BlockMeta>>;
+
+/// Identity of the content of a day. Each change gives a day a new one; loading and unloading do not.
+#[derive(Debug)]
+pub(super) struct Revision(Weak<()>);
+
+impl PartialEq for Revision {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.ptr_eq(&other.0)
+    }
+}
 
 /// Block with its position.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,20 +94,75 @@ impl ListedBlock {
 pub struct Day {
     /// One table, or [`SHARDS`]. Clones share them.
     shards: Vec<Arc<HashTable<ListedBlock>>>,
+    /// Number of blocks in the tables.
     len: usize,
+    /// Further blocks, if another compactor owns this day.
+    unloaded: UnloadedBlocks,
     /// No row is older than the first or newer than the second.
     times_ns: (i64, i64),
+    /// Its address is the [`Revision`].
+    revision: Arc<()>,
 }
 
 impl Day {
-    /// The blocks, in any order.
+    fn new(times_ns: (i64, i64), revision: Arc<()>) -> Self {
+        Self { shards: vec![Arc::default()], len: 0, unloaded: UnloadedBlocks::default(), times_ns, revision }
+    }
+
+    /// The loaded blocks, in any order.
     pub fn blocks(&self) -> impl Iterator<Item = &ListedBlock> {
         self.shards.iter().flat_map(|shard| shard.iter())
     }
 
-    /// Number of blocks.
+    /// The other blocks.
+    pub fn unloaded_names(&self) -> impl Iterator<Item = NameHash> {
+        self.unloaded.iter().map(|(name, _)| *name)
+    }
+
+    /// Whether all blocks are loaded.
+    pub(super) fn is_loaded(&self) -> bool {
+        self.unloaded.len() == 0
+    }
+
+    /// This day with all blocks unloaded; `None` if it stays as it is.
+    pub(super) fn unload(&self) -> Option<Self> {
+        if self.len == 0 {
+            return None;
+        }
+        let loaded = self.blocks().map(|block| (NameHash::of(&block.meta.name), block.position.clone()));
+        let unloaded = UnloadedBlocks::new(loaded.chain(self.unloaded.iter().cloned()).collect())?;
+        Some(Self { unloaded, ..Self::new(self.times_ns, self.revision.clone()) })
+    }
+
+    /// This day with all blocks loaded; `None` if `descriptions` lack one of them.
+    pub(super) fn load(&self, descriptions: &Descriptions) -> Option<Self> {
+        let mut day = Self { unloaded: UnloadedBlocks::default(), ..self.clone() };
+        for (name, position) in self.unloaded.iter() {
+            day.insert(ListedBlock::placed(position.clone(), descriptions.get(name)?.clone())?);
+        }
+        Some(day)
+    }
+
+    pub(super) fn revision(&self) -> Revision {
+        Revision(Arc::downgrade(&self.revision))
+    }
+
+    /// Prepares a change of the blocks.
+    fn change(self: &mut Arc<Self>) -> &mut Self {
+        let day = Arc::make_mut(self);
+        // This moves the value to a new address if anybody knows the present one.
+        Arc::make_mut(&mut day.revision);
+        day
+    }
+
+    /// Number of blocks, loaded or not.
     pub(super) fn block_count(&self) -> usize {
-        self.len
+        self.len + self.unloaded.len()
+    }
+
+    /// Time that no row precedes.
+    pub fn min_ns(&self) -> i64 {
+        self.times_ns.0
     }
 
     /// Time that no row exceeds.
@@ -108,6 +189,7 @@ impl Day {
         }
         self.times_ns = (self.times_ns.0.min(block.times_ns.0), self.times_ns.1.max(block.times_ns.1));
         let name_hash = hash(&block.meta.name);
+        self.unloaded.remove(NameHash(name_hash));
         let at = self.shard_of(name_hash);
         let shard = Arc::make_mut(&mut self.shards[at]);
         let before = shard.len();
@@ -118,6 +200,7 @@ impl Day {
 
     fn remove(&mut self, name: &str) {
         let name_hash = hash(name);
+        self.unloaded.remove(NameHash(name_hash));
         let at = self.shard_of(name_hash);
         if let Ok(found) =
             Arc::make_mut(&mut self.shards[at]).find_entry(name_hash, |block| block.meta.name == name)
@@ -149,6 +232,11 @@ pub(super) fn folder_of(name: &str) -> &str {
     name.rsplit_once('/').map_or("", |(folder, _)| folder)
 }
 
+/// The date in the `folder` of a day, which the days of all tenants share.
+pub fn date_of(folder: &str) -> &str {
+    folder.rsplit('/').next().unwrap_or_default()
+}
+
 fn hash(name: &str) -> u64 {
     xxh3_64(name.as_bytes())
 }
@@ -159,7 +247,29 @@ impl TenantBlocks {
         self.len
     }
 
-    /// The block `name`.
+    /// Whether the block `name` is listed, loaded or not.
+    pub fn has(&self, name: &str) -> bool {
+        self.position(name).is_some()
+    }
+
+    fn position(&self, name: &str) -> Option<&Position> {
+        let day = self.day(folder_of(name))?;
+        day.get(name).map(ListedBlock::position).or_else(|| day.unloaded.position(NameHash::of(name)))
+    }
+
+    /// The day with the blocks in `folder`.
+    pub(super) fn day(&self, folder: &str) -> Option<&Arc<Day>> {
+        self.days.get(folder)
+    }
+
+    /// Puts the loaded or unloaded form of a day in its place, unless the day has changed since that was made.
+    pub(super) fn swap_day(&mut self, folder: &str, day: Arc<Day>) {
+        if let Some(known) = self.days.get_mut(folder).filter(|known| known.revision() == day.revision()) {
+            *known = day;
+        }
+    }
+
+    /// The block `name`, if it is loaded.
     pub fn get(&self, name: &str) -> Option<&ListedBlock> {
         self.days.get(folder_of(name))?.get(name)
     }
@@ -187,10 +297,10 @@ impl TenantBlocks {
     /// Adds blocks at the position of the first of those that are `replaced`, or at the end. A name that is listed keeps its
     /// position. The replaced blocks must be removed next.
     pub fn add<'n>(&mut self, metas: &[&BlockMeta], replaced: impl Iterator<Item = &'n str>) {
-        let first = replaced.filter_map(|name| self.get(name)).map(|block| &block.position).min().cloned();
+        let first = replaced.filter_map(|name| self.position(name)).min().cloned();
         for (at, meta) in (0..).zip(metas) {
-            let position = match (self.get(&meta.name), &first) {
-                (Some(known), _) => known.position.clone(),
+            let position = match (self.position(&meta.name), &first) {
+                (Some(known), _) => known.clone(),
                 (None, Some(first)) if metas.len() == 1 => first.clone(),
                 (None, Some(Position(first, further))) => {
                     Position(*first, [&**further, &[at]].concat().into())
@@ -210,23 +320,23 @@ impl TenantBlocks {
 
     fn insert(&mut self, position: Position, meta: Arc<BlockMeta>) {
         let times_ns = (meta.min_ns, meta.max_ns);
-        let new = || Arc::new(Day { shards: vec![Arc::default()], len: 0, times_ns });
-        let day = Arc::make_mut(self.days.entry(folder_of(&meta.name).into()).or_insert_with(new));
-        let before = day.len;
+        let new = || Arc::new(Day::new(times_ns, Arc::default()));
+        let day = self.days.entry(folder_of(&meta.name).into()).or_insert_with(new).change();
+        let before = day.block_count();
         day.insert(ListedBlock { position, times_ns, meta });
-        self.len += day.len - before;
+        self.len += day.block_count() - before;
     }
 
     /// Removes the block `name`, if it is listed.
     pub fn remove(&mut self, name: &str) {
         // A day that stays the same is not copied, so that it need not be stored again.
-        if self.get(name).is_none() {
+        if !self.has(name) {
             return;
         }
-        let Some(day) = self.days.get_mut(folder_of(name)).map(Arc::make_mut) else { return };
+        let Some(day) = self.days.get_mut(folder_of(name)).map(Day::change) else { return };
         day.remove(name);
         self.len -= 1;
-        if day.len == 0 {
+        if day.block_count() == 0 {
             self.days.remove(folder_of(name));
         }
     }

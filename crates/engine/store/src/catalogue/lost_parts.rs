@@ -136,17 +136,22 @@ impl Catalogue {
         Ok(beside)
     }
 
-    /// Removes those of `lost` blocks that are placeholders of days whose blocks are all listed again, as after a restore. Only a
-    /// process that holds all blocks can tell.
+    /// Removes those of `lost` blocks that are placeholders of days whose blocks are all listed again, as after a restore. That
+    /// needs all blocks, so only compactors do it.
     ///
     /// # Errors
     /// Errors of [`Catalogue::commit`].
     pub(crate) async fn remove_needless_placeholders(&self, lost: &[Arc<BlockMeta>]) -> Result<()> {
-        let state = self.state();
+        if !self.state().has_all_names() || lost.iter().all(|meta| expected_blocks(&meta.name).is_none()) {
+            return Ok(());
+        }
+        let state = match self.state() {
+            state if state.is_complete() => state,
+            _ => self.complete_state().await?,
+        };
         let is_needless = |meta: &&Arc<BlockMeta>| {
             expected_blocks(&meta.name).is_some_and(|expected| {
-                state.is_complete()
-                    && state.has(&meta.tenant, &meta.name)
+                state.has(&meta.tenant, &meta.name)
                     && blocks_of_day(&state, day_of(&meta.name), meta.received_max_ns).len() >= expected
             })
         };

@@ -12,6 +12,7 @@ use super::blocks::ListedBlock;
 use super::entry::{Change, ObjectKind, PartList, PartMeta};
 use super::load::{Anchor, FETCHES_IN_FLIGHT};
 use super::{Catalogue, State, UNMAINTAINED_ENTRIES, run_snapshot_job};
+use crate::block::BlockMeta;
 use base::unit::MINUTE_NS;
 use base::{Error, ErrorKind, Result};
 use futures_util::{StreamExt as _, TryStreamExt as _};
@@ -29,8 +30,8 @@ const SNAPSHOT_AGE_NS: i64 = 10 * MINUTE_NS;
 /// Time for which parts stay although they exceed the size of the cache, because a single query has needed that many.
 const IDLE_NS: i64 = 10 * MINUTE_NS;
 
-/// Blocks that a query needs; `None` for no further ones.
-type QueryScope<'w> = Option<(&'w Tenant, TimeRange)>;
+/// Chooses the parts that a query needs; `None` for no further ones.
+type QueryScope<'w> = Option<&'w (dyn Fn(&PartMeta) -> bool + Sync)>;
 
 /// Cache of the blocks that the state of the catalogue lacks.
 #[derive(Debug, Default)]
@@ -65,11 +66,11 @@ struct DayCache {
 
 /// The content of a snapshot with parts that reads need.
 #[derive(Debug)]
-struct Snapshot {
-    sequence: u64,
-    list: PartList,
+pub(super) struct Snapshot {
+    pub sequence: u64,
+    pub list: PartList,
     /// Its tombstones.
-    change: Change,
+    pub change: Change,
 }
 
 #[derive(Debug)]
@@ -83,6 +84,11 @@ impl OlderDays {
     pub fn clear(&self) {
         let mut cache = self.cache.lock();
         *cache = DayCache { epoch: cache.epoch + 1, ..DayCache::default() };
+    }
+
+    /// The snapshot of the view.
+    pub fn snapshot(&self) -> Option<Arc<Snapshot>> {
+        Some(self.cache.lock().snapshot.as_ref()?.0.clone())
     }
 
     /// Whether the whole log must be read, because a query has found an object lost or damaged.
@@ -100,10 +106,7 @@ impl OlderDays {
 
 impl Snapshot {
     fn parts_of<'s>(&'s self, wanted: QueryScope<'s>) -> impl Iterator<Item = &'s PartMeta> {
-        self.list
-            .parts
-            .iter()
-            .filter(move |part| wanted.is_some_and(|(tenant, range)| part.overlaps(tenant, range)))
+        self.list.parts.iter().filter(move |part| wanted.is_some_and(|is_wanted| is_wanted(part)))
     }
 }
 
@@ -152,15 +155,37 @@ impl Catalogue {
     /// # Errors
     /// Errors of [`Catalogue::complete_state`].
     pub async fn state_of(&self, tenant: &Tenant, range: TimeRange) -> Result<Arc<State>> {
-        if let Some(state) = self.cached_state_of(tenant, range) {
-            return Ok(state);
+        match self.state() {
+            state if state.covers(tenant, range) => Ok(state),
+            _ => self.state_with_parts(&|part| part.overlaps(tenant, range)).await,
+        }
+    }
+
+    /// The blocks of `tenant` that may have rows in `range`, in the order of the catalogue.
+    ///
+    /// # Errors
+    /// Errors of [`Catalogue::state_of`].
+    pub(crate) async fn blocks(&self, tenant: &Tenant, range: TimeRange) -> Result<Vec<Arc<BlockMeta>>> {
+        Ok(self.state_of(tenant, range).await?.blocks(tenant, range))
+    }
+
+    /// A state for reads that lacks at most the blocks of parts that are not wanted.
+    ///
+    /// # Errors
+    /// Errors of [`Catalogue::state_of`].
+    pub(crate) async fn state_with_parts(
+        &self,
+        is_wanted: &(dyn Fn(&PartMeta) -> bool + Sync),
+    ) -> Result<Arc<State>> {
+        if let Some(view) = self.cached_view(Some(is_wanted)) {
+            return Ok(view);
         }
         let read = async {
             let turn = self.older.building.lock().await;
-            if let Some(state) = self.cached_state_of(tenant, range) {
-                return Ok(state);
+            if let Some(view) = self.cached_view(Some(is_wanted)) {
+                return Ok(view);
             }
-            let view = self.build_view(Some((tenant, range)), false).await?;
+            let view = self.build_view(Some(is_wanted), false).await?;
             drop(turn);
             match view {
                 Some(view) => Ok(view),
@@ -170,11 +195,11 @@ impl Catalogue {
         self.bucket.unless_away(Box::pin(read)).await
     }
 
-    /// The same if it takes no request.
+    /// Like [`Catalogue::state_of`], if that takes no request.
     pub fn cached_state_of(&self, tenant: &Tenant, range: TimeRange) -> Option<Arc<State>> {
         Some(self.state())
             .filter(|state| state.covers(tenant, range))
-            .or_else(|| self.cached_view(Some((tenant, range))))
+            .or_else(|| self.cached_view(Some(&|part| part.overlaps(tenant, range))))
     }
 
     /// States with the blocks that this process holds. These are all, unless it can read older ones by day and need not maintain them.
@@ -184,7 +209,7 @@ impl Catalogue {
     pub fn states_in_memory(&self) -> BoxFuture<'_, Result<Vec<Arc<State>>>> {
         Box::pin(async move {
             let mut view = None;
-            if !(self.policy.maintains)() {
+            if !self.policy.maintains_alone() {
                 let _turn = self.older.building.lock().await;
                 view = match self.cached_view(None) {
                     None => self.build_view(None, false).await?,
@@ -208,7 +233,7 @@ impl Catalogue {
     /// Number of blocks. Without all of them in memory, it is that of some minutes ago, or 0 shortly after the start.
     pub fn block_count(&self) -> usize {
         match self.state() {
-            state if state.is_complete() => state.block_count(),
+            state if state.has_all_names() => state.block_count(),
             _ => self.older.cache.lock().block_count,
         }
     }
@@ -226,7 +251,7 @@ impl Catalogue {
     fn cached_view(&self, wanted: QueryScope<'_>) -> Option<Arc<State>> {
         let (sequence, mut cache) = (self.state().sequence, self.older.cache.lock());
         let (known, (snapshot, _)) = cache.view.clone().zip(cache.snapshot.clone())?;
-        if wanted.is_some_and(|(tenant, range)| !known.covers(tenant, range)) {
+        if wanted.is_some_and(|is_wanted| known.unread.iter().any(is_wanted)) {
             return None;
         }
         cache.note_use(&snapshot, wanted, self.clock.now_ns());
@@ -266,10 +291,20 @@ impl Catalogue {
                     built => return built,
                 }
             }
-            let (_tip, mut cache) = (self.tip.lock(), self.older.cache.lock());
-            cache.has_met_damage = !self.state().is_complete();
+            self.note_damage();
             Ok(None)
         })
+    }
+
+    /// Makes the background work read the whole log, and repair it if necessary.
+    pub(super) fn note_damage(&self) {
+        let (_tip, mut cache) = (self.tip.lock(), self.older.cache.lock());
+        cache.has_met_damage = !self.state().is_complete();
+    }
+
+    /// The newest snapshot up to `sequence`, if it has parts and the log leads from it to the state.
+    pub(super) async fn snapshot_before(&self, sequence: u64) -> Result<Option<Arc<Snapshot>>> {
+        self.find_snapshot(sequence, self.anchor(), self.older.snapshot()).await
     }
 
     async fn try_build_view(&self, wanted: QueryScope<'_>, looks_again: bool) -> Result<Option<Arc<State>>> {
@@ -286,7 +321,7 @@ impl Catalogue {
         };
         // A process that is about to read all blocks would hold most of them twice.
         let is_most = 2 * block_count(snapshot.parts_of(wanted)) > block_count(snapshot.list.parts.iter());
-        if is_most && (self.policy.maintains)() {
+        if is_most && self.policy.maintains_alone() {
             return Ok(None);
         }
         let entries = self.entries_behind(snapshot.sequence, sequence).await?;
@@ -361,7 +396,7 @@ impl Catalogue {
     }
 
     /// The entries behind `snapshot` up to `last`, with their numbers.
-    async fn entries_behind(&self, snapshot: u64, last: u64) -> Result<Vec<(u64, Arc<Change>)>> {
+    pub(super) async fn entries_behind(&self, snapshot: u64, last: u64) -> Result<Vec<(u64, Arc<Change>)>> {
         let read = |next: u64| async move {
             let cached = self.older.cache.lock().entries.get(&next).cloned();
             let change = match cached {
@@ -412,9 +447,11 @@ impl Catalogue {
 
     /// Renews the view, and takes the older blocks out of a large state if a view can substitute for them.
     pub(super) async fn limit_memory(&self) -> Result<()> {
-        let _turn = self.older.building.lock().await;
-        let may_shrink = || !self.needs_all_blocks.load(Ordering::SeqCst) && !(self.policy.maintains)();
-        let is_large = self.state().block_count() >= self.policy.large_blocks && may_shrink();
+        let turn = self.older.building.lock().await;
+        let may_shrink = || !self.needs_all_blocks.load(Ordering::SeqCst) && !self.policy.maintains_alone();
+        let is_large = self.state().block_count() >= self.policy.large_blocks
+            && may_shrink()
+            && self.has_needless_days();
         let view = self.cached_view(None);
         let is_outdated = {
             let mut cache = self.older.cache.lock();
@@ -434,11 +471,15 @@ impl Catalogue {
             self.older.cache.lock().view = None;
             return Ok(());
         }
+        drop(turn);
         // No state is loaded while this lock is held, so a caller of `complete_state` either is noticed here or loads all blocks after it.
         let (_completing, _log) = (self.completing.lock().await, self.log.lock().await);
         let state = self.state();
         if !is_large || !may_shrink() {
             return Ok(());
+        }
+        if self.is_compactor() {
+            return self.unload_other_days().await;
         }
         let (shared, count) = (state.clone(), self.policy.large_blocks / 2);
         let newest = run_snapshot_job(state.block_count(), move || Ok(shared.newest(count))).await?;

@@ -8,21 +8,22 @@
 //! The blocks of a day are sorted by tenant and position, and cut behind those whose names have a certain hash. So a change moves no
 //! other cut. An object that lacks a part is damaged as a whole: it never gives a state with fewer blocks.
 
-use super::blocks::{Day, ListedBlock};
+use super::blocks::{Day, ListedBlock, Revision};
 use super::entry::{
     Change, Header, ObjectKind, PartList, PartMeta, decode_part, encode, encode_part, encode_with_parts,
     part_hash,
 };
 use super::load::{LogObject, unless_missing};
 use super::{Catalogue, KEEP_NS, LogStatus, State, object_name, run_snapshot_job};
+use crate::division::Rank;
 use base::unit::HOUR_NS;
 use base::{Error, ErrorKind, Result};
 use bucket::RepairKind;
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt as _, TryStreamExt as _};
-use model::BoxFuture;
+use model::{BoxFuture, Tenant};
 use std::collections::{BTreeMap, HashMap, HashSet};
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Number of parts that are read or written at the same time.
@@ -40,13 +41,20 @@ type PartSizes = HashMap<String, u64>;
 /// A fact about the cluster that may change at any time.
 type Condition = Arc<dyn Fn() -> bool + Send + Sync>;
 
+/// Returns the rank that owns the days of a tenant which this process works on; `None` for no days.
+pub(super) type HeldDays = Arc<dyn Fn(&Tenant) -> Option<Rank> + Send + Sync>;
+
 /// Decides when the blocks of a catalogue are stored in parts, and how many of them a process holds.
 #[derive(Clone)]
 pub struct PartPolicy {
     /// Whether all servers of the bucket read parts. `None` in commands, which write parts only if the catalogue has some.
     pub all_read_parts: Option<Condition>,
-    /// Whether this process maintains the signal, for which it needs all blocks.
-    pub maintains: Condition,
+    /// Whether this process leads the signal, and so writes its snapshots.
+    pub leads: Condition,
+    /// Whether this process is one of several that maintain the signal. Otherwise the leader holds all blocks.
+    pub shares_maintenance: Condition,
+    /// Tells which days of a tenant a compactor keeps loaded.
+    pub held_days: HeldDays,
     /// Number of blocks from which on a catalogue is large. A process that does without older blocks keeps between half as many and
     /// this many.
     pub large_blocks: usize,
@@ -62,12 +70,21 @@ impl Default for PartPolicy {
     fn default() -> Self {
         Self {
             all_read_parts: None,
-            maintains: Arc::new(|| true),
+            leads: Arc::new(|| true),
+            shares_maintenance: Arc::new(|| false),
+            held_days: Arc::new(|_| Some(Rank::ALONE)),
             large_blocks: 1 << 16,
             part_blocks: 4096,
             snapshot_entries: 1024,
             cache_bytes: 0,
         }
+    }
+}
+
+impl PartPolicy {
+    /// Whether this process is the only one that maintains the signal.
+    pub(super) fn maintains_alone(&self) -> bool {
+        (self.leads)() && !(self.shares_maintenance)()
     }
 }
 
@@ -83,25 +100,24 @@ pub(super) struct StoredDays(BTreeMap<String, Arc<StoredDay>>);
 
 #[derive(Debug, Default)]
 struct StoredDay {
-    /// The in-memory days whose blocks the parts have, compared by address. A changed day gets another address, and the weak
-    /// references keep an old address from being reused.
-    sources: Vec<Weak<Day>>,
+    /// The in-memory days whose blocks the parts have.
+    sources: Vec<Revision>,
     parts: Vec<PartMeta>,
 }
 
 impl StoredDay {
     fn new(days: &[Arc<Day>], parts: Vec<PartMeta>) -> Arc<Self> {
-        Arc::new(Self { sources: days.iter().map(Arc::downgrade).collect(), parts })
+        Arc::new(Self { sources: days.iter().map(|day| day.revision()).collect(), parts })
     }
 
     fn has_exactly(&self, days: &[Arc<Day>]) -> bool {
-        self.sources.iter().map(Weak::as_ptr).eq(days.iter().map(Arc::as_ptr))
+        self.sources == Vec::from_iter(days.iter().map(|day| day.revision()))
     }
 }
 
 impl StoredDays {
     /// The days of `state`, which was made of `parts`.
-    fn new(state: &State, parts: &[PartMeta]) -> Self {
+    pub fn new(state: &State, parts: &[PartMeta]) -> Self {
         let mut by_day: HashMap<&str, Vec<PartMeta>> = HashMap::new();
         parts.iter().for_each(|part| by_day.entry(&part.day).or_default().push(part.clone()));
         let stored = state.days().into_iter().map(|(name, days)| {
@@ -198,13 +214,14 @@ impl Catalogue {
     pub(super) fn writes_parts(&self, state: &State, stored: &StoredDays) -> bool {
         match &self.policy.all_read_parts {
             Some(all_read_parts) => {
-                (stored.has_parts() || state.block_count() >= self.policy.large_blocks) && all_read_parts()
+                let has_parts = stored.has_parts() || !state.is_complete();
+                (has_parts || state.block_count() >= self.policy.large_blocks) && all_read_parts()
             }
             None => stored.has_parts(),
         }
     }
 
-    /// Encodes `state`, which has all blocks, as an object with `reset`. Writes the parts that it names, unless they are `stored`.
+    /// Encodes `state`, which has the names of all blocks, as an object with `reset`. Writes the parts that it names, unless they are `stored`.
     pub(super) fn encode_state<'a>(
         &'a self,
         header: Header,
@@ -213,20 +230,23 @@ impl Catalogue {
         stored: &'a mut StoredDays,
     ) -> BoxFuture<'a, Result<Bytes>> {
         Box::pin(async move {
-            if !state.is_complete() {
+            let writes_parts = self.writes_parts(state, stored);
+            if !(state.is_complete() || writes_parts && state.has_all_names()) {
                 return Err(Error::bug("a snapshot of the catalogue would lack older blocks"));
             }
             let (shared, now_ns) = (state.clone(), self.clock.confirmed_ns());
-            if !self.writes_parts(state, stored) {
+            if !writes_parts {
                 let job = move || encode(&header, &Change { deleted, ..shared.as_change(now_ns) });
                 return run_snapshot_job(state.line_count(), job).await;
             }
             let (sizes, days) = (self.list_parts().await?, state.days());
             stored.0.retain(|name, _| days.contains_key(name));
+            let mut reader = self.day_reader(state.sequence);
             for (name, days) in days {
                 let before = stored.0.get(&name).cloned().unwrap_or_default();
                 if !before.has_exactly(&days) || !before.parts.iter().all(|part| self.is_listed(part, &sizes))
                 {
+                    let days = reader.load(&name, days).await?;
                     let parts = self.write_day((&name, &days), header.sequence, &before, &sizes).await?;
                     stored.0.insert(name, StoredDay::new(&days, parts));
                 }
@@ -362,9 +382,9 @@ impl Catalogue {
         Ok(unreadable)
     }
 
-    /// Writes lost parts again and deletes unused ones, once an hour. The state must have all blocks.
+    /// Writes lost parts again and deletes unused ones, once an hour. The state must have the names of all blocks.
     pub(super) async fn audit_parts(&self, log: &mut LogStatus) -> Result<()> {
-        if self.is_recent(log.parts_audited_ns, AUDIT_NS) || !(self.policy.maintains)() {
+        if self.is_recent(log.parts_audited_ns, AUDIT_NS) || !(self.policy.leads)() {
             return Ok(());
         }
         let sizes = self.list_parts().await?;

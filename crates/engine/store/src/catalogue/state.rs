@@ -1,6 +1,6 @@
 //! State of the catalogue after an entry.
 
-use super::blocks::{Day, ListedBlock, TenantBlocks};
+use super::blocks::{Day, ListedBlock, TenantBlocks, date_of};
 use super::entry::{Change, Checkpoint, PartMeta, TakenRecords, Tombstone};
 use crate::block::BlockMeta;
 use base::unit::DAY_NS;
@@ -22,8 +22,10 @@ pub struct State {
     pub sequence: u64,
     /// Set unless the state has all blocks: those without a row from this time on may be missing.
     pub(super) since_ns: Option<i64>,
+    /// Whether the missing blocks are only unloaded, so that their names are known.
+    knows_missing_names: bool,
     /// Parts whose blocks are missing, too.
-    unread: Arc<[PartMeta]>,
+    pub(super) unread: Arc<[PartMeta]>,
     /// Blocks by tenant. Rows with equal time are returned in this order: new blocks are at the end,
     /// compacted blocks take the position of their inputs.
     blocks: BTreeMap<Tenant, Arc<TenantBlocks>>,
@@ -61,9 +63,7 @@ impl State {
     pub(super) fn days(&self) -> BTreeMap<String, Vec<Arc<Day>>> {
         let mut days: BTreeMap<String, Vec<Arc<Day>>> = BTreeMap::new();
         for (folder, day) in self.blocks.values().flat_map(|blocks| blocks.all_days()) {
-            days.entry(folder.rsplit('/').next().unwrap_or_default().to_owned())
-                .or_default()
-                .push(day.clone());
+            days.entry(date_of(folder).to_owned()).or_default().push(day.clone());
         }
         days
     }
@@ -155,22 +155,65 @@ impl State {
     /// This state with at most `count` blocks, the newest.
     pub(super) fn newest(&self, count: usize) -> Self {
         let since_ns = self.start_of_newest(count);
-        let mut newest = Self { since_ns: Some(since_ns), blocks: BTreeMap::new(), ..self.clone() };
+        let mut newest = Self {
+            since_ns: Some(since_ns),
+            knows_missing_names: false,
+            blocks: BTreeMap::new(),
+            ..self.clone()
+        };
         let range = TimeRange::new(since_ns, i64::MAX);
         newest
             .place(&self.blocks.values().flat_map(|all| all.overlapping(range)).cloned().collect::<Vec<_>>());
         newest
     }
 
-    /// Whether no block is missing. Work that changes or deletes blocks needs that.
+    /// See [`TenantBlocks::swap_day`]. [`State::with_blocks_of`] must follow.
+    pub(super) fn swap_day(&mut self, tenant: &Tenant, folder: &str, day: Arc<Day>) {
+        if let Some(blocks) = self.blocks.get_mut(tenant) {
+            Arc::make_mut(blocks).swap_day(folder, day);
+        }
+    }
+
+    /// This state with the blocks of `other`, which follows the same entry and has all of them, loaded or not.
+    pub(super) fn with_blocks_of(&self, other: &Self) -> Self {
+        assert!(
+            other.has_all_names() && other.sequence == self.sequence,
+            "missing blocks would count as removed"
+        );
+        let unloaded = other.all_days().filter(|(.., day)| !day.is_loaded());
+        let since_ns = unloaded.map(|(.., day)| day.max_ns().saturating_add(1)).max();
+        Self {
+            since_ns,
+            knows_missing_names: since_ns.is_some(),
+            blocks: other.blocks.clone(),
+            ..self.clone()
+        }
+    }
+
+    /// The days of all tenants, with their folders.
+    pub(super) fn all_days(&self) -> impl Iterator<Item = (&Tenant, &Arc<str>, &Arc<Day>)> {
+        self.blocks
+            .iter()
+            .flat_map(|(tenant, blocks)| blocks.all_days().map(move |(folder, day)| (tenant, folder, day)))
+    }
+
+    /// Whether no block is missing.
     pub fn is_complete(&self) -> bool {
         self.since_ns.is_none()
     }
 
+    /// Whether [`State::has`] knows every block. Work that changes or deletes blocks needs that.
+    pub fn has_all_names(&self) -> bool {
+        self.is_complete() || self.knows_missing_names
+    }
+
     /// Whether no block of `tenant` with rows in `range` is missing.
     pub fn covers(&self, tenant: &Tenant, range: TimeRange) -> bool {
-        self.since_ns.is_none_or(|since_ns| since_ns <= range.start_ns)
-            && !self.unread.iter().any(|part| part.overlaps(tenant, range))
+        if self.since_ns.is_none_or(|since_ns| since_ns <= range.start_ns) {
+            return !self.unread.iter().any(|part| part.overlaps(tenant, range));
+        }
+        let is_loaded = |blocks: &Arc<TenantBlocks>| blocks.days(range).all(|(_, day)| day.is_loaded());
+        self.knows_missing_names && self.blocks.get(tenant).is_none_or(is_loaded)
     }
 
     pub(super) fn without_blocks(&self, now_ns: i64) -> Change {
@@ -241,7 +284,12 @@ impl State {
 
     /// Whether `tenant` has the block `name`.
     pub fn has(&self, tenant: &Tenant, name: &str) -> bool {
-        self.blocks.get(tenant).is_some_and(|blocks| blocks.get(name).is_some())
+        self.blocks.get(tenant).is_some_and(|blocks| blocks.has(name))
+    }
+
+    /// The block `name` of `tenant`, if it is listed and loaded.
+    pub(crate) fn loaded_block(&self, tenant: &Tenant, name: &str) -> Option<&Arc<BlockMeta>> {
+        Some(&self.blocks.get(tenant)?.get(name)?.meta)
     }
 
     /// Whether the object `name` was removed and is waiting to be deleted.

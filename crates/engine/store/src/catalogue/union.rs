@@ -77,7 +77,10 @@ impl Sides<'_> {
 
     /// Blocks that the log neither lists nor has removed.
     fn unlisted(&self) -> Vec<&Arc<BlockMeta>> {
-        let others = self.remains.known_blocks().filter(|meta| !self.own.has(&meta.tenant, &meta.name));
+        let others = self
+            .remains
+            .known_blocks()
+            .filter(|meta| self.own.loaded_block(&meta.tenant, &meta.name).is_none());
         let is_unlisted = |meta: &&Arc<BlockMeta>| {
             !self.log.has(&meta.tenant, &meta.name) && !self.log.has_tombstone(&meta.name)
         };

@@ -13,10 +13,10 @@ use crate::block::BlockMeta;
 use crate::catalogue::{Change, State};
 use crate::engine::Engine;
 use crate::sync_points::SyncPoint;
+use base::Result;
 use base::unit::DAY_NS;
-use base::{ErrorKind, Result};
 use hashbrown::HashSet;
-use model::{BoxFuture, TimeRange};
+use model::BoxFuture;
 use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Instant;
@@ -35,79 +35,60 @@ impl Engine {
     /// cannot be read to `failed`, and skips the blocks there. The future can be dropped at any point.
     ///
     /// # Errors
-    /// [`ErrorKind::Unavailable`]. Blocks that were already rewritten stay so.
+    /// [`base::ErrorKind::Unavailable`]. Blocks that were already rewritten stay so.
     pub fn encode_old_blocks<'a>(
         &'a self,
         mode: CompactionMode,
         failed: &'a mut HashSet<String>,
     ) -> BoxFuture<'a, Result<usize>> {
         Box::pin(async move {
-            let may_go_on = || {
-                self.bucket.may_write(bucket::StoredFormat::DensePages)
-                    && (mode == CompactionMode::Forced || (self.maintains)(self.signal))
-            };
-            // Fixed, so that the work ends although blocks continue to become old.
-            let (forced_ns, mut replaced) =
-                ((mode == CompactionMode::Forced).then(|| self.clock.confirmed_ns()), 0);
-            let mut last = Vec::new();
-            while may_go_on() {
-                let due =
-                    self.blocks_to_encode(forced_ns.unwrap_or_else(|| self.clock.confirmed_ns()), failed);
-                if due == last {
-                    break;
-                }
-                for meta in &due {
-                    if !may_go_on() || meta.size_bytes > self.spare_bytes() {
-                        break;
-                    }
-                    match self.encode_block(meta, mode).await {
-                        Ok(is_replaced) => replaced += usize::from(is_replaced),
-                        Err(MergeError::Other(error))
-                            if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Cancelled) =>
-                        {
-                            if self.refused_block(&error, std::slice::from_ref(meta)).await.is_none() {
-                                return Err(error);
-                            }
-                        }
-                        Err(MergeError::Input(_, error) | MergeError::Other(error)) => {
-                            let (tenant, block) = (&meta.tenant, &meta.name);
-                            tracing::error!(%tenant, block, %error, "cannot encode a block densely; it stays as it is until the next start");
-                            self.give_up_on_block();
-                            failed.insert(block.clone());
-                        }
-                    }
-                }
-                last = due;
+            let is_enabled = self.config.compactor.dense_encoding_after.ns() > 0
+                && page::has_dense_encoding(self.signal)
+                && self.bucket.may_write(bucket::StoredFormat::DensePages);
+            if !is_enabled {
+                return Ok(0);
             }
-            Ok(replaced)
+            let mut round = self.round("dense_encoding", mode, self.blocks_to_encode(mode, failed).await?);
+            let mut replaced = 0usize;
+            while let Some(meta) = round.next().filter(|meta| meta.size_bytes <= self.spare_bytes()) {
+                let result = self.encode_block(&meta, mode).await.or_else(|error| {
+                    self.give_up_unless_passing("encode a block densely", &meta, error)?;
+                    failed.insert(meta.name.clone());
+                    Ok(false)
+                });
+                if round.note(&meta, result).await == Some(true) {
+                    replaced += 1;
+                    if mode == CompactionMode::Background && replaced.is_multiple_of(PLANNED_BLOCKS_MAX) {
+                        round.waiting = self.blocks_to_encode(mode, failed).await?.into();
+                    }
+                }
+            }
+            round.finish(replaced)
         })
     }
 
-    /// The next blocks that are due at `now_ns`. The newest come first, because they are stored for the longest time.
-    fn blocks_to_encode(&self, now_ns: i64, failed: &HashSet<String>) -> Vec<Arc<BlockMeta>> {
-        let after_ns = self.config.compactor.dense_encoding_after.ns();
-        if after_ns <= 0 || !page::has_dense_encoding(self.signal) {
-            return Vec::new();
-        }
-        let (state, mut rules_by_tenant, mut due) =
-            (self.catalogue.state(), self.retention_rules(), Vec::new());
-        for tenant in state.tenants() {
-            let rules =
-                self.config.compactor.retention_enabled.then(|| rules_by_tenant.get(tenant)).flatten();
-            let is_due = |meta: &Arc<BlockMeta>| {
-                !meta.is_dense
-                    && meta.size_bytes >= SIZE_BYTES_MIN
-                    && now_ns.saturating_sub(meta.received_max_ns) >= after_ns
-                    && !failed.contains(&meta.name)
-                    && !rules
-                        .as_ref()
-                        .is_some_and(|rules| rules.has_expired(meta, now_ns.saturating_add(LIFETIME_NS_MIN)))
-            };
-            due.extend(state.blocks(tenant, TimeRange::ALL).into_iter().filter(is_due));
-        }
+    /// The own blocks that are due. The newest come first, because they are stored for the longest time.
+    async fn blocks_to_encode(
+        &self,
+        mode: CompactionMode,
+        failed: &HashSet<String>,
+    ) -> Result<Vec<Arc<BlockMeta>>> {
+        let mut due = self.own_blocks(mode).await?;
+        let (now_ns, compactor) = (self.clock.confirmed_ns(), &self.config.compactor);
+        let mut rules_by_tenant = self.retention_rules();
+        let mut expires_soon = |meta: &BlockMeta| {
+            let rules = compactor.retention_enabled.then(|| rules_by_tenant.get(&meta.tenant)).flatten();
+            rules.is_some_and(|rules| rules.has_expired(meta, now_ns.saturating_add(LIFETIME_NS_MIN)))
+        };
+        due.retain(|meta| {
+            !meta.is_dense
+                && meta.size_bytes >= SIZE_BYTES_MIN
+                && now_ns.saturating_sub(meta.received_max_ns) >= compactor.dense_encoding_after.ns()
+                && !failed.contains(&meta.name)
+                && !expires_soon(meta)
+        });
         due.sort_by_key(|meta| Reverse(meta.max_ns));
-        due.truncate(PLANNED_BLOCKS_MAX);
-        due
+        Ok(due)
     }
 
     /// Replaces a block by its dense form, or notes in the catalogue that it stays. Returns whether it was replaced.
@@ -116,10 +97,7 @@ impl Engine {
         let _turn = self.unmergeable_blocks.lock().await;
         // If the block's entry in the catalogue has changed meanwhile, the block waits for the next round, because committing
         // the old `meta` would undo that change.
-        let is_unchanged = |state: &State| {
-            let listed = state.blocks_of(&meta.tenant).and_then(|blocks| blocks.get(&meta.name));
-            listed.is_some_and(|listed| listed.meta == *meta)
-        };
+        let is_unchanged = |state: &State| state.loaded_block(&meta.tenant, &meta.name) == Some(meta);
         if !is_unchanged(&self.catalogue.state()) {
             return Ok(false);
         }

@@ -10,7 +10,6 @@ use crate::catalogue::{Change, State, Tombstone};
 use crate::engine::Engine;
 use base::unit::DAY_NS;
 use base::{ErrorKind, Result};
-use hashbrown::HashSet;
 use model::{BoxFuture, Tenant};
 use std::time::Duration;
 
@@ -29,14 +28,13 @@ impl Engine {
             self.bucket.remove_temporary_files(Duration::from_nanos(file_age_ns.unsigned_abs())).await?;
             // A fork of the catalogue may list blocks that this state lacks.
             self.catalogue.verify().await?;
-            let state = self.catalogue.state();
-            let listed: HashSet<&str> = state.all_blocks().map(|meta| meta.name.as_str()).collect();
+            let state = self.catalogue.state_for_maintenance().await?;
             let mut removed = Vec::new();
             let objects = self.bucket.list("").await?;
             self.lost_blocks.note_listing(&state, &objects);
             for object in objects {
                 let Some(tenant) = self.tenant_of(&object.name) else { continue };
-                if listed.contains(object.name.as_str()) || state.has_tombstone(&object.name) {
+                if state.has(&tenant, &object.name) || state.has_tombstone(&object.name) {
                     continue;
                 }
                 let written_ns = match self.bucket.modified_ns(&object.name).await {
@@ -48,19 +46,23 @@ impl Engine {
                 }
             }
             let count = removed.len();
-            if count == 0 {
-                return Ok(0);
-            }
-            let names: HashSet<String> = removed.iter().map(|tombstone| tombstone.name.clone()).collect();
-            let still_orphans = |state: &State| !state.all_blocks().any(|meta| names.contains(&meta.name));
-            let change = Change { removed, ..Change::default() };
-            if !self.catalogue.commit_when(&change, still_orphans).await? {
+            if count == 0 || !self.remove_unlisted(removed).await? {
                 return Ok(0);
             }
             tracing::info!(objects = count, "marked orphaned objects for deletion");
             self.metrics.orphans.add(count as f64);
             Ok(count)
         })
+    }
+
+    /// Commits the tombstones of objects that the catalogue does not list. Returns false if a writer has committed one of them first.
+    pub(super) async fn remove_unlisted(&self, removed: Vec<Tombstone>) -> Result<bool> {
+        let change = Change { removed, ..Change::default() };
+        let are_unlisted = |state: &State| {
+            state.has_all_names()
+                && !change.removed.iter().any(|object| state.has(&object.tenant, &object.name))
+        };
+        self.catalogue.commit_when(&change, are_unlisted).await
     }
 
     /// Tenant of the block `name`, or `None` if the object is not a block of this store.

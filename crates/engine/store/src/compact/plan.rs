@@ -1,7 +1,7 @@
 //! Compaction plan: chooses the blocks to compact next.
 
 use crate::block::BlockMeta;
-use base::unit::{DAY_NS, HOUR_NS};
+use base::unit::HOUR_NS;
 use hashbrown::HashSet;
 use model::deletion::CLOCK_DIFFERENCE_MAX_NS;
 use std::collections::BTreeMap;
@@ -48,7 +48,7 @@ struct MergeThreshold {
     ratio: u64,
 }
 
-/// Chooses the next blocks to compact from all `blocks` of a tenant, in the order of the catalogue. Skips the
+/// Chooses the next blocks to compact from the `blocks` of a tenant, in the order of the catalogue. Skips the
 /// blocks in `unmergeable`.
 pub fn plan_merge(
     blocks: &[Arc<BlockMeta>],
@@ -61,7 +61,7 @@ pub fn plan_merge(
         let part = |ns: i64| policy.separation_times.partition_point(|time_ns| *time_ns < ns);
         let last_ns = meta.received_max_ns.saturating_sub(CLOCK_DIFFERENCE_MAX_NS);
         let parts = (part(meta.received_min_ns), part(last_ns.max(meta.received_min_ns)));
-        days.entry((meta.min_ns.div_euclid(DAY_NS), meta.downsampled, parts)).or_default().push(at);
+        days.entry((meta.day(), meta.downsampled, parts)).or_default().push(at);
     }
     days.values().find_map(|day| {
         let last_ns = day.iter().filter_map(|at| Some(blocks.get(*at)?.received_max_ns)).max();

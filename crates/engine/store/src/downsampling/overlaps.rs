@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 impl Engine {
     /// Compacts `meta` with the first block that `is_due` and overlaps it in one of its series. Returns the blocks that replace both, or
-    /// `None` if `meta` stays.
+    /// `None` if `meta` can be downsampled alone.
     ///
     /// # Errors
     /// [`MergeError`]. Nothing has changed then.
@@ -30,7 +30,7 @@ impl Engine {
         }
         let _turn = self.unmergeable_blocks.lock().await;
         let range = TimeRange::new(meta.min_ns, meta.max_ns.saturating_add(1));
-        let mut blocks = self.catalogue.state().blocks(&meta.tenant, range);
+        let mut blocks = self.catalogue.blocks(&meta.tenant, range).await?;
         blocks.retain(|other| other.downsampled == meta.downsampled && is_due(other));
         let (stats, round_trips) = (ScanStats::default(), RoundTrips::default());
         let Some(position) = blocks.iter().position(|listed| listed.name == meta.name) else {
@@ -46,7 +46,8 @@ impl Engine {
                     .iter()
                     .map(|output| BlockMeta { downsampled: meta.downsampled, ..output.clone() });
                 let marked = marked.collect();
-                return Ok(self.replace(&inputs, outputs).await?.then_some(marked));
+                // If the owner of the other day was faster, the overlap may now be with its output. The next round looks again.
+                return Ok(Some(if self.replace(&inputs, outputs).await? { marked } else { Vec::new() }));
             }
         }
         Ok(None)

@@ -8,7 +8,7 @@ use crate::loaded_indexes::BlockIndex;
 use base::{Error, ErrorKind, Result};
 use bytes::Bytes;
 use hashbrown::HashMap;
-use index::keys::{KeyMerger, LabelSummary, MergeStep, SummaryWriter};
+use index::keys::{KeyMerger, LabelSummary, Manifest, MergeStep, SummaryWriter};
 use model::{BoxFuture, ScanStats, Tenant};
 use page::index_keys::BlockKeys;
 use page::{RunSlice, ScanRequest};
@@ -116,8 +116,12 @@ impl Engine {
             let summarize = move || {
                 let mut writer = SummaryWriter::default();
                 for block in blocks {
-                    let numbers: Vec<_> =
-                        block.manifest.blocks.iter().map(|block| written.number_of(&block.name)).collect();
+                    let numbers: Vec<_> = block
+                        .manifest
+                        .blocks
+                        .iter()
+                        .map(|block| written.number_of(&block.name.text()))
+                        .collect();
                     writer.add_summary(LabelSummary::open(&block.summary)?, &numbers);
                 }
                 Ok::<_, Error>(writer.finish())
@@ -212,7 +216,12 @@ impl Engine {
             }
             manifest.written_ns = self.clock.now_ns();
             let folder = manifest_folder(self.signal, tenant);
-            let (index, bytes) = self.work(mode, move || KeyIndex::encode(&folder, manifest)).await?;
+            let encode = if self.bucket.may_write(bucket::StoredFormat::CompactManifests) {
+                Manifest::encode
+            } else {
+                Manifest::encode_v1
+            };
+            let (index, bytes) = self.work(mode, move || KeyIndex::encode(&folder, manifest, encode)).await?;
             Ok((Arc::new(index), bytes))
         })
     }

@@ -45,9 +45,7 @@ pub async fn run_key_loops(engine: &Engine) {
         loop {
             tokio::time::sleep(INTERVAL).await;
             engine.key_indexes.free_memory(engine.clock.now_ns());
-            if (engine.maintains)(engine.signal)
-                && let Err(error) = engine.merge_new_indexes().await
-            {
+            if let Err(error) = engine.merge_new_indexes().await {
                 tracing::warn!(%error, "cannot compact new key indexes; will try again");
             }
         }

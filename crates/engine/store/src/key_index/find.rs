@@ -2,15 +2,16 @@
 
 use super::{BLOCKS_MIN, KeyIndex, TIMEOUT, part_name};
 use crate::block::BlockMeta;
-use crate::catalogue::{ListedBlock, TenantBlocks};
+use crate::catalogue::{ListedBlock, PartMeta, TenantBlocks};
 use crate::engine::Engine;
 use base::{ErrorKind, Result};
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use hashbrown::HashMap;
-use index::keys::Directory;
+use index::keys::{Directory, IndexedBlock};
 use model::{Completeness, FieldValue, Matcher, ScanStats, Tenant, TimeRange};
 use page::ScanRequest;
 use page::index_keys::{Key, KeyCondition, field_keys, required_keys};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -63,17 +64,27 @@ pub async fn find_blocks(
     stats: &ScanStats,
     completeness: &Completeness,
 ) -> Result<Vec<Arc<BlockMeta>>> {
+    let lookup_with = |keys_max: usize| {
+        let mut conditions = required_keys(engine.signal, wanted.matchers, wanted.request);
+        conditions.extend(wanted.fields.iter().filter_map(field_keys));
+        conditions.retain(|alternatives| alternatives.iter().flatten().count() <= keys_max);
+        Lookup { engine, tenant, range, conditions, stats }
+    };
+    if engine.known_state_of(tenant, range).is_none() && !engine.lacks_entries() {
+        match engine.bucket.unless_away(Box::pin(lookup_with(KEYS_MAX).blocks_of_few_parts())).await {
+            Ok(Some(found)) => return Ok(found),
+            Ok(None) => {}
+            Err(error) => engine.warn_unless_outage(tenant, &error),
+        }
+    }
     let state = engine.state_for_read(tenant, range, completeness).await?;
     let Some(blocks) = state.blocks_of(tenant) else { return Ok(Vec::new()) };
     let has_summaries = page::is_read_by_key(engine.signal);
     let keys_per_block = if has_summaries { KEYS_PER_SUMMARIZED_BLOCK } else { KEYS_PER_BLOCK };
     let count = blocks.overlapping(range).take(KEYS_MAX / keys_per_block).count();
     if count >= BLOCKS_MIN {
-        let mut conditions = required_keys(engine.signal, wanted.matchers, wanted.request);
-        conditions.extend(wanted.fields.iter().filter_map(field_keys));
-        conditions.retain(|alternatives| alternatives.iter().flatten().count() <= count * keys_per_block);
-        let lookup = Lookup { engine, tenant, conditions, stats };
-        match tokio::time::timeout(TIMEOUT, lookup.blocks(blocks.clone(), range)).await {
+        let lookup = lookup_with(count * keys_per_block);
+        match tokio::time::timeout(TIMEOUT, lookup.blocks(blocks.clone())).await {
             Ok(Ok(Some(found))) => return Ok(found),
             Ok(Ok(None)) => {}
             Ok(Err(error)) if engine.bucket.is_outage(&error) => {}
@@ -87,43 +98,82 @@ pub async fn find_blocks(
 struct Lookup<'q> {
     engine: &'q Arc<Engine>,
     tenant: &'q Tenant,
+    range: TimeRange,
     conditions: Vec<KeyCondition>,
     stats: &'q ScanStats,
 }
 
+/// The result of a lookup in each index.
+struct Hits {
+    indexes: Vec<Arc<KeyIndex>>,
+    numbers: Vec<Numbers>,
+}
+
+impl Hits {
+    /// The blocks in `range` that their index does not rule out.
+    fn blocks(&self, range: TimeRange) -> impl Iterator<Item = &IndexedBlock> {
+        let blocks = self.indexes.iter().zip(&self.numbers).flat_map(|(index, numbers)| {
+            let all = &index.manifest.blocks;
+            let numbers = numbers.clone().unwrap_or_else(|| (0..all.len() as u32).collect());
+            numbers.into_iter().filter_map(move |number| all.get(number as usize))
+        });
+        blocks.filter(move |block| range.overlaps(block.min_ns, block.max_ns))
+    }
+}
+
 impl Lookup<'_> {
-    /// Returns those of `blocks` in `range` that no index rules out; `None` for all.
-    async fn blocks(
-        &self,
-        blocks: Arc<TenantBlocks>,
-        range: TimeRange,
-    ) -> Result<Option<Vec<Arc<BlockMeta>>>> {
+    /// Returns those of `blocks` in the range that no index rules out; `None` for all.
+    async fn blocks(&self, blocks: Arc<TenantBlocks>) -> Result<Option<Vec<Arc<BlockMeta>>>> {
+        let Some(hits) = self.search_all().await? else { return Ok(None) };
+        self.choose(blocks, hits).await.map(Some)
+    }
+
+    /// The same for blocks that are not in memory. It reads only the parts of the catalogue that have a hit or an unindexed block.
+    /// Returns `None` if all parts of the range are needed.
+    async fn blocks_of_few_parts(&self) -> Result<Option<Vec<Arc<BlockMeta>>>> {
+        let Self { engine, tenant, range, .. } = *self;
+        let has_coverage = !self.conditions.is_empty()
+            && !engine.bucket.is_alone()
+            && engine.recent_listing(tenant).await.is_some()
+            && engine.key_indexes.of(tenant).coverage.lock().is_some();
+        let hits = if has_coverage { self.search_all().await? } else { None };
+        let Some(hits) = hits else { return Ok(None) };
+        let Some(covered) = engine.covered_parts((tenant, range), &hits.indexes).await? else {
+            return Ok(None);
+        };
+        let starts_ns: BTreeSet<i64> = hits.blocks(range).map(|block| block.min_ns).collect();
+        let has_hit =
+            |part: &PartMeta| starts_ns.range(part.min_ns..).next().is_some_and(|ns| *ns <= part.max_ns);
+        let is_wanted =
+            |part: &PartMeta| part.overlaps(tenant, range) && (has_hit(part) || !covered.contains(part));
+        let state = engine.catalogue.state_with_parts(&is_wanted).await?;
+        self.choose(state.blocks_of(tenant).cloned().unwrap_or_default(), hits).await.map(Some)
+    }
+
+    /// Searches the indexes of the range. Returns `None` if they rule out no block.
+    async fn search_all(&self) -> Result<Option<Hits>> {
         if self.conditions.is_empty() {
             return Ok(None);
         }
-        let Some(indexes) = self.engine.current_key_indexes(self.tenant, range).await else {
+        let Some(indexes) = self.engine.current_key_indexes(self.tenant, self.range).await else {
             return Ok(None);
         };
         let searches: Vec<_> = indexes.iter().map(|index| self.search_unless_damaged(index)).collect();
-        let found: Vec<Numbers> =
+        let numbers: Vec<Numbers> =
             futures_util::stream::iter(searches).buffered(PARALLEL_INDEXES).try_collect().await?;
-        if found.iter().all(Option::is_none) {
-            return Ok(None);
-        }
-        let is_short = blocks.len() <= SHORT_JOB_BLOCKS;
+        Ok(numbers.iter().any(Option::is_some).then_some(Hits { indexes, numbers }))
+    }
+
+    /// Returns those of `blocks` in the range that are among the `hits` or in no index.
+    async fn choose(&self, blocks: Arc<TenantBlocks>, hits: Hits) -> Result<Vec<Arc<BlockMeta>>> {
+        let (is_short, range) = (blocks.len() <= SHORT_JOB_BLOCKS, self.range);
         let (slot, full_bytes) = (self.engine.key_indexes.of(self.tenant), self.engine.full_block_bytes());
         let collect = move || {
-            let named = indexes.iter().zip(found).flat_map(|(index, numbers)| {
-                let all = &index.manifest.blocks;
-                let numbers = numbers.unwrap_or_else(|| (0..all.len() as u32).collect());
-                numbers.into_iter().filter_map(move |number| all.get(number as usize))
-            });
-            let named = named.filter(|block| range.overlaps(block.min_ns, block.max_ns));
-            let others = slot.unindexed(&blocks, range, &indexes);
+            let others = slot.unindexed(&blocks, range, &hits.indexes);
             let full_blocks = others.iter().filter(|block| block.meta.raw_bytes >= full_bytes).count();
             slot.is_behind.store(full_blocks >= BEHIND_BLOCKS, Relaxed);
-            let all = named.filter_map(|block| blocks.get(&block.name)).chain(&others);
-            Some(ListedBlock::in_order(all).cloned().collect())
+            let all = hits.blocks(range).filter_map(|block| blocks.get(&block.name.text())).chain(&others);
+            ListedBlock::in_order(all).cloned().collect()
         };
         self.engine.pool.run_unless_short(is_short, collect).await
     }

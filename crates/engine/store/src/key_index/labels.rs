@@ -6,11 +6,11 @@ use crate::catalogue::ListedBlock;
 use crate::compact::CompactionMode;
 use crate::engine::Engine;
 use crate::label_set::{LabelPart, TextSet, near};
-use base::{ErrorKind, Result};
+use base::{Error, ErrorKind, Result};
 use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::future::join_all;
-use index::keys::{LabelSummary, SummaryWriter};
+use index::keys::{IndexedBlock, LabelSummary, SummaryWriter};
 use model::{BoxFuture, Completeness, Tenant, TimeRange};
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -65,6 +65,11 @@ pub async fn find_label_texts(
     engine.pool.run(find).await
 }
 
+/// Numbers of the blocks whose mark is `wanted`.
+fn numbers_with(marks: &[bool], wanted: bool) -> impl Iterator<Item = u32> {
+    (0..).zip(marks).filter(move |(_, mark)| **mark == wanted).map(|(number, _)| number)
+}
+
 impl Engine {
     async fn label_summary(&self, index: &KeyIndex) -> Result<Bytes> {
         self.block_cache.label_summary(&index.summary_name()).await.inspect_err(|error| {
@@ -84,9 +89,8 @@ impl Engine {
         mode: CompactionMode,
     ) -> Result<()> {
         if is_stored && !index.has_damaged_summary.load(Relaxed) {
-            let metas = self.listed_metas(tenant, index, mode).await?;
-            let removed: Vec<u32> =
-                (0..).zip(&metas).filter(|(_, meta)| meta.is_none()).map(|(number, _)| number).collect();
+            let are_listed = self.listed_blocks(tenant, index, mode).await?;
+            let removed: Vec<u32> = numbers_with(&are_listed, false).collect();
             if removed.is_empty() {
                 return Ok(());
             }
@@ -105,19 +109,29 @@ impl Engine {
         Ok(())
     }
 
-    /// The blocks of `index` by their numbers; `None` for those that the catalogue does not list.
-    async fn listed_metas(
+    /// Whether the catalogue lists each block of `index`.
+    async fn listed_blocks(
         &self,
         tenant: &Tenant,
         index: &Arc<KeyIndex>,
         mode: CompactionMode,
-    ) -> Result<Vec<Option<Arc<BlockMeta>>>> {
-        let (listed, index) =
-            (self.catalogue.state().blocks_of(tenant).cloned().unwrap_or_default(), index.clone());
-        let metas = move || {
-            index.manifest.blocks.iter().map(|block| Some(listed.get(&block.name)?.meta.clone())).collect()
-        };
-        self.work(mode, metas).await
+    ) -> Result<Vec<bool>> {
+        let (state, tenant, index) = (self.catalogue.state(), tenant.clone(), index.clone());
+        self.work(mode, move || {
+            index.manifest.blocks.iter().map(|block| state.has(&tenant, &block.name.text())).collect()
+        })
+        .await
+    }
+
+    /// The description and the tail of a block of an index.
+    async fn read_tail(&self, tenant: &Tenant, block: &IndexedBlock) -> Result<(BlockMeta, Bytes)> {
+        let state = self
+            .catalogue
+            .state_of(tenant, TimeRange::new(block.min_ns, block.min_ns.saturating_add(1)))
+            .await?;
+        let meta = state.loaded_block(tenant, &block.name.text());
+        let meta = meta.ok_or_else(|| Error::new(ErrorKind::Missing, "the block was removed"))?;
+        Ok(((**meta).clone(), self.bucket.get_range(&meta.name, meta.size_bytes, meta.tail_range()).await?))
     }
 
     /// Returns the summary of `index`: from those of the indexes `inputs`, and from the blocks that they lack.
@@ -129,13 +143,10 @@ impl Engine {
         mode: CompactionMode,
     ) -> BoxFuture<'a, Result<Vec<u8>>> {
         Box::pin(async move {
-            // A block leaves this list when its labels are added.
-            let mut lacking = self.listed_metas(tenant, index, mode).await?;
+            // The mark of a block is cleared when its labels are added.
+            let mut lacking = self.listed_blocks(tenant, index, mode).await?;
             let mut writer = SummaryWriter::default();
-            (0..)
-                .zip(&lacking)
-                .filter(|(_, meta)| meta.is_none())
-                .for_each(|(number, _)| writer.add_unknown(number));
+            numbers_with(&lacking, false).for_each(|number| writer.add_unknown(number));
             for input in inputs {
                 let bytes = match self.label_summary(input).await {
                     Err(error) if matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::Missing) => continue,
@@ -143,24 +154,24 @@ impl Engine {
                 };
                 let (index, input) = (index.clone(), input.clone());
                 let add = move || -> Result<_> {
-                    let numbers = input.manifest.blocks.iter().map(|block| index.number_of(&block.name));
+                    let numbers =
+                        input.manifest.blocks.iter().map(|block| index.number_of(&block.name.text()));
                     let numbers: Vec<_> = numbers
-                        .map(|number| number.filter(|at| lacking[*at as usize].take().is_some()))
+                        .map(|number| number.filter(|at| std::mem::take(&mut lacking[*at as usize])))
                         .collect();
                     writer.add_summary(LabelSummary::open(&bytes)?, &numbers);
                     Ok((writer, lacking))
                 };
                 (writer, lacking) = self.work(mode, add).await??;
             }
-            let lacking: Vec<_> =
-                (0..).zip(lacking).filter_map(|(number, meta)| Some((number, meta?))).collect();
-            let tails = futures_util::stream::iter(lacking).map(|(number, meta)| async move {
-                (number, self.bucket.get_range(&meta.name, meta.size_bytes, meta.tail_range()).await, meta)
+            let lacking: Vec<u32> = numbers_with(&lacking, true).collect();
+            let tails = futures_util::stream::iter(lacking).map(|number| async move {
+                (number, self.read_tail(tenant, &index.manifest.blocks[number as usize]).await)
             });
             let mut tails = tails.buffered(PARALLEL_BLOCKS);
-            while let Some((number, tail, meta)) = tails.next().await {
+            while let Some((number, tail)) = tails.next().await {
                 let add = move || {
-                    match tail.and_then(|tail| Block::open((*meta).clone(), &tail)) {
+                    match tail.and_then(|(meta, tail)| Block::open(meta, &tail)) {
                         Ok(block) => block
                             .index()
                             .names()

@@ -52,7 +52,7 @@ impl Engine {
             if mode == CompactionMode::Forced {
                 self.store_keys(mode).await?;
             }
-            let (state, now_ns) = (self.catalogue.state(), self.clock.now_ns());
+            let (state, now_ns) = (self.catalogue.state_for_maintenance().await?, self.clock.now_ns());
             let is_large =
                 |tenant: &&Tenant| state.blocks_of(tenant).is_some_and(|all| all.len() >= BLOCKS_MIN);
             let mut tenants: BTreeMap<Tenant, Vec<Object>> =
@@ -105,8 +105,9 @@ impl Engine {
         }
         for object in self.bucket.list(&prefix(self.signal)).await? {
             // A tenant may be called like the prefix, and have its blocks here.
-            let is_ours =
-                [".manifest", ".keys", ".labels"].iter().any(|ending| object.name.ends_with(ending));
+            let is_ours = [".manifest", ".keys", ".labels", ".coverage"]
+                .iter()
+                .any(|ending| object.name.ends_with(ending));
             if let Some(Ok(tenant)) = object.name.split('/').nth(2).filter(|_| is_ours).map(Tenant::new) {
                 tenants.entry(tenant).or_default().push(object);
             }
@@ -127,13 +128,22 @@ impl Engine {
             let (slot, Listing { objects, has_current_manifests }) = (self.key_indexes.of(tenant), listing);
             let mut unused = slot.merging.lock().await;
             let set = if has_current_manifests {
-                let manifests = objects.iter().filter(|object| object.name.ends_with(".manifest"));
+                let manifests = objects.iter().filter(|object| !object.name.ends_with(".keys"));
                 slot.set_listing(manifests.map(|object| object.name.clone()).collect(), self.clock.now_ns())
             } else {
                 self.list_key_indexes(tenant).await?
             };
             let Some(indexes) = self.intact_indexes(tenant, &set).await? else { return Ok(()) };
             let mut work = Workspace { tenant, indexes, mode };
+            if !self.owns_tenant(tenant, mode) {
+                unused.clear();
+                // If the owner has just merged an index, its blocks would seem to be in none.
+                return if work.indexes.len() == set.len() {
+                    self.index_own_days(&work).await
+                } else {
+                    Ok(())
+                };
+            }
             self.review_objects(&mut work, &objects, &mut unused).await?;
             let is_listed = |name: &str| position(&objects, name).is_some();
             for index in &work.indexes {
@@ -144,14 +154,14 @@ impl Engine {
             let small_indexes = work.indexes.iter().filter(|index| SMALL.contains(&index.size_bytes)).count();
             let is_busy = mode == CompactionMode::Background && small_indexes >= BUSY_INDEXES;
             let is_busy = slot.is_busy.fetch_or(is_busy, Relaxed) || is_busy;
-            let mut new = self.blocks_to_index(&work).await?.into_iter();
+            let mut new = self.round("key_index", mode, self.blocks_to_index(&work).await?).peekable();
             // If blocks are about to be indexed, the small indexes are instead merged together with the new index below.
-            if is_busy || new.len() == 0 {
+            if is_busy || new.peek().is_none() {
                 self.merge_by_size(&mut work, SMALL, &mut unused).await?;
             }
             self.drop_removed_blocks(&mut work, SMALL, &mut unused).await?;
             drop(unused);
-            while new.len() > 0 {
+            while new.peek().is_some() {
                 let index = self.index_blocks(tenant, &mut new, mode).await?;
                 let mut unused = slot.merging.lock().await;
                 self.replace_indexes(&mut work, &[], Some(index), &mut unused).await?;
@@ -167,8 +177,19 @@ impl Engine {
             };
             let result = merged.await;
             slot.merging.lock().await.extend(replaced);
-            result
+            result?;
+            self.write_coverage(work).await
         })
+    }
+
+    /// Indexes the blocks of the own days that are in no index. The owner of the tenant merges the result.
+    async fn index_own_days(&self, work: &Workspace<'_>) -> Result<()> {
+        let mut new = self.round("key_index", work.mode, self.blocks_to_index(work).await?).peekable();
+        while new.peek().is_some() {
+            let index = self.index_blocks(work.tenant, &mut new, work.mode).await?;
+            self.key_indexes.of(work.tenant).replace(&[], Some(&index), self.clock.now_ns());
+        }
+        Ok(())
     }
 
     /// Reads the manifests of `set`, deletes the indexes that are known to be damaged, and returns the others. Afterwards the catalogue
@@ -214,7 +235,7 @@ impl Engine {
             indexes
                 .iter()
                 .flat_map(|index| &index.manifest.blocks)
-                .any(|block| !state.has(&tenant, &block.name))
+                .any(|block| !state.has(&tenant, &block.name.text()))
         };
         if self.pool.run_unless_short(new.is_empty(), lacks_block).await? {
             self.catalogue.refresh().await?;
@@ -266,7 +287,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Blocks that are in no index. The background work waits for several, and leaves out those that will soon be compacted or whose
+    /// Own blocks that are in no index. The background work waits for several, and leaves out those that will soon be compacted or whose
     /// writer may still store their keys.
     async fn blocks_to_index(&self, work: &Workspace<'_>) -> Result<Vec<Arc<BlockMeta>>> {
         let blocks = self.catalogue.state().blocks_of(work.tenant).cloned();
@@ -285,6 +306,7 @@ impl Engine {
             if metas.len() < NEW_BLOCKS_MIN {
                 metas.clear();
             }
+            metas.retain(|meta| self.owns_block(meta, work.mode));
         }
         Ok(metas)
     }
@@ -310,6 +332,10 @@ fn compare_objects(
         is_used[at] = true;
         Some(objects[at].bytes)
     };
+    let coverage = objects.iter().rfind(|object| object.name.ends_with(".coverage"));
+    if let Some(newest) = coverage.filter(|_| !indexes.is_empty()) {
+        size_of_used(&newest.name);
+    }
     for index in indexes {
         size_of_used(&index.summary_name());
         let is_listed = size_of_used(&index.name).is_some();

@@ -80,7 +80,9 @@ impl Engine {
         Box::pin(async move {
             let mut result = Ok(());
             for tenant in self.key_indexes.busy_tenants() {
-                result = self.merge_small_indexes(&tenant).await.and(result);
+                if self.division.owns_tenant(self.signal, &tenant) {
+                    result = self.merge_small_indexes(&tenant).await.and(result);
+                }
             }
             result
         })
@@ -145,8 +147,9 @@ impl Engine {
     /// Counts the blocks of `index` that the catalogue still lists.
     async fn count_live_blocks(&self, tenant: &Tenant, index: &Arc<KeyIndex>) -> Result<usize> {
         let (state, tenant, index) = (self.catalogue.state(), tenant.clone(), index.clone());
-        let count =
-            move || index.manifest.blocks.iter().filter(|block| state.has(&tenant, &block.name)).count();
+        let count = move || {
+            index.manifest.blocks.iter().filter(|block| state.has(&tenant, &block.name.text())).count()
+        };
         self.pool.run(count).await
     }
 

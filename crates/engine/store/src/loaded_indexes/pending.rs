@@ -165,7 +165,9 @@ impl PendingIndexes {
     pub fn mark_stored(&self, tenant: &Tenant, manifest: &Manifest) {
         let mut tenants = self.tenants.lock();
         for stored in &manifest.blocks {
-            if let Some(block) = tenants.get_mut(tenant).and_then(|blocks| blocks.get_mut(&*stored.name)) {
+            if let Some(block) =
+                tenants.get_mut(tenant).and_then(|blocks| blocks.get_mut(&stored.name.text()))
+            {
                 (block.index, block.since_ns) = (None, manifest.written_ns);
             }
         }

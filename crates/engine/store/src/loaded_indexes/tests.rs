@@ -28,13 +28,13 @@ fn meta(number: i64) -> BlockMeta {
 
 fn index_of(numbers: std::ops::Range<i64>) -> Arc<KeyIndex> {
     let indexed = |BlockMeta { name, min_ns, max_ns, .. }| IndexedBlock {
-        name: name.into(),
+        name: name.as_str().into(),
         min_ns,
         max_ns,
         missing_classes: 0,
     };
     let manifest = Manifest { blocks: numbers.map(meta).map(indexed).collect(), ..Manifest::default() };
-    Arc::new(KeyIndex::encode("keys/logs/a_1_2/manifests", manifest).0)
+    Arc::new(KeyIndex::encode("keys/logs/a_1_2/manifests", manifest, Manifest::encode).0)
 }
 
 proptest! {

@@ -9,8 +9,8 @@ use crate::block_cache::RoundTrips;
 use crate::compact::{BlockCursor, CompactionMode, MergeError};
 use crate::engine::Engine;
 use crate::retention_rules::{RetentionRules, RowRetention};
-use base::{ErrorKind, Result};
-use hashbrown::HashSet;
+use base::Result;
+use hashbrown::{HashMap, HashSet};
 use model::{BoxFuture, PinnedRows, ScanStats, Tenant};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -47,38 +47,41 @@ impl<'e> PinReader<'e> {
 }
 
 impl Engine {
-    /// Removes the rows that are beyond their period or the size limit from all blocks that overlap a pin.
+    /// Removes the rows that are beyond their period or the size limit from the own blocks that overlap a pin.
     pub(super) async fn trim_pinned_blocks(
         &self,
         now_ns: i64,
         mode: CompactionMode,
         done: &mut RetentionStats,
     ) -> Result<()> {
+        let mut blocks = self.own_blocks(mode).await?;
         let (state, mut rules_by_tenant) = (self.catalogue.state(), self.retention_rules());
         self.trimmed_blocks.lock().retain(|name, (tenant, _)| state.has(tenant, name));
         let whole: HashSet<String> =
-            self.expired_blocks(now_ns).whole.iter().map(|meta| meta.name.clone()).collect();
-        let mut pins = PinReader::new(self, now_ns);
-        for tenant in state.tenants() {
-            let rules = rules_by_tenant.get(tenant);
-            for meta in state.blocks(tenant, model::TimeRange::ALL) {
-                let is_whole = whole.contains(&meta.name);
-                let Some(expired) = expired_beside_pins(&meta, rules.as_ref(), is_whole, now_ns) else {
-                    continue;
-                };
-                let Some(pinned) = pins.overlapping(&meta).await else { break };
-                if pinned.is_empty() {
-                    continue;
-                }
-                match self.trim(&meta, expired, pinned, mode).await? {
-                    None => continue,
-                    Some(0) => done.removed += 1,
-                    Some(_) => done.rewritten += 1,
-                }
-                pins.invalidate();
+            self.expired_blocks(now_ns, mode).await?.whole.iter().map(|meta| meta.name.clone()).collect();
+        let mut expired_rows = |meta: &BlockMeta| {
+            expired_beside_pins(
+                meta,
+                rules_by_tenant.get(&meta.tenant).as_ref(),
+                whole.contains(&meta.name),
+                now_ns,
+            )
+        };
+        blocks.retain(|meta| expired_rows(meta).is_some());
+        let (mut round, mut pins) =
+            (self.round("pinned_retention", mode, blocks), PinReader::new(self, now_ns));
+        while let Some(meta) = round.next() {
+            let pinned = pins.overlapping(&meta).await.filter(|pinned| !pinned.is_empty());
+            let Some((expired, pinned)) = expired_rows(&meta).zip(pinned) else { continue };
+            match round.note(&meta, self.trim(&meta, expired, pinned, mode).await).await {
+                Some(None) => continue,
+                Some(Some(0)) => done.removed += 1,
+                Some(Some(_)) => done.rewritten += 1,
+                None => {}
             }
+            pins.invalidate();
         }
-        Ok(())
+        round.finish(())
     }
 
     /// Removes the oldest rows from the blocks of several days that are beyond the size limit.
@@ -88,18 +91,24 @@ impl Engine {
         mode: CompactionMode,
         done: &mut RetentionStats,
     ) -> Result<()> {
-        for (meta, kept_from_ns) in self.expired_blocks(now_ns).cut {
+        let cut = self.expired_blocks(now_ns, mode).await?.cut;
+        let kept_from_ns: HashMap<&str, i64> =
+            cut.iter().map(|(meta, time_ns)| (&*meta.name, *time_ns)).collect();
+        let mut round =
+            self.round("size_retention", mode, cut.iter().map(|(meta, _)| meta.clone()).collect());
+        while let Some(meta) = round.next() {
             let Some(pinned) = PinReader::new(self, now_ns).overlapping(&meta).await else { continue };
-            let trimmed = self.trim(&meta, RowRetention::before(&meta, kept_from_ns), pinned, mode).await?;
-            done.rewritten += usize::from(trimmed.is_some());
+            let expired = RowRetention::before(&meta, kept_from_ns[&*meta.name]);
+            let trimmed = round.note(&meta, self.trim(&meta, expired, pinned, mode).await).await;
+            done.rewritten += usize::from(trimmed.flatten().is_some());
         }
-        Ok(())
+        round.finish(())
     }
 
     /// Removes the `expired` rows of a block that are not `pinned`. Returns the remaining bytes; `None` if the block stays as it is.
     ///
     /// # Errors
-    /// [`ErrorKind::Unavailable`].
+    /// [`base::ErrorKind::Unavailable`].
     pub fn trim<'a>(
         &'a self,
         meta: &'a Arc<BlockMeta>,
@@ -116,23 +125,8 @@ impl Engine {
             match self.try_trim(meta, Arc::new(expired), pinned, mode).await {
                 Ok(None) => {}
                 Ok(remaining_bytes) => return Ok(remaining_bytes),
-                Err(MergeError::Other(error))
-                    if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Cancelled) =>
-                {
-                    return self
-                        .refused_block(&error, std::slice::from_ref(meta))
-                        .await
-                        .map(|_| None)
-                        .ok_or(error);
-                }
-                Err(MergeError::Input(_, error) | MergeError::Other(error)) => {
-                    let (tenant, block) = (&meta.tenant, &meta.name);
-                    tracing::error!(
-                        %tenant, block, %error,
-                        "cannot remove expired data from a pinned block; it stays as it is until the next \
-                         start"
-                    );
-                    self.give_up_on_block();
+                Err(error) => {
+                    self.give_up_unless_passing("remove expired data from a pinned block", meta, error)?
                 }
             }
             self.trimmed_blocks.lock().insert(meta.name.clone(), (meta.tenant.clone(), hashes[0]));

@@ -49,7 +49,8 @@ pub fn expired_rows<'a>(
         catalogue.open().await?;
         let (state, mut rules_by_tenant) =
             (catalogue.state(), RulesByTenant::new(limits, signal, parse_selector));
-        let whole = super::expired_blocks(&state, &mut rules_by_tenant, (config, signal), now_ns).whole;
+        let (blocks, size_max) = (state.all_blocks().cloned().collect(), super::size_max(config, signal));
+        let whole = super::expired_blocks(blocks, &mut rules_by_tenant, size_max, now_ns).whole;
         let whole: HashSet<&str> = whole.iter().map(|meta| meta.name.as_str()).collect();
         let mut found = Vec::new();
         for tenant in state.tenants() {

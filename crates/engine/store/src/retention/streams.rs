@@ -11,14 +11,13 @@ use super::RetentionStats;
 use super::pinned::PinReader;
 use crate::block::{Block, BlockMeta, Downsampling};
 use crate::block_cache::RoundTrips;
-use crate::block_disk::is_lack_of_space;
 use crate::catalogue::Tombstone;
 use crate::compact::{BlockCursor, CompactionMode, MergeError};
 use crate::engine::Engine;
-use crate::retention_rules::{BlockRetention, RetentionRules, RowRetention, TenantSchedule};
+use crate::retention_rules::{BlockRetention, NextExpiry, RetentionRules, RowRetention};
 use crate::sync_points::SyncPoint;
-use base::{ErrorKind, Result};
-use model::{BoxFuture, Deletion, PinnedRows, ScanStats, TimeRange};
+use base::Result;
+use model::{BoxFuture, Deletion, PinnedRows, ScanStats};
 use std::sync::Arc;
 
 /// The mark that a block gets when the rules for single rows with `due_hash` were applied to it; `None` if it has that mark.
@@ -33,7 +32,7 @@ impl Engine {
     /// at any point.
     ///
     /// # Errors
-    /// [`ErrorKind::Unavailable`]. Blocks that were already rewritten stay so.
+    /// [`base::ErrorKind::Unavailable`]. Blocks that were already rewritten stay so.
     pub fn drop_expired_streams(
         &self,
         now_ns: i64,
@@ -41,40 +40,44 @@ impl Engine {
     ) -> BoxFuture<'_, Result<RetentionStats>> {
         Box::pin(async move {
             let mut schedule = self.retention_schedule.lock().await;
-            let (state, mut rules_by_tenant) = (self.catalogue.state(), self.retention_rules());
-            let mut done = RetentionStats::default();
-            let mut pins = PinReader::new(self, now_ns);
-            let (mut before, mut lack_of_space) = (std::mem::take(&mut schedule.0), None);
-            for tenant in state.tenants() {
-                let Some(rules) = rules_by_tenant.get(tenant) else { continue };
-                let before = before.remove(tenant).filter(|before| before.rules == rules);
-                let mut before_ns = before.map(|before| before.due_ns).unwrap_or_default();
-                let tenant_schedule = schedule.0.entry(tenant.clone());
-                let due_ns =
-                    &mut tenant_schedule.or_insert_with(|| TenantSchedule::new(rules.clone())).due_ns;
-                for meta in state.blocks(tenant, TimeRange::ALL) {
-                    // A block that has expired as a whole is removed without being opened.
-                    if rules.first_expiry_ns(&meta) > now_ns || rules.has_expired(&meta, now_ns) {
-                        continue;
-                    }
-                    let mut next_ns = before_ns.remove(&meta.name).unwrap_or(now_ns);
-                    if next_ns <= now_ns && pins.is_unpinned(&meta).await {
-                        let done_before = done;
-                        match self.retain_streams(&meta, &rules, now_ns, mode, &mut done).await {
-                            // A later block may need no rewrite, and make room for this one.
-                            Err(error) if is_lack_of_space(&error) => lack_of_space = Some(error),
-                            result => next_ns = result?,
-                        }
-                        if done != done_before {
-                            pins.invalidate();
-                        }
-                    }
-                    due_ns.insert(meta.name.clone(), next_ns);
+            let (mut blocks, mut rules_by_tenant) = (self.own_blocks(mode).await?, self.retention_rules());
+            let mut before = std::mem::take(&mut *schedule);
+            blocks.retain(|meta| {
+                let Some(rules) = rules_by_tenant.get(&meta.tenant) else { return false };
+                // A block that has expired as a whole is removed without being opened.
+                if rules.first_expiry_ns(meta) > now_ns || rules.has_expired(meta, now_ns) {
+                    return false;
+                }
+                let later = before
+                    .remove_entry(&meta.name)
+                    .filter(|(_, due)| due.rules == rules && due.at_ns > now_ns);
+                let is_due = later.is_none();
+                schedule.extend(later);
+                is_due
+            });
+            let (mut done, mut pins) = (RetentionStats::default(), PinReader::new(self, now_ns));
+            let mut round = self.round("stream_retention", mode, blocks);
+            while let Some(meta) = round.next() {
+                let Some(rules) = rules_by_tenant.get(&meta.tenant) else { continue };
+                if !pins.is_unpinned(&meta).await {
+                    continue;
+                }
+                let done_before = done;
+                let result =
+                    self.retain_streams(&meta, &rules, now_ns, mode, &mut done).await.or_else(|error| {
+                        self.give_up_unless_passing("remove expired streams from a block", &meta, error)
+                            .map(|()| i64::MAX)
+                    });
+                if done != done_before || result.is_err() {
+                    pins.invalidate();
+                }
+                if let Some(at_ns) = round.note(&meta, result).await {
+                    schedule.insert(meta.name.clone(), NextExpiry { rules, at_ns });
                 }
             }
-            self.trim_pinned_blocks(now_ns, mode, &mut done).await?;
-            self.cut_blocks_beyond_size(now_ns, mode, &mut done).await?;
-            lack_of_space.map_or(Ok(done), Err)
+            let trimmed = self.trim_pinned_blocks(now_ns, mode, &mut done).await;
+            self.cut_blocks_beyond_size(now_ns, mode, &mut done).await.and(trimmed)?;
+            round.finish(done)
         })
     }
 
@@ -82,55 +85,33 @@ impl Engine {
     /// dropped at any point.
     ///
     /// # Errors
-    /// [`ErrorKind::Unavailable`]. Blocks that were already rewritten stay so.
+    /// [`base::ErrorKind::Unavailable`]. Blocks that were already rewritten stay so.
     pub fn drop_expired_rows(&self, now_ns: i64, mode: CompactionMode) -> BoxFuture<'_, Result<usize>> {
         Box::pin(async move {
-            let (state, mut rules_by_tenant) = (self.catalogue.state(), self.retention_rules());
+            let (mut blocks, mut rules_by_tenant) = (self.own_blocks(mode).await?, self.retention_rules());
+            let mut expired_rows = |meta: &BlockMeta| {
+                let expired = RowRetention::new(&rules_by_tenant.get(&meta.tenant)?, meta, now_ns);
+                Some((expired.due_hash(meta)?, expired))
+            };
+            blocks.retain(|meta| expired_rows(meta).is_some());
             let (mut rewritten, mut pins) = (0, PinReader::new(self, now_ns));
-            for tenant in state.tenants() {
-                let Some(rules) = rules_by_tenant.get(tenant) else { continue };
-                for meta in state.blocks(tenant, TimeRange::ALL) {
-                    let expired = RowRetention::new(&rules, &meta, now_ns);
-                    let Some(due_hash) = expired.due_hash(&meta) else { continue };
-                    let Some(pinned) = pins.overlapping(&meta).await else { break };
-                    if let Some(applied) = missing_mark(&meta, due_hash, &pinned) {
-                        let expired = pinned.exempt_from(Arc::new(expired));
-                        let is_rewritten = self.rewrite_rows(&meta, expired, applied, mode).await?;
-                        rewritten += usize::from(is_rewritten);
-                        pins.invalidate();
-                    }
+            let mut round = self.round("row_retention", mode, blocks);
+            while let Some(meta) = round.next() {
+                let Some((due_hash, expired)) = expired_rows(&meta) else { continue };
+                let Some(pinned) = pins.overlapping(&meta).await else { continue };
+                if let Some(applied) = missing_mark(&meta, due_hash, &pinned) {
+                    let result =
+                        self.rewrite_rows(&meta, pinned.exempt_from(Arc::new(expired)), applied, mode).await;
+                    rewritten += usize::from(round.note(&meta, result).await == Some(true));
+                    pins.invalidate();
                 }
             }
-            Ok(rewritten)
+            round.finish(rewritten)
         })
     }
 
     /// Removes the expired streams of one block. Returns the time at which it has to be looked at again.
     async fn retain_streams(
-        &self,
-        meta: &Arc<BlockMeta>,
-        rules: &Arc<RetentionRules>,
-        now_ns: i64,
-        mode: CompactionMode,
-        done: &mut RetentionStats,
-    ) -> Result<i64> {
-        match self.try_retain_streams(meta, rules, now_ns, mode, done).await {
-            Ok(next_ns) => Ok(next_ns),
-            Err(MergeError::Other(error))
-                if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Cancelled) =>
-            {
-                self.refused_block(&error, std::slice::from_ref(meta)).await.map(|_| now_ns).ok_or(error)
-            }
-            Err(MergeError::Input(_, error) | MergeError::Other(error)) => {
-                let (tenant, block) = (&meta.tenant, &meta.name);
-                tracing::error!(%tenant, block, %error, "cannot remove expired streams from a block; it stays as it is until the next start");
-                self.give_up_on_block();
-                Ok(i64::MAX)
-            }
-        }
-    }
-
-    async fn try_retain_streams(
         &self,
         meta: &Arc<BlockMeta>,
         rules: &Arc<RetentionRules>,

@@ -10,17 +10,21 @@ pub struct RulesByTenant<'l> {
     limits: &'l TenantLimits,
     signal: Signal,
     parse_selector: SelectorParser,
+    last_tenant: Option<Tenant>,
     last: Option<(Arc<Limits>, Option<Arc<RetentionRules>>)>,
 }
 
 impl<'l> RulesByTenant<'l> {
     /// Reads the rules for `signal` in `limits`.
     pub fn new(limits: &'l TenantLimits, signal: Signal, parse_selector: SelectorParser) -> Self {
-        Self { limits, signal, parse_selector, last: None }
+        Self { limits, signal, parse_selector, last_tenant: None, last: None }
     }
 
     /// Rules of `tenant`. `None` if they are invalid; nothing may be deleted then.
     pub fn get(&mut self, tenant: &Tenant) -> Option<Arc<RetentionRules>> {
+        if self.last_tenant.replace(tenant.clone()).as_ref() == Some(tenant) {
+            return self.last.as_ref()?.1.clone();
+        }
         let limits = (self.limits)(tenant);
         if let Some((_, rules)) = self.last.as_ref().filter(|(last, _)| Arc::ptr_eq(last, &limits)) {
             return rules.clone();

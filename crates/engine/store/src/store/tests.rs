@@ -9,6 +9,7 @@ mod damage;
 mod deferred;
 mod deletion;
 mod dense;
+mod division;
 mod downsampling;
 mod estimate;
 mod full_log;

@@ -1,7 +1,7 @@
 //! The members of the cluster, as pages for browsers and as Loki's JSON.
 
 use super::page::{escape, page};
-use crate::cluster::{ClusterHealth, JoinAddressInfo, MemberInfo};
+use crate::cluster::{ClusterHealth, JoinAddressInfo, MaintenanceReport, MemberInfo};
 use crate::context::Context;
 use crate::error::HttpError;
 use crate::params::Params;
@@ -20,6 +20,8 @@ use std::fmt::Write as _;
 struct RingJson<'a> {
     shards: Vec<ShardJson<'a>>,
     now: String,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    maintenance: Vec<MaintenanceReport>,
 }
 
 #[derive(Serialize)]
@@ -37,7 +39,7 @@ struct ShardJson<'a> {
 /// `GET /ring`, `GET /ingester/ring`
 pub async fn ingesters(_: Administrator, state: State<Context>, headers: HeaderMap) -> Response {
     if is_json_wanted(&headers) {
-        return ring(&state, &headers, Role::Ingester);
+        return ring(&state, &headers, Role::Ingester).await;
     }
     let mut members = state.cluster().members();
     members.retain(|member| member.roles.contains(&Role::Ingester));
@@ -47,17 +49,17 @@ pub async fn ingesters(_: Administrator, state: State<Context>, headers: HeaderM
 
 /// `GET /distributor/ring`
 pub async fn distributors(_: Administrator, state: State<Context>, headers: HeaderMap) -> Response {
-    ring(&state, &headers, Role::Distributor)
+    ring(&state, &headers, Role::Distributor).await
 }
 
 /// `GET /compactor/ring`
 pub async fn compactors(_: Administrator, state: State<Context>, headers: HeaderMap) -> Response {
-    ring(&state, &headers, Role::Compactor)
+    ring(&state, &headers, Role::Compactor).await
 }
 
 /// `GET /ruler/ring`
 pub async fn rulers(_: Administrator, state: State<Context>, headers: HeaderMap) -> Response {
-    ring(&state, &headers, Role::Ruler)
+    ring(&state, &headers, Role::Ruler).await
 }
 
 /// `GET /memberlist`
@@ -77,14 +79,22 @@ pub async fn forget(_: Administrator, State(context): State<Context>, params: Pa
     }
 }
 
-fn ring(context: &Context, headers: &HeaderMap, role: Role) -> Response {
+async fn ring(context: &Context, headers: &HeaderMap, role: Role) -> Response {
     let mut members = context.cluster().members();
     members.retain(|member| member.roles.contains(&role));
+    let mut maintenance =
+        if role == Role::Compactor { context.cluster().maintenance().await } else { Vec::new() };
+    maintenance.retain(|report| members.iter().any(|member| member.name == report.node));
+    maintenance.sort_by(|a, b| (&a.signal, &a.node).cmp(&(&b.signal, &b.node)));
     if !is_json_wanted(headers) {
-        return page(&format!("Ring of role {}", role.name()), &member_table(&members));
+        let shares = (role == Role::Compactor).then(|| maintenance_table(&maintenance, &members));
+        return page(
+            &format!("Ring of role {}", role.name()),
+            &(member_table(&members) + &shares.unwrap_or_default()),
+        );
     }
     let shards = members.iter().map(|member| shard(member, role)).collect();
-    let ring = RingJson { shards, now: rfc3339(context.clock().now_ns()) };
+    let ring = RingJson { shards, now: rfc3339(context.clock().now_ns()), maintenance };
     match serde_json::to_string(&ring) {
         Ok(json) => ([(header::CONTENT_TYPE, "application/json")], json).into_response(),
         Err(error) => HttpError::from(Error::bug("cannot write the ring").with_source(error)).into_response(),
@@ -141,6 +151,23 @@ fn member_table(members: &[MemberInfo]) -> String {
             roles.join(", "),
             rfc3339(member.heard_ns),
             rfc3339(member.registered_ns),
+        );
+    }
+    table + "</table>"
+}
+
+fn maintenance_table(reports: &[MaintenanceReport], members: &[MemberInfo]) -> String {
+    let mut table = "<h2>Maintenance</h2><table><tr><th>Signal<th>Compactor<th>Days, for each tenant<th>Backlog, in jobs</tr>".to_owned();
+    for MaintenanceReport { node, signal, is_leader, days, backlog } in reports {
+        let (signal, node, leader) =
+            (escape(signal), escape(node), if *is_leader { " (leader)" } else { "" });
+        let _ = write!(table, "<tr><td>{signal}<td>{node}{leader}<td>{days}<td>{backlog}</tr>");
+    }
+    for member in members.iter().filter(|member| !reports.iter().any(|report| report.node == member.name)) {
+        let _ = write!(
+            table,
+            "<tr><td><td>{}<td colspan=2>No answer, or an older release</tr>",
+            escape(&member.name)
         );
     }
     table + "</table>"

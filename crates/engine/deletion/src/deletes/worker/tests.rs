@@ -42,7 +42,7 @@ async fn pass(requests: &DeleteRequests, store: &Arc<CountingStore>) {
         Arc::new(CountingStore { is_starting: true.into(), ..CountingStore::default() });
     let stores = PerSignal { logs: store.clone(), metrics: store, traces };
     let config =
-        WorkerConfig { cancel_period_ns: 0, is_active: Arc::new(|_| true), deletes: Box::new(|_| true) };
+        WorkerConfig { cancel_period_ns: 0, owns_tenant: Box::new(|_, _| true), deletes: Box::new(|_| true) };
     tokio::time::timeout(INTERVAL / 2, work(requests, &stores, &config)).await.unwrap_err();
 }
 
@@ -96,7 +96,7 @@ impl Operate for FixedStore {
 fn config(cancel_period_ns: i64, is_active: bool, deletes: bool) -> WorkerConfig {
     WorkerConfig {
         cancel_period_ns,
-        is_active: Arc::new(move |_| is_active),
+        owns_tenant: Box::new(move |_, _| is_active),
         deletes: Box::new(move |_| deletes),
     }
 }

@@ -30,6 +30,8 @@ struct World {
     nodes: Vec<Catalogue>,
     maintainer: Arc<AtomicUsize>,
     all_read_parts: Arc<AtomicBool>,
+    /// Whether all nodes are compactors. The maintainer leads them, and the days move when it changes.
+    is_divided: bool,
     expected: Vec<BlockMeta>,
     /// Number of blocks that were made.
     made: i64,
@@ -39,7 +41,12 @@ struct World {
 
 impl World {
     async fn new() -> Self {
+        Self::with_division(false).await
+    }
+
+    async fn with_division(is_divided: bool) -> Self {
         let mut world = Self {
+            is_divided,
             bucket: Bucket::memory(),
             // No block may seem to be put after its tombstone.
             clock: Clock::manual(Clock::System.now_ns() + DAY_NS),
@@ -72,9 +79,14 @@ impl World {
 
     async fn start(&self, at: usize) -> Catalogue {
         let (maintainer, all_read_parts) = (self.maintainer.clone(), self.all_read_parts.clone());
+        let (is_divided, leader) = (self.is_divided, maintainer.clone());
         let policy = PartPolicy {
+            shares_maintenance: Arc::new(move || is_divided),
+            held_days: Arc::new(move |_| {
+                Some(Rank { index: (at + leader.load(Ordering::Relaxed)) % 3, count: 3 })
+            }),
             all_read_parts: Some(Arc::new(move || all_read_parts.load(Ordering::Relaxed))),
-            maintains: Arc::new(move || maintainer.load(Ordering::Relaxed) == at),
+            leads: Arc::new(move || maintainer.load(Ordering::Relaxed) == at),
             large_blocks: 10,
             part_blocks: 3,
             snapshot_entries: 5,
@@ -132,8 +144,9 @@ impl World {
             .iter()
             .map(|meta| Tombstone { tenant: tenant.clone(), name: meta.name.clone(), at_ns })
             .collect();
-        let node = &self.nodes[self.maintainer.load(Ordering::Relaxed)];
-        node.complete_state().await.unwrap();
+        let node =
+            &self.nodes[if self.is_divided { first % 3 } else { self.maintainer.load(Ordering::Relaxed) }];
+        if self.is_divided { node.state_for_maintenance() } else { node.complete_state() }.await.unwrap();
         node.refresh().await.unwrap();
         let are_listed = |state: &State| inputs.iter().all(|meta| state.has(&tenant, &meta.name));
         assert!(node.commit_when(&change, are_listed).await.unwrap());
@@ -155,7 +168,11 @@ impl World {
         self.clock.advance(time_ns);
         for node in &self.nodes {
             node.refresh().await.unwrap();
-            node.maintain().await.unwrap();
+            // A compactor that cannot write a lost part again reads the whole log in its next turn.
+            if let Err(error) = node.maintain().await {
+                assert!(self.is_divided && !self.has_order, "{error}");
+                node.maintain().await.unwrap();
+            }
         }
     }
 
@@ -300,6 +317,32 @@ async fn nodes_with_some_days_answer_as_a_plain_list() {
         assert!(!world.check_whole().await);
     }
     assert!(from_parts.iter().all(|queries| *queries > 2 * seeds), "{from_parts:?}");
+}
+
+#[tokio::test]
+async fn compactors_with_a_third_of_the_days_know_every_block_of_a_plain_list() {
+    let seeds = std::env::var("PROPTEST_CASES").map_or(8, |cases| cases.parse().unwrap());
+    let mut checks_with_unloaded_days = 0;
+    for seed in 0..seeds {
+        println!("seed {seed}");
+        let (mut world, mut random, damages) =
+            (World::with_division(true).await, StdRng::seed_from_u64(seed), seed % 2 == 1);
+        for _ in 0..300 {
+            world.step(&mut random, damages).await;
+            let node = &world.nodes[random.random_range(0..3)];
+            node.refresh().await.unwrap();
+            let state = node.state_for_maintenance().await.unwrap();
+            assert_eq!(state.block_count(), world.expected.len());
+            for meta in &world.expected {
+                let is_own = (node.policy.held_days)(&meta.tenant).unwrap().owns_day_of(meta.min_ns);
+                let loaded = state.loaded_block(&meta.tenant, &meta.name);
+                assert!(state.has(&meta.tenant, &meta.name) && loaded.map_or(!is_own, |it| **it == *meta));
+            }
+            checks_with_unloaded_days += u64::from(!state.is_complete());
+        }
+        assert!(!world.check_whole().await || damages);
+    }
+    assert!(checks_with_unloaded_days > 50 * seeds, "{checks_with_unloaded_days}");
 }
 
 #[tokio::test]

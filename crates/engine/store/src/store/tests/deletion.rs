@@ -10,6 +10,7 @@ struct TextDeletion {
     matchers: Vec<Matcher>,
     tenant: Tenant,
     received_until_ns: i64,
+    range: TimeRange,
 }
 
 pub(super) fn deletion(text: &'static str) -> Arc<dyn Deletion> {
@@ -17,8 +18,12 @@ pub(super) fn deletion(text: &'static str) -> Arc<dyn Deletion> {
 }
 
 fn deletion_until(text: &'static str, received_until_ns: i64) -> Arc<dyn Deletion> {
+    deletion_in(text, TimeRange::new(NOW_NS, NOW_NS + 100), received_until_ns)
+}
+
+pub(super) fn deletion_in(text: &'static str, range: TimeRange, received_until_ns: i64) -> Arc<dyn Deletion> {
     let matchers = vec![Matcher::new("app", MatchOp::Equal, "a").unwrap()];
-    Arc::new(TextDeletion { text, matchers, tenant: Tenant::single(), received_until_ns })
+    Arc::new(TextDeletion { text, matchers, tenant: Tenant::single(), received_until_ns, range })
 }
 
 impl Deletion for TextDeletion {
@@ -27,7 +32,7 @@ impl Deletion for TextDeletion {
     }
 
     fn range(&self) -> TimeRange {
-        TimeRange::new(NOW_NS, NOW_NS + 100)
+        self.range
     }
 
     fn matchers(&self) -> &[Matcher] {

@@ -281,7 +281,7 @@ async fn indexes_of_a_newer_program_are_left_alone() {
     let store = setup.open().await;
     write(&store, 0..10).await;
     let folder = format!("keys/logs/{}", Tenant::single());
-    let manifest = [&b"TFM\x02"[..], &xxhash_rust::xxh3::xxh3_64(b"TFM\x02").to_le_bytes()].concat();
+    let manifest = [&b"TFM\x03"[..], &xxhash_rust::xxh3::xxh3_64(b"TFM\x03").to_le_bytes()].concat();
     let names = [format!("{folder}/manifests/1.manifest"), format!("{folder}/parts/2.keys")];
     for name in &names {
         setup.bucket.put(name, manifest.clone().into()).await.unwrap();

@@ -78,7 +78,8 @@ async fn a_store_reads_all_parts_only_when_it_maintains_them() {
     }
     let maintains = Arc::new(AtomicBool::new(false));
     let shared = maintains.clone();
-    let shared = setup.shared().with_maintenance(Arc::new(move |_| shared.load(Relaxed)));
+    let rank_for = Arc::new(move |_: &str| shared.load(Relaxed).then_some(crate::Rank::ALONE));
+    let shared = setup.shared().with_division(crate::Division::new(rank_for, setup.bucket.clone()));
     let store = Store::open(Signal::Line, shared).await.unwrap();
     store.started().await.unwrap();
     assert_eq!(texts(&store).await, ["old"]);

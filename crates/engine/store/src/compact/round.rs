@@ -1,0 +1,161 @@
+//! Rounds of maintenance over the days that this process owns. A job that fails holds up only its own day.
+
+use super::CompactionMode;
+use crate::block::BlockMeta;
+use crate::block_disk::is_lack_of_space;
+use crate::division::Rank;
+use crate::engine::Engine;
+use base::metrics::Gauge;
+use base::{Error, ErrorKind, Result};
+use hashbrown::HashSet;
+use model::{Tenant, TimeRange};
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+/// The share of one process in the maintenance of a signal.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct MaintenanceShare {
+    /// Whether it does the work that concerns the whole signal.
+    pub is_leader: bool,
+    /// Number of days that it owns, counted for each tenant.
+    pub days: usize,
+    /// Number of jobs that are due, running or have failed.
+    pub backlog: usize,
+}
+
+/// The jobs of one kind of work. Each is named by a block, and is left out if that block has got another owner meanwhile.
+pub struct Round<'e> {
+    engine: &'e Engine,
+    mode: CompactionMode,
+    /// Jobs that have not begun.
+    pub waiting: VecDeque<Arc<BlockMeta>>,
+    failed_days: HashSet<(Tenant, i64)>,
+    /// Names of the blocks whose jobs are left to the next round.
+    postponed: HashSet<String>,
+    first_error: Option<Error>,
+    /// Set when all further jobs would fail, too.
+    is_stopped: bool,
+    backlog: Gauge,
+}
+
+impl Iterator for Round<'_> {
+    type Item = Arc<BlockMeta>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        loop {
+            self.backlog.set((self.waiting.len() + self.postponed.len()) as f64);
+            if self.is_stopped {
+                return None;
+            }
+            let meta = self.waiting.pop_front()?;
+            if self.failed_days.contains(&(meta.tenant.clone(), meta.day())) {
+                self.postponed.insert(meta.name.clone());
+            } else if self.engine.owns_block(&meta, self.mode) {
+                return Some(meta);
+            }
+        }
+    }
+}
+
+impl Round<'_> {
+    /// Takes the result of the job of `meta`, and returns its value.
+    pub async fn note<T>(&mut self, meta: &Arc<BlockMeta>, result: Result<T>) -> Option<T> {
+        let error = match result {
+            Ok(value) => return Some(value),
+            Err(error) => error,
+        };
+        self.postponed.insert(meta.name.clone());
+        if self.engine.refused_block(&error, std::slice::from_ref(meta)).await.is_some() {
+            return None;
+        }
+        self.is_stopped = error.kind() == ErrorKind::Cancelled || self.engine.bucket.is_outage(&error);
+        // Without space, a later job of the day may need no rewrite, and make room for this one.
+        if !is_lack_of_space(&error) {
+            self.failed_days.insert((meta.tenant.clone(), meta.day()));
+        }
+        self.first_error.get_or_insert(error);
+        None
+    }
+
+    /// Returns `done` if no job has failed.
+    ///
+    /// # Errors
+    /// The error of the first job that has failed.
+    pub fn finish<T>(self, done: T) -> Result<T> {
+        self.first_error.map_or(Ok(done), Err)
+    }
+}
+
+impl Engine {
+    /// Begins a round with the jobs of `blocks`. `work` names it in the metric of the backlog.
+    pub fn round(&self, work: &'static str, mode: CompactionMode, blocks: Vec<Arc<BlockMeta>>) -> Round<'_> {
+        let backlog = self.metrics.backlog(work);
+        backlog.set(blocks.len() as f64);
+        let (failed_days, postponed, first_error, is_stopped) = Default::default();
+        Round {
+            engine: self,
+            mode,
+            waiting: blocks.into(),
+            failed_days,
+            postponed,
+            first_error,
+            is_stopped,
+            backlog,
+        }
+    }
+
+    /// The rank of this process for `tenant`. Forced work covers all days, whoever owns them.
+    pub fn rank(&self, tenant: &Tenant, mode: CompactionMode) -> Option<Rank> {
+        match mode {
+            CompactionMode::Background => self.division.rank(self.signal, tenant),
+            CompactionMode::Forced => Some(Rank::ALONE),
+        }
+    }
+
+    /// Whether the work that spans the days of `tenant` belongs to this process.
+    pub fn owns_tenant(&self, tenant: &Tenant, mode: CompactionMode) -> bool {
+        mode == CompactionMode::Forced || self.division.owns_tenant(self.signal, tenant)
+    }
+
+    /// Whether this process owns the day of a block.
+    pub fn owns_block(&self, meta: &BlockMeta, mode: CompactionMode) -> bool {
+        self.rank(&meta.tenant, mode).is_some_and(|rank| rank.owns_day_of(meta.min_ns))
+    }
+
+    /// The blocks of the days that this process owns, by tenant and in the order of the catalogue.
+    ///
+    /// # Errors
+    /// Errors of [`crate::catalogue::Catalogue::refresh`].
+    pub async fn own_blocks(&self, mode: CompactionMode) -> Result<Vec<Arc<BlockMeta>>> {
+        let state = match mode {
+            CompactionMode::Background => self.catalogue.state_for_maintenance().await?,
+            CompactionMode::Forced => self.catalogue.complete_state().await?,
+        };
+        let mut own = Vec::new();
+        for tenant in state.tenants() {
+            if let Some(rank) = self.rank(tenant, mode) {
+                let blocks = state.known_blocks_in(tenant, TimeRange::ALL);
+                own.extend(blocks.into_iter().filter(|meta| rank.owns_day_of(meta.min_ns)));
+            }
+        }
+        Ok(own)
+    }
+
+    /// Returns the share of this process, and brings its metrics up to date.
+    pub fn measure_share(&self) -> MaintenanceShare {
+        let state = self.catalogue.state();
+        let own_days = |tenant: &Tenant| {
+            let rank = self.division.rank(self.signal, tenant)?;
+            let days = state.blocks_of(tenant)?.days(TimeRange::ALL);
+            Some(days.filter(|(_, day)| rank.owns_day_of(day.min_ns())).count())
+        };
+        let days: usize = state.tenants().filter_map(own_days).sum();
+        self.metrics.owned_days.set(days as f64);
+        let backlogs = self.metrics.backlogs();
+        if !self.division.takes_part(self.signal) {
+            backlogs.iter().for_each(|backlog| backlog.set(0.0));
+        }
+        let backlog = backlogs.iter().map(|backlog| backlog.get() as usize).sum();
+        MaintenanceShare { is_leader: self.division.leads(self.signal), days, backlog }
+    }
+}

@@ -1,0 +1,83 @@
+//! Division of maintenance among the compactors of a cluster (`docs/design/maintenance.md`).
+//!
+//! Ownership only saves work. Each job commits only if the catalogue still lists its inputs, so two owners do no harm.
+
+use base::unit::DAY_NS;
+use bucket::{Bucket, StoredFormat};
+use model::{Signal, Tenant};
+use std::sync::Arc;
+
+/// Place of this process among the fit compactors, in the order in which some work passes from one to the next.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Rank {
+    /// Number of compactors before this one.
+    pub index: usize,
+    /// Number of compactors, at least 1.
+    pub count: usize,
+}
+
+impl Rank {
+    /// The rank of the only compactor.
+    pub const ALONE: Self = Self { index: 0, count: 1 };
+
+    /// Whether this compactor owns the day of `time_ns`. Days go round in turn, because a hash would divide a month unevenly.
+    pub fn owns_day_of(self, time_ns: i64) -> bool {
+        time_ns.div_euclid(DAY_NS).rem_euclid(self.count as i64) == self.index as i64
+    }
+}
+
+/// Returns the rank of this process for the work with a name; `None` if it is no fit compactor.
+pub type RankFor = Arc<dyn Fn(&str) -> Option<Rank> + Send + Sync>;
+
+/// Tells which maintenance belongs to this process at the moment.
+#[derive(Clone)]
+pub struct Division {
+    rank_for: RankFor,
+    bucket: Bucket,
+}
+
+impl Division {
+    /// Divides the work as soon as the format version of `bucket` allows it. Until then, the leader of a signal does all of it, as
+    /// older releases expect.
+    pub fn new(rank_for: RankFor, bucket: Bucket) -> Self {
+        Self { rank_for, bucket }
+    }
+
+    /// Gives all work to this process.
+    pub fn alone(bucket: Bucket) -> Self {
+        Self::new(Arc::new(|_| Some(Rank::ALONE)), bucket)
+    }
+
+    /// Whether this process does the work that concerns the whole signal, such as snapshots of its catalogue.
+    pub fn leads(&self, signal: Signal) -> bool {
+        (self.rank_for)(signal.name()).is_some_and(|rank| rank.index == 0)
+    }
+
+    /// Whether this process is one of several that maintain `signal`.
+    pub(crate) fn shares(&self, signal: Signal) -> bool {
+        self.is_divided() && (self.rank_for)(signal.name()).is_some_and(|rank| rank.count > 1)
+    }
+
+    /// Whether this process has any work on `signal`.
+    pub(crate) fn takes_part(&self, signal: Signal) -> bool {
+        self.leads(signal) || self.shares(signal)
+    }
+
+    /// The rank that decides which days of `tenant` this process owns; `None` if it owns none.
+    pub(crate) fn rank(&self, signal: Signal, tenant: &Tenant) -> Option<Rank> {
+        if self.is_divided() {
+            (self.rank_for)(&format!("{};{tenant}", signal.name()))
+        } else {
+            self.leads(signal).then_some(Rank::ALONE)
+        }
+    }
+
+    /// Whether this process does the work that spans the days of `tenant`, such as its delete requests.
+    pub fn owns_tenant(&self, signal: Signal, tenant: &Tenant) -> bool {
+        self.rank(signal, tenant).is_some_and(|rank| rank.index == 0)
+    }
+
+    fn is_divided(&self) -> bool {
+        self.bucket.may_write(StoredFormat::DividedMaintenance)
+    }
+}

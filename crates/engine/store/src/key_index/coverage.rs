@@ -1,0 +1,84 @@
+//! Lookups without the catalogue: a coverage names the parts of a large catalogue whose blocks are all in key indexes. A query reads
+//! such a part only if an index has found a block of its time.
+
+use super::KeyIndex;
+use super::merge::Workspace;
+use crate::catalogue::{Day, NameHash, PartMeta, date_of};
+use crate::engine::Engine;
+use crate::loaded_indexes::{manifest_folder, times_in_name};
+use base::Result;
+use hashbrown::HashSet;
+use index::keys::Coverage;
+use model::{Tenant, TimeRange};
+use std::sync::Arc;
+
+/// The parts of the catalogue whose blocks of one tenant are all in the indexes of a lookup.
+pub struct CoveredParts {
+    /// Ascending nonces of the parts.
+    nonces: Vec<u64>,
+    /// Times of the oldest and the newest row of each index that the coverage counts on, and the lookup lacks.
+    gaps_ns: Vec<(i64, i64)>,
+}
+
+impl CoveredParts {
+    pub fn contains(&self, part: &PartMeta) -> bool {
+        let is_in_gap = |(min_ns, max_ns): &(i64, i64)| *min_ns <= part.max_ns && part.min_ns <= *max_ns;
+        self.nonces.binary_search(&part.nonce).is_ok() && !self.gaps_ns.iter().any(is_in_gap)
+    }
+}
+
+fn is_indexed(day: &Day, indexes: &[Arc<KeyIndex>]) -> bool {
+    let mut names = day.blocks().map(|block| NameHash::of(&block.meta.name)).chain(day.unloaded_names());
+    let later: Vec<_> = indexes.iter().filter(|index| index.times_ns.1 >= day.min_ns()).collect();
+    names.all(|name| later.iter().any(|index| index.has(name)))
+}
+
+impl Engine {
+    /// Stores the coverage of the indexes of `work`, if it has changed. The only server of a bucket holds all blocks, and needs none.
+    pub(super) async fn write_coverage(&self, work: Workspace<'_>) -> Result<()> {
+        let (Workspace { tenant, indexes, mode }, state) = (work, self.catalogue.state());
+        let is_needed = !indexes.is_empty() && !self.bucket.is_alone();
+        let Some(blocks) = state.blocks_of(tenant).filter(|_| is_needed).cloned() else { return Ok(()) };
+        let mut parts = self.catalogue.parts_before(&state).await?;
+        parts.retain(|part| part.overlaps(tenant, TimeRange::ALL));
+        if parts.is_empty() {
+            return Ok(());
+        }
+        let compute = move || {
+            let unindexed = blocks.days(TimeRange::ALL).filter(|(_, day)| !is_indexed(day, &indexes));
+            let dates: HashSet<&str> = unindexed.map(|(folder, _)| date_of(folder)).collect();
+            let covered = parts.iter().filter(|part| !dates.contains(&*part.day));
+            let manifests = indexes.iter().map(|index| index.name.clone()).collect();
+            Coverage::new(state.sequence, manifests, covered.map(|part| part.nonce).collect())
+        };
+        let coverage = self.work(mode, compute).await?;
+        let ending = format!("{:016x}.coverage", coverage.content_hash());
+        let known = self.key_indexes.of(tenant).coverage.lock().clone();
+        if known.is_some_and(|known| known.name.ends_with(&ending)) {
+            return Ok(());
+        }
+        let name = format!("{}/{:020}_{ending}", manifest_folder(self.signal, tenant), self.clock.now_ns());
+        self.bucket.create(&name, coverage.encode().into()).await.map(drop)
+    }
+
+    /// The parts whose blocks of `tenant` with rows in `range` are all in `indexes`; `None` if no coverage tells.
+    pub(super) async fn covered_parts(
+        &self,
+        (tenant, range): (&Tenant, TimeRange),
+        indexes: &[Arc<KeyIndex>],
+    ) -> Result<Option<CoveredParts>> {
+        let Some(listed) = self.key_indexes.of(tenant).coverage.lock().clone() else { return Ok(None) };
+        let read = || async { Coverage::decode(&self.bucket.get(&listed.name).await?) };
+        let coverage = listed.content.get_or_try_init(read).await?;
+        // An older state lists blocks that the writer of the coverage knew to be removed.
+        let is_behind = || self.catalogue.state().sequence < coverage.sequence;
+        if is_behind() {
+            self.catalogue.refresh_for_query().await?;
+        }
+        let searched: HashSet<&str> = indexes.iter().map(|index| &*index.name).collect();
+        let lacking = coverage.manifests.iter().filter(|name| !searched.contains(name.as_str()));
+        let gaps_ns = lacking.map(|name| times_in_name(name).unwrap_or((i64::MIN, i64::MAX)));
+        let gaps_ns = gaps_ns.filter(|(min_ns, max_ns)| range.overlaps(*min_ns, *max_ns)).collect();
+        Ok((!is_behind()).then(|| CoveredParts { nonces: coverage.parts.clone(), gaps_ns }))
+    }
+}
