@@ -36,7 +36,11 @@ const KNOWN_ISSUES: &[KnownIssue] = &[
     KnownIssue {
         name: "span metrics are only in one node's memory",
         checks: &[DifferentSpanCount],
-        applies: |case| case.had(|it| matches!(it, NodeFault::Down(_))),
+        applies: |case| {
+            // A single server stores its counts when it stops, and gets every repeated push itself.
+            let is_exact = |stop| !case.history.is_cluster() && matches!(stop, Stop::Pause | Stop::Terminate);
+            case.had(|it| matches!(it, NodeFault::Down(stop) if !is_exact(stop)))
+        },
     },
 ];
 

@@ -9,7 +9,7 @@ use crate::stores::Stores;
 use alert_analysis::Analyzer;
 use anyhow::{Context as _, Result};
 use api::context::{RuleServices, SignalStore};
-use base::{ByteBudget, Clock, Pool};
+use base::{ByteBudget, Clock, Pool, Warning};
 use bucket::Bucket;
 use config::Config;
 use model::{Labels, PerSignal, TenantLimits};
@@ -31,6 +31,11 @@ use tokio::sync::watch;
 
 /// Time between two checks whether rule files have changed.
 const FILE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
+
+static INVALID_FILE: Warning = Warning {
+    cause: "a rule file cannot be loaded, so the previous rules of all files stay in force",
+    fix: "correct the file that the log names",
+};
 
 /// Parts of the process that rules use.
 pub struct RulerParts<'a> {
@@ -95,7 +100,7 @@ pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
     ruler.set_loaded(GroupSource::Files, false);
     ruler.set_loaded(GroupSource::Api, !config.ruler.enable_api);
     ruler.set_loaded(GroupSource::Integrations, !parts.integrations.enables_any_alerts());
-    let is_loaded = parts.registry.gauge(&crate::lifecycle::SUCCESSFUL, &[]);
+    let registry = parts.registry.clone();
     let documents = Documents::open(parts.bucket, StateKind::RuleGroups);
     let allows_source_tenants = config.ruler.tenant_federation.enabled;
     let store = || Arc::new(rules::store::RuleStore::new(documents, ruler.clone(), allows_source_tenants));
@@ -123,7 +128,7 @@ pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
         }
         let mut is_first = true;
         task::spawn_restarting("rule_files", move || {
-            watch_files(files.clone(), ruler.clone(), is_loaded.clone(), std::mem::take(&mut is_first))
+            watch_files(files.clone(), ruler.clone(), registry.clone(), std::mem::take(&mut is_first))
         });
     });
     Ok(services)
@@ -188,9 +193,10 @@ async fn follow_store(store: Arc<rules::store::RuleStore>, stores: Stores) {
 async fn watch_files(
     mut places: watch::Receiver<RuleFiles>,
     ruler: Arc<Ruler>,
-    is_loaded: base::metrics::Gauge,
+    registry: base::metrics::Registry,
     is_first: bool,
 ) {
+    let is_loaded = registry.gauge(&crate::lifecycle::SUCCESSFUL, &[]);
     // On the first run the ruler has no rules from files yet. After a restart of this task, it is unknown which rules it has.
     let (mut current, mut known_hash, mut last_error) = (is_first.then(Vec::new), None, None);
     loop {
@@ -219,6 +225,7 @@ async fn watch_files(
                 }
             }
         }
+        registry.warnings().set(&INVALID_FILE, "", last_error.is_some());
         // At shutdown there are no more changes.
         if let Ok(Err(_)) = tokio::time::timeout(FILE_CHECK_INTERVAL, places.changed()).await {
             return;

@@ -327,13 +327,9 @@ fn span_metrics(node: &ClusterNode, core: &Core) -> Arc<SpanMetrics> {
     let append = WatchedAppend::new(core.stores.metrics.append.clone(), core.clock.clone());
     node.sources().add_span_metrics(append.clone());
     let (limits, name) = (core.limits.clone(), node.name_in_cluster());
-    node.join_service_graphs(SpanMetrics::new(
-        append,
-        limits,
-        core.clock.clone(),
-        core.registry.clone(),
-        name,
-    ))
+    let metrics = SpanMetrics::new(append, limits, core.clock.clone(), core.registry.clone(), name);
+    let mark = std::path::Path::new(&core.config.common.path_prefix).join("counting-spans");
+    node.join_service_graphs(metrics.with_crash_mark(mark))
 }
 
 fn open_dashboards(

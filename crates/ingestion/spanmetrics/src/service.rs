@@ -1,17 +1,21 @@
 //! The metrics of all tenants, and their way into the store.
 
+use crate::crash_mark::CrashMark;
 use crate::limit_watch::{LimitWatch, ReachedLimit};
+use crate::repeats::{self, CountedStreams};
 use crate::settings::Settings;
 use crate::slo::Thresholds;
 use crate::tenant::{TenantCounts, TenantMetrics};
 use crate::{AccessLabels, MeetingPlaces};
 use base::Clock;
 use base::metrics::{Metric, Registry};
+use futures_util::future::OptionFuture;
 use hashbrown::HashMap;
 use model::{Append, Batch, BoxFuture, Tenant, TenantLimits};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::future::ready;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use tenant_state::{Erasure, Holder};
@@ -64,6 +68,8 @@ pub struct SpanMetrics {
     /// Its kind is [`tenant_state::StateKind::ConfiguredState`].
     access: Mutex<HashMap<Option<Tenant>, Arc<AccessLabels>>>,
     limit_watch: Mutex<LimitWatch>,
+    counted: Mutex<CountedStreams>,
+    crash_mark: Option<CrashMark>,
     limits: TenantLimits,
     append: Arc<dyn Append>,
     clock: Clock,
@@ -89,6 +95,8 @@ impl SpanMetrics {
             slos: Mutex::default(),
             access: Mutex::default(),
             limit_watch: Mutex::default(),
+            counted: Mutex::default(),
+            crash_mark: None,
             limits,
             append,
             clock,
@@ -102,6 +110,21 @@ impl SpanMetrics {
     #[must_use]
     pub fn with_meeting_places(self, places: Arc<dyn MeetingPlaces>) -> Self {
         Self { meeting_places: Some(places), ..self }
+    }
+
+    /// Keeps a file at `path` while spans are counted, and warns if a crash has left it there.
+    #[must_use]
+    pub fn with_crash_mark(self, path: PathBuf) -> Self {
+        Self { crash_mark: Some(CrashMark::open(path, self.registry.warnings().clone())), ..self }
+    }
+
+    /// Notes on the disk whether a crash would lose counts. The first spans of a tenant wait for this before they are acknowledged.
+    pub fn update_crash_mark(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            if let Some(mark) = &self.crash_mark {
+                mark.update(|| !self.tenants.lock().is_empty()).await;
+            }
+        })
     }
 
     /// Replaces the SLOs whose requests are counted: tenant, service, and the latency threshold in nanoseconds if there is one.
@@ -126,9 +149,17 @@ impl SpanMetrics {
         access.get(&Some(tenant.clone())).or_else(|| access.get(&None)).cloned().unwrap_or_default()
     }
 
-    /// Counts the spans of a stored batch. Returns whether they are the first of their tenant.
+    /// Counts the spans of a stored batch, unless it repeats a recent one. Returns whether they are the first of their tenant.
     pub fn observe(&self, batch: &Batch) -> bool {
-        self.with_metrics(batch.tenant(), |metrics, now_ns| metrics.observe(batch, now_ns))
+        self.with_metrics(batch.tenant(), |metrics, now_ns| {
+            let hashes = repeats::hashes(batch);
+            let repeated = self.counted.lock().add(&hashes, self.clock.monotonic_ns());
+            if repeated.is_empty() {
+                metrics.observe(batch, now_ns);
+            } else {
+                metrics.observe(&batch.without_streams(&repeated), now_ns);
+            }
+        })
     }
 
     /// Calls `change` with the metrics of `tenant`, if it wants any. Returns whether it had none.
@@ -169,20 +200,27 @@ impl SpanMetrics {
                 loop {
                     tokio::time::sleep(CHECK_INTERVAL).await;
                     self.collect(|metrics, now_ns| metrics.is_due(now_ns)).await;
+                    self.update_crash_mark().await;
                 }
             };
-            tokio::join!(collects, self.run_moves());
+            let warning = OptionFuture::from(self.crash_mark.as_ref().map(CrashMark::expire_warning));
+            tokio::join!(collects, self.run_moves(), warning);
         })
     }
 
     /// Writes the samples of all tenants, before the process ends.
     pub fn flush(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            self.collect(|_, _| true).await;
+            let is_stored = self.collect(|_, _| true).await;
+            if let Some(mark) = &self.crash_mark {
+                mark.update(|| !is_stored).await;
+            }
         })
     }
 
-    async fn collect(&self, is_due: impl Fn(&TenantMetrics, i64) -> bool) {
+    /// Returns false if the store has failed.
+    async fn collect(&self, is_due: impl Fn(&TenantMetrics, i64) -> bool) -> bool {
+        let mut is_stored = true;
         for (tenant, metrics) in self.tenants() {
             let now_ns = self.clock.now_ns();
             let collected = {
@@ -193,19 +231,21 @@ impl SpanMetrics {
             if let Some((batch, counts)) = collected {
                 self.report(&tenant, counts);
                 self.limit_watch.lock().update(&tenant, &counts, now_ns);
-                self.write(batch).await;
+                is_stored &= self.write(batch).await;
             }
         }
         // A tenant that got spans meanwhile stays: somebody else holds its metrics, or they are not empty.
         self.tenants.lock().retain(|_, metrics| Arc::strong_count(metrics) > 1 || !metrics.lock().is_empty());
+        is_stored
     }
 
-    async fn write(&self, batch: Batch) {
+    async fn write(&self, batch: Batch) -> bool {
         if batch.is_empty() {
-            return;
+            return true;
         }
         let (tenant, series) = (batch.tenant().clone(), batch.stream_count());
-        match self.append.append(batch).await {
+        let result = self.append.append(batch).await;
+        match &result {
             Ok(ack) if ack.rejected.is_empty() => {}
             Ok(ack) => {
                 let rejected = ack.rejected.len();
@@ -217,6 +257,7 @@ impl SpanMetrics {
             // Counters go on, so the next samples make up for these.
             Err(error) => tracing::warn!(%tenant, series, %error, "cannot store span metrics"),
         }
+        result.is_ok()
     }
 
     fn report(&self, tenant: &Tenant, counts: TenantCounts) {
@@ -244,8 +285,11 @@ impl SpanMetrics {
 impl Holder for SpanMetrics {
     fn erase<'a>(&'a self, erasure: &'a Erasure) -> BoxFuture<'a, base::Result<()>> {
         let metrics = self.tenants.lock().get(erasure.tenant()).cloned();
-        if let Some(metrics) = metrics {
-            metrics.lock().erase(erasure, self.clock.now_ns());
+        if metrics.is_some_and(|metrics| metrics.lock().erase(erasure, self.clock.now_ns())) {
+            tracing::warn!(
+                tenant = %erasure.tenant(), requested = model::time::rfc3339(erasure.created_ns),
+                "span metrics have written deleted series again before this node learned of the delete request; repeat the request"
+            );
         }
         Box::pin(ready(Ok(())))
     }

@@ -140,8 +140,9 @@ impl TenantMetrics {
         }
     }
 
-    /// Drops what would write the series that `erasure` covers again.
-    pub fn erase(&mut self, erasure: &Erasure, now_ns: i64) {
+    /// Drops what would write the series that `erasure` covers again. Returns whether some have got a sample since the request.
+    pub fn erase(&mut self, erasure: &Erasure, now_ns: i64) -> bool {
+        let series = self.table.len();
         self.table.erase(erasure);
         // The labels of a request are known only when its wait ends, so a waiting span is dropped if it has any value that the
         // selector requires.
@@ -156,6 +157,7 @@ impl TenantMetrics {
                 matchers.filter(|one| one.name != "__name__" && !one.matches_empty()).collect();
             self.graph.erase(|value| required.iter().any(|matcher| matcher.matches(value)));
         }
+        self.table.len() < series && self.collected_ns > erasure.created_ns
     }
 
     /// Whether it is time for samples.

@@ -1,6 +1,6 @@
 //! A restart, a retry or another node changes no number. The simulation has the same comparison under crashes and pauses.
 
-use crate::harness::{MINUTE, Server, TestClock, free_ports, http_client, now_ns};
+use crate::harness::{MINUTE, Server, TestClock, free_ports, http_client, now_ns, wait_for};
 use base::unit::SECOND_NS;
 use serde_json::{Value, json};
 use std::path::Path;
@@ -144,4 +144,68 @@ async fn a_server_that_waits_for_its_bucket_ends_in_order() {
     let mut server = crate::harness::Process::spawn(command.stderr(std::process::Stdio::null()));
     let _request = tokio::time::timeout(crate::harness::TIMEOUT, bucket.accept()).await.unwrap();
     assert!(server.terminate().await.success());
+}
+
+async fn send_span(server: &Server, number: u8, start_ns: i64) {
+    let span = json!({
+        "traceId": format!("{number:032x}"), "spanId": format!("{number:016x}"), "name": "order", "kind": 2,
+        "startTimeUnixNano": start_ns.to_string(), "endTimeUnixNano": start_ns.to_string(),
+    });
+    assert_eq!(
+        post(server, "/v1/traces", &json!({"resourceSpans": [{"scopeSpans": [{"spans": [span]}]}]})).await,
+        200
+    );
+}
+
+async fn status_has(server: &Server, text: &str) -> bool {
+    let answer = http_client().get(format!("{}/cluster/status", server.url())).send().await.unwrap();
+    answer.text().await.unwrap().contains(text)
+}
+
+#[tokio::test]
+async fn a_repeated_push_counts_once_in_span_metrics() {
+    let (mut server, start_ns) = (Server::with_defaults(), now_ns());
+    server.start().await;
+    for number in [1, 2, 1, 3, 2, 2] {
+        send_span(&server, number, start_ns).await;
+    }
+    server.terminate().await;
+    server.start().await;
+    let answer = server.get("/prometheus/api/v1/query", &[("query", "traces_spanmetrics_calls_total")]).await;
+    assert_eq!(answer["result"][0]["value"][1], "3");
+}
+
+#[tokio::test]
+async fn only_a_crash_after_spans_is_reported_as_a_loss_of_span_metrics() {
+    let mut server = Server::with_defaults();
+    server.start().await;
+    for (has_spans, crashes) in [(false, true), (true, true), (true, false)] {
+        if has_spans {
+            send_span(&server, 1, now_ns()).await;
+        }
+        if crashes {
+            server.kill()
+        } else {
+            server.terminate().await
+        }
+        server.start().await;
+        assert_eq!(status_has(&server, "span metrics may lack").await, has_spans && crashes);
+    }
+}
+
+#[tokio::test]
+async fn a_rule_file_that_would_fail_the_next_start_is_in_the_status() {
+    let (clock, mut server) = (TestClock::start(), Server::with_defaults());
+    let file = server.dir().join("rules.yaml");
+    std::fs::write(&file, "groups: []").unwrap();
+    server.add_config(&format!("rule_files: {}\n", json!([file])));
+    server.start().await;
+    for (text, is_invalid) in [("groups: [", true), ("groups: []", false)] {
+        std::fs::write(&file, text).unwrap();
+        wait_for("the status follows the file", async || {
+            clock.advance(MINUTE / 6).await;
+            status_has(&server, "a rule file cannot be loaded").await == is_invalid
+        })
+        .await;
+    }
 }

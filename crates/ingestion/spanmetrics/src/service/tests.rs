@@ -2,11 +2,19 @@ use super::*;
 use model::memory_store::MemoryStore;
 use model::span::{Origin, Span};
 use model::{BatchBuilder, Limits, RowRef, Signal};
+use std::sync::atomic::{AtomicU64, Ordering};
 
 const SECOND_NS: i64 = 1_000_000_000;
 
+/// A span with a new id.
 fn one_span(tenant: &str) -> Batch {
-    let span = Span { trace_id: [1; 16], span_id: [1; 8], kind: 2, ..Span::default() };
+    static LAST_ID: AtomicU64 = AtomicU64::new(1);
+    let span = Span {
+        trace_id: [1; 16],
+        span_id: LAST_ID.fetch_add(1, Ordering::Relaxed).to_le_bytes(),
+        kind: 2,
+        ..Span::default()
+    };
     let mut body = Vec::new();
     span.encode_body(&mut body);
     let mut batch = BatchBuilder::new(Tenant::new(tenant).unwrap(), Signal::Span, 0);
@@ -85,4 +93,15 @@ async fn deleted_series_and_removed_tenants_are_not_written_again() {
     metrics.observe(&one_span("a"));
     metrics.forget_tenant(&tenant).await;
     assert!(!is_written().await);
+}
+
+#[test]
+fn a_sample_between_a_delete_request_and_its_notice_is_reported() {
+    for (collected_ns, is_reported) in [(SECOND_NS, false), (3 * SECOND_NS, true)] {
+        let mut metrics = TenantMetrics::new(Settings::new(&Limits::default()), None, 0);
+        metrics.observe(&one_span("fake"), 0);
+        metrics.collect(&Tenant::single(), collected_ns);
+        let erasure = Erasure::of_streams(Tenant::single(), Signal::Sample, Vec::new(), 2 * SECOND_NS);
+        assert_eq!([(); 2].map(|()| metrics.erase(&erasure, 4 * SECOND_NS)), [is_reported, false]);
+    }
 }

@@ -122,10 +122,12 @@ async fn count_in_metrics(context: &Context, batch: &Batch, ack: &Ack) -> Result
     let is_new_tenant = if stored.bytes().len() <= INLINE_BYTES_MAX {
         span_metrics.observe(&stored)
     } else {
+        let span_metrics = span_metrics.clone();
         context.pool().run(move || span_metrics.observe(&stored)).await.map_err(HttpError::from)?
     };
     if is_new_tenant {
         context.admission().metric_metadata.put(batch.tenant(), metric_metadata());
+        span_metrics.update_crash_mark().await;
     }
     Ok(())
 }
