@@ -74,15 +74,20 @@ impl DeltaSums {
         let buckets_max = (parts.limits)(&tenant).max_native_histogram_buckets;
         let add_up = move || with_sums(&batch, sums, buckets_max);
         let (batch, late) = parts.pool.run_unless_short(is_short, add_up).await?;
-        let ack = if batch.is_empty() { Ack::default() } else { parts.append.append(batch).await? };
+        let ack = if batch.is_empty() { Ack::default() } else { parts.append.append(batch.clone()).await? };
         if late.count == 0 {
             return Ok(ack);
         }
         count_discarded(&parts.registry, &tenant, SampleRejectReason::DeltaTooLate, late.count);
+        let limited = ack
+            .series_text(&batch)
+            .map(|why| format!("{} new series were rejected: {why}; ", ack.rejected.len()));
         Err(Error::invalid(format!(
             "{} deltas, such as one of {}, were not added, because they are more than a day older than the last sample of their \
-             series; the other data was stored; send deltas in order, or use cumulative temporality",
-            late.count, late.example
+             series; {}the other data was stored; send deltas in order, or use cumulative temporality",
+            late.count,
+            late.example,
+            limited.unwrap_or_default()
         )))
     }
 }

@@ -70,6 +70,10 @@ impl Append for OwnerAppend {
                     Err(error) if is_refused(&error) || error.kind() == ErrorKind::Missing => {}
                     // The node may still be working on the batch, so only the client's retry goes to the next one.
                     Err(error) if error.kind() == ErrorKind::Unavailable => {
+                        tracing::warn!(
+                            tenant = %batch.tenant(), node = %owner.name, operation = self.operation, %error,
+                            "the tenant's owner does not answer, so the next node takes over; if both add to a sum at once, its rate shows a spike"
+                        );
                         self.suspects.add(&owner.name);
                         return Err(error);
                     }

@@ -3,19 +3,20 @@
 use super::sum::{LIFETIME_MS, RECENT_MS, Sum};
 use super::{DeltaSumParts, Sums};
 use base::unit::MS_NS;
-use base::{Lease, Result};
+use base::{Error, ErrorKind, Lease, Result};
 use futures_util::TryStreamExt as _;
 use model::{Matcher, PartialResponse, Selection, Signal, Tenant, TimeRange};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Time for the search for older samples. Exporters of OpenTelemetry give up after five seconds.
-const OLDER_TIMEOUT: Duration = Duration::from_secs(2);
+/// Time for the search for older samples. An outage of the bucket is noticed within three seconds, and exporters of OpenTelemetry give
+/// up after five.
+const OLDER_TIMEOUT: Duration = Duration::from_millis(3500);
 
 /// Gives each of `sums` its recent samples, or else its last ones. The lease is on their memory.
 ///
 /// # Errors
-/// The recent samples cannot be read.
+/// The recent samples cannot be read, or the older ones take too long. A retry finds the blocks that were read in the caches.
 pub async fn read(parts: &DeltaSumParts, tenant: &Tenant, sums: &mut Sums) -> Result<Lease> {
     let mut lease = parts.memory.lease(0)?;
     let Some(first_ms) = sums.values().filter_map(Sum::first_ms).min() else { return Ok(lease) };
@@ -39,10 +40,13 @@ pub async fn read(parts: &DeltaSumParts, tenant: &Tenant, sums: &mut Sums) -> Re
         }
         None => {
             let older = read_last_runs(parts, tenant, sums, TimeRange::new(oldest_ns, recent_ns), &mut lease);
-            match tokio::time::timeout(OLDER_TIMEOUT, older).await {
-                Ok(read) => read.err().map(|error| error.to_string()),
-                Err(_) => Some(format!("older samples were not read within {OLDER_TIMEOUT:?}")),
-            }
+            let read = tokio::time::timeout(OLDER_TIMEOUT, older).await.map_err(|_| {
+                let text = format!(
+                    "the stored sums of deltas were not read within {OLDER_TIMEOUT:?}; send the data again"
+                );
+                Error::new(ErrorKind::Busy, text)
+            })?;
+            read.err().map(|error| error.to_string())
         }
     };
     if let Some(problem) = problem {

@@ -16,7 +16,7 @@ const DAY_S: i64 = 86_400;
 /// Start and end in seconds, and the value.
 type Interval = (i64, i64, f64);
 
-fn process_with(store: &MemoryStore, select: impl Select + 'static) -> DeltaSums {
+fn process_with(store: &(impl Append + Clone + 'static), select: impl Select + 'static) -> DeltaSums {
     DeltaSums::new(DeltaSumParts {
         append: Arc::new(store.clone()),
         select: Arc::new(select),
@@ -159,6 +159,50 @@ async fn a_sum_that_may_lack_a_sample_falls_only_to_zero() {
         process_with(&store, TruncatedStore(store.clone(), 15)).append(floats(&[delta])).await.unwrap();
     }
     assert_eq!(shown(&store).await, "0 0, 10000 100, 20000 109, 20001 0, 30000 1*");
+}
+
+/// A store that is at its limit on series, and never returns old rows.
+#[derive(Clone)]
+struct OverloadedStore;
+
+impl Select for OverloadedStore {
+    fn select(&self, selection: Selection) -> RunStream {
+        match selection.range.end_ns {
+            i64::MAX => Box::pin(futures_util::stream::empty()),
+            _ => Box::pin(futures_util::stream::pending()),
+        }
+    }
+
+    fn streams(&self, _: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>> {
+        Box::pin(std::future::pending())
+    }
+}
+
+impl Append for OverloadedStore {
+    fn append(&self, _: Batch) -> BoxFuture<'_, Result<Ack>> {
+        let rejected =
+            vec![model::RejectedStream { stream: 0, reason: model::RejectReason::OwnerLimit { limit: 7 } }];
+        Box::pin(std::future::ready(Ok(Ack { rejected })))
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_search_makes_the_sender_retry_and_resets_no_sum() {
+    let (store, delta) = (MemoryStore::new(), floats(&[(900, 910, 1.0)]));
+    process(&store).append(floats(&[(0, 10, 5.0)])).await.unwrap();
+    let error = process_with(&store, OverloadedStore).append(delta.clone()).await.unwrap_err();
+    assert_eq!(error.kind(), base::ErrorKind::Busy);
+    process(&store).append(delta).await.unwrap();
+    assert_eq!(shown(&store).await, "0 0, 10000 5, 900000 5, 910000 6");
+}
+
+#[tokio::test]
+async fn late_deltas_do_not_hide_a_limit() {
+    let (store, newest) = (MemoryStore::new(), (2 * DAY_S, 2 * DAY_S + 1, 1.0));
+    process(&store).append(floats(&[newest])).await.unwrap();
+    let error =
+        process_with(&OverloadedStore, store).append(floats(&[(0, 60, 5.0), newest])).await.unwrap_err();
+    assert!(error.to_string().contains("max_global_series_per_metric (7)"), "{error}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
