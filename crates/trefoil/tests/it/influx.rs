@@ -93,3 +93,28 @@ async fn python_clients_of_both_versions_write() {
         assert_eq!(reader.lines(&format!("{{measurement=\"{name}\"}}")).await, ["a \"b\" \\ é"; 100]);
     }
 }
+
+#[tokio::test]
+async fn a_point_that_is_written_again_has_the_new_value_or_is_reported() {
+    let (server, sender, reader) = start("").await;
+    let at = now_ns() / 1_000_000_000 - 10;
+    for (new, is_flushed) in
+        [("9", false), ("3", true), ("9", false), ("0", false), ("12", true), ("-1", false), ("20", false)]
+    {
+        let (status, text) =
+            sender.send(Method::POST, "/influx/write?precision=s", format!("cpu idle={new} {at}")).await;
+        let expected = if value(&reader, "cpu_idle").await == new { (204, false) } else { (400, true) };
+        assert_eq!((status, text.contains("partial write: 1 samples")), expected, "{new}: {text}");
+        if is_flushed {
+            assert!(server.admin().send(Method::POST, "/flush", String::new()).await.0 < 300);
+        }
+    }
+}
+
+#[tokio::test]
+async fn clients_that_drop_the_path_of_their_url_can_write() {
+    let (_server, sender, reader) = start("").await;
+    assert_eq!(sender.send(Method::GET, "/ping", String::new()).await.0, 204);
+    assert_eq!(sender.send(Method::POST, "/api/v2/write?bucket=d", "cpu idle=4".to_owned()).await.0, 204);
+    assert_eq!(value(&reader, "cpu_idle").await, "4");
+}

@@ -1,6 +1,7 @@
 //! Pushes of samples: remote write 1.0 and 2.0 of Prometheus, and OTLP.
 
 mod decode;
+mod overwrites;
 
 pub use decode::DecodedSamples;
 
@@ -144,8 +145,12 @@ impl AdmittedRows for DecodedSamples {
             histograms: kept(all.histograms, rejected.histograms, duplicates.histograms),
             exemplars: kept(all.exemplars, rejected.exemplars, duplicates.exemplars),
         };
-        let rejected = rejections.sample_count() + untranslatable.count;
-        let texts: Vec<String> = untranslatable.reasons.into_iter().chain(rejections.text()).collect();
+        let ignored =
+            if push.decoder.is_some() { overwrites::find_ignored(context, &batch).await } else { None };
+        let (ignored, of_ignored) = ignored.unzip();
+        let rejected = rejections.sample_count() + untranslatable.count + ignored.unwrap_or(0);
+        let texts: Vec<String> =
+            untranslatable.reasons.into_iter().chain(rejections.text()).chain(of_ignored).collect();
         let error = (!texts.is_empty()).then(|| PushError::bad_request(texts.join("\n")));
         let stored = samples.total().saturating_sub(removed);
         Ok(PushOutcome { stored, rejected, error, samples, ..PushOutcome::default() })

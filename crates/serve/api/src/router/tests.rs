@@ -29,8 +29,15 @@ const READ_BY_POST: [&str; 4] = ["/api/v1/read", "/noise/replay", "/mcp", "/tool
 const OPERATED_BY_TENANTS: [&str; 2] = ["/flush/tenant", "/admin/tsdb/snapshot"];
 
 /// Starts of the paths that push rows.
-const PUSHED_BELOW: [&str; 5] =
-    ["/trefoil/api/v1/import/", "/elasticsearch", "/jsonline", "/services/collector", "/influx"];
+const PUSHED_BELOW: [&str; 7] = [
+    "/trefoil/api/v1/import/",
+    "/elasticsearch",
+    "/jsonline",
+    "/services/collector",
+    "/influx",
+    "/api/v2/write",
+    "/ping",
+];
 
 fn context(limits: Limits) -> Context {
     let quotas = Quotas::new(limits.fixed(), u64::MAX, Clock::manual(0), Default::default());

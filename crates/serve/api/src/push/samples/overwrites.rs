@@ -1,0 +1,71 @@
+//! Tells senders of InfluxDB and Splunk that a sample has not replaced the stored one of its time, as they would expect.
+
+use crate::context::Context;
+use base::Result;
+use futures_util::TryStreamExt as _;
+use model::sample::decode_float;
+use model::{Batch, Matcher, PartialResponse, Selection, Signal, TimeRange};
+use policy::Policy;
+use std::collections::HashMap;
+use std::time::Duration;
+
+/// Time for the check. The samples are stored already, so a slow store must not make the sender repeat them.
+const TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Counts and describes the samples of the stored `batch` to which queries prefer another value.
+pub async fn find_ignored(context: &Context, batch: &Batch) -> Option<(u64, String)> {
+    let error = match tokio::time::timeout(TIMEOUT, compare(context, batch)).await {
+        Ok(Ok(ignored)) => return ignored,
+        Ok(Err(error)) => error.to_string(),
+        Err(error) => error.to_string(),
+    };
+    tracing::warn!(tenant = %batch.tenant(), error, "cannot check whether pushed samples have the times of stored ones");
+    None
+}
+
+async fn compare(context: &Context, batch: &Batch) -> Result<Option<(u64, String)>> {
+    let mut pushed = HashMap::new();
+    for stream in batch.streams() {
+        pushed.extend(
+            stream
+                .rows()
+                .filter_map(|row| Some(((stream.fingerprint(), row.ts_ns), decode_float(row.body)?))),
+        );
+    }
+    let times_ns = || pushed.keys().map(|(_, ts_ns)| *ts_ns);
+    let Some((min_ns, max_ns)) = times_ns().min().zip(times_ns().max()) else { return Ok(None) };
+    let range = TimeRange::new(min_ns, max_ns.saturating_add(1));
+    let selection = Selection {
+        matchers: Matcher::covering(batch.streams().map(|stream| stream.labels))?,
+        completeness: PartialResponse::default().completeness(),
+        ..Selection::new(batch.tenant().clone(), Signal::Sample, range, context.query_memory().clone())
+    };
+    let mut runs = context.stores().metrics.select(&Policy::unrestricted(), context.pool()).select(selection);
+    let (mut count, mut example) = (0, None);
+    while let Some(run) = runs.try_next().await? {
+        for row in run.rows.into_plain().rows() {
+            let key = (run.stream.fingerprint, row.ts_ns);
+            // Of two values with one time, queries take the one with the greater bits.
+            if pushed
+                .get(&key)
+                .zip(decode_float(row.body))
+                .is_some_and(|(new, old)| old.to_bits() > new.to_bits())
+            {
+                pushed.remove(&key);
+                count += 1;
+                // The sender may lack the permission to read, so it learns neither the value nor labels that rules have changed.
+                example.get_or_insert_with(|| {
+                    (run.stream.labels.get("__name__").unwrap_or_default().to_owned(), row.ts_ns)
+                });
+            }
+        }
+    }
+    Ok(example.map(|(name, ts_ns)| {
+        let time = model::time::rfc3339(ts_ns);
+        let text = format!(
+            "{count} samples, such as one of {name} at {time}, cannot replace the value that their series has at that time; use \
+             another timestamp, or delete the stored sample first"
+        );
+        (count, text)
+    }))
+}
