@@ -23,4 +23,4 @@ pub use downsample::{Resolution, downsample};
 pub use metric_type::{DeclaredTypes, MetricType, evident_type, is_companion_name};
 pub use rules::{Rules, Target};
 pub use skip::Skip;
-pub use sum::{BorderRows, Member, Sum};
+pub use sum::{BorderRows, Member, Sum, may_be_member, summed_days};

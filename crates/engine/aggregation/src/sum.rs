@@ -9,8 +9,8 @@ use base::unit::{DAY_NS, SECOND_NS};
 use model::day_border::{END_NS, MARKER_NS, START_NS, is_on_grid};
 use model::sample::{STALE_BITS, Sample};
 use model::segment::Segment;
-use model::{Labels, RowColumns, RowRef, Stream};
-use std::collections::BTreeMap;
+use model::{Labels, LabelsRef, RowColumns, RowRef, Stream};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Most buckets in all samples of a sum, which take 16 MiB.
 const BUCKETS_MAX: usize = 1 << 20;
@@ -48,6 +48,10 @@ pub struct Sum {
     /// For each time of the grid, the value of a gauge or the increase of a counter since the time before.
     steps: Vec<Option<Value>>,
     coverage: Coverage,
+    /// Fingerprints of the members on the day before.
+    earlier_members: BTreeSet<u64>,
+    /// Number of counters that continue those, but whose increase across midnight is unknown, because their samples are too far from it.
+    pub interrupted_counters: usize,
     /// Whether a member has a sample in the day.
     has_samples: bool,
     /// The exemplar with the greatest value in each interval.
@@ -58,8 +62,19 @@ impl Sum {
     /// Starts an empty sum.
     pub fn new(target: Target, day: Day) -> Self {
         let steps = vec![None; (DAY_NS / target.interval_ns) as usize + 1];
-        let (coverage, exemplars) = Default::default();
-        Self { target, day, kind: None, changes: None, steps, coverage, has_samples: false, exemplars }
+        let (coverage, exemplars, earlier_members) = Default::default();
+        Self {
+            target,
+            day,
+            kind: None,
+            changes: None,
+            steps,
+            coverage,
+            earlier_members,
+            interrupted_counters: 0,
+            has_samples: false,
+            exemplars,
+        }
     }
 
     /// Adds a series. Series with fewer labels must be added first, because the records of earlier sums show which rows were
@@ -74,6 +89,12 @@ impl Sum {
         let is_raw = |point: &Point| !is_on_grid(point.ts_ns) || !is_sum && range.contains(point.ts_ns);
         if is_target && series.points.iter().any(is_raw) {
             return Err(Skip::Collision);
+        }
+        if is_target {
+            let markers = member.rows.rows().filter(|row| row.ts_ns == self.day.start_ns() + MARKER_NS);
+            for record in markers.filter_map(|row| Record::decode(row.metadata.get(RECORD_NAME)?)) {
+                self.earlier_members.extend(record.coverage.members().map(|(fingerprint, _)| fingerprint));
+            }
         }
         if !member.rows.ts_ns.iter().any(|ts_ns| range.contains(*ts_ns)) {
             return Ok(BorderRows::default());
@@ -180,6 +201,11 @@ impl Sum {
             }
             counted.push((from_ns, to_ns));
         }
+        let is_interrupted = first.is_none()
+            && !series.is_cut(start_ns)
+            && !counted.is_empty()
+            && self.earlier_members.contains(&fingerprint);
+        self.interrupted_counters += usize::from(is_interrupted);
         Ok(counted)
     }
 
@@ -259,6 +285,26 @@ impl Sum {
         rows.push((ts_ns, stale, Labels::from_pairs([(RECORD_NAME, record.as_str())])));
         Ok(encode(rows))
     }
+}
+
+/// Whether `series` has the labels of `sum`, and more.
+pub fn may_be_member(series: LabelsRef<'_>, sum: &Labels) -> bool {
+    series.bytes().len() > sum.bytes().len()
+        && sum.iter().all(|(name, value)| series.get(name) == Some(value))
+}
+
+/// The days of `rows`, if they have the times and the segments of a sum.
+pub fn summed_days(rows: &RowColumns) -> BTreeSet<Day> {
+    let day_of_sum = |segment: Segment| {
+        let is_regular = (segment.spacing_ns() - SPACING_NS).abs() <= START_NS;
+        Day::of(segment.end_ns)
+            .filter(|_| is_regular && is_on_grid(segment.start_ns) && is_on_grid(segment.end_ns))
+    };
+    rows.rows()
+        .filter_map(|row| Segment::of_row(&row))
+        .map(day_of_sum)
+        .collect::<Option<_>>()
+        .unwrap_or_default()
 }
 
 /// Rows that end a series at a midnight. Without them, queries would see its last sample beside the sum for five minutes.

@@ -70,6 +70,7 @@ impl Engine {
         let admitted = tenant.admission.admit(&batch, &limits, &policies, self.clock.now_ns());
         tenant.count_new_streams(admitted.created);
         let ack = Ack { rejected: admitted.refused };
+        let limited = self.signal.has_floats().then(|| ack.series_text(&batch)).flatten();
         let batch = if ack.rejected.is_empty() {
             batch
         } else {
@@ -87,7 +88,8 @@ impl Engine {
         if !batch.is_empty() {
             self.store_batch(&tenant, batch).await?;
         }
-        replaced.filter(|_| !is_stored).map_or(Ok(ack), |replaced| Err(replaced.error()))
+        let replaced = replaced.filter(|replaced| !is_stored || replaced.may_be_new);
+        replaced.map_or(Ok(ack), |replaced| Err(replaced.error(limited)))
     }
 
     /// Counts new streams that were rejected, by those who have used up the limit.

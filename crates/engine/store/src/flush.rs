@@ -239,6 +239,7 @@ impl Engine {
                 return Ok(false);
             }
         }
+        self.warn_of_aggregated_times(&change.added).await;
         self.catalogue.commit_flush(change).await
     }
 

@@ -4,10 +4,10 @@ use crate::block::BlockMeta;
 use crate::block_cache::RoundTrips;
 use crate::compact::BlockCursor;
 use crate::engine::Engine;
+use base::Result;
 use base::unit::DAY_NS;
-use base::{Error, Result};
 use model::late_days::{LateDays, LateDaysQuery};
-use model::{ScanStats, TimeRange};
+use model::{RowColumns, ScanStats, Stream, TimeRange};
 use std::collections::BTreeSet;
 
 impl Engine {
@@ -47,20 +47,36 @@ impl Engine {
         let open = move || BlockCursor::new(block.clone(), &block.matching_streams(&[], range)?, &budget);
         let (mut cursor, mut days) = (self.pool.run(open).await??, BTreeSet::new());
         loop {
-            let ranges = cursor.ranges_to_fetch()?;
-            if !ranges.is_empty() {
-                cursor.add_fetched(
-                    self.block_cache.fetch_ranges(meta, &ranges, &stats, &round_trips).await?.into(),
-                );
-            }
-            let step = move || {
-                cursor.decode_next()?;
-                let rows = cursor.next_run();
-                Ok::<_, Error>((cursor, rows))
+            let read = move |_: &Stream, rows: RowColumns| {
+                BTreeSet::from_iter(rows.ts_ns.into_iter().filter(|ts_ns| range.contains(*ts_ns)).map(day))
             };
-            let (next, Some(rows)) = self.pool.run(step).await?? else { return Ok(days) };
-            days.extend(rows.ts_ns.into_iter().filter(|ts_ns| range.contains(*ts_ns)).map(day));
+            let Some((next, found)) = self.read_next_run(cursor, read).await? else { return Ok(days) };
+            days.extend(found);
             cursor = next;
         }
+    }
+
+    /// Passes the next run of `cursor` to `read` on a compute thread. Returns `None` at the end.
+    ///
+    /// # Errors
+    /// Errors of reading the block.
+    pub async fn read_next_run<T: Send + 'static>(
+        &self,
+        mut cursor: BlockCursor,
+        read: impl FnOnce(&Stream, RowColumns) -> T + Send + 'static,
+    ) -> Result<Option<(BlockCursor, T)>> {
+        let ranges = cursor.ranges_to_fetch()?;
+        if !ranges.is_empty() {
+            let (stats, round_trips) = (ScanStats::default(), RoundTrips::default());
+            let parts =
+                self.block_cache.fetch_ranges(cursor.block.meta(), &ranges, &stats, &round_trips).await?;
+            cursor.add_fetched(parts.into());
+        }
+        let step = move || {
+            cursor.decode_next()?;
+            let stream = cursor.next_stream().map(|(stream, _)| stream.clone());
+            Ok(stream.zip(cursor.next_run()).map(|(stream, rows)| (cursor, read(&stream, rows))))
+        };
+        self.pool.run(step).await?
     }
 }

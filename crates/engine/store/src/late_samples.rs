@@ -3,17 +3,21 @@
 //! Elsewhere a repeated row equals a stored one, and counts once. Downsampling and label aggregation remove that stored row, and
 //! record instead which times of which series their results stand for. Samples at all other times are stored, and rewritten later.
 
+use crate::block::BlockMeta;
 use crate::engine::Engine;
 use crate::select;
-use aggregation::{Day, RECORD_NAME, Record};
-use base::unit::HOUR_NS;
+use aggregation::{Day, RECORD_NAME, Record, may_be_member};
+use base::unit::{DAY_NS, HOUR_NS};
 use base::{ByteBudget, Error, Result};
 use futures_util::TryStreamExt as _;
 use hashbrown::{HashMap, HashSet};
 use model::batch::BatchStream;
 use model::day_border::MARKER_NS;
 use model::segment::Segment;
-use model::{Batch, BatchBuilder, Completeness, Deletions, Matcher, PartialResponse, Selection, TimeRange};
+use model::{
+    Batch, BatchBuilder, Completeness, Deletions, Labels, MatchOp, Matcher, PartialResponse, Selection,
+    TimeRange,
+};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -23,19 +27,25 @@ struct Substitutes {
     sums: HashMap<(Day, u64), Arc<Record>>,
     /// Disjoint and ascending.
     segments: HashMap<u64, Vec<Segment>>,
+    /// The labels of the sums that lack their record, for each day. Retention beside a pin and delete requests can remove it, and any
+    /// series with these labels and more may then be a member.
+    unrecorded: HashMap<Day, HashSet<Labels>>,
 }
 
 /// The samples that were taken out of a batch.
 pub struct ReplacedRows {
     count: u64,
     example: String,
+    /// Whether it is unknown for some of them if they were ever stored.
+    pub may_be_new: bool,
 }
 
 impl ReplacedRows {
-    /// The answer to the sender.
-    pub fn error(&self) -> Error {
+    /// The answer to the sender. `limited` is the reason for which other series of its push were rejected.
+    pub fn error(&self, limited: Option<String>) -> Error {
+        let limited = limited.map(|why| format!("new series were rejected: {why}; ")).unwrap_or_default();
         Error::invalid(format!(
-            "{} samples, such as {}, were rejected, because their series is already downsampled or aggregated at that time; the \
+            "{} samples, such as {}, were rejected, because their series is already downsampled or aggregated at that time; {limited}the \
              other samples were stored; to replace the old data, delete its whole days, and wait until the request is processed",
             self.count, self.example
         ))
@@ -55,7 +65,8 @@ impl Engine {
             return Ok((batch, None));
         };
         // Pushes go on without the bucket. Queries and the next rewrite then count the samples once.
-        let completeness = PartialResponse::default().completeness();
+        let partial = PartialResponse::default();
+        let completeness = partial.completeness();
         // A sum begins up to an interval after its first sample.
         let range = TimeRange::new(min_ns, max_ns.saturating_add(HOUR_NS));
         let blocks = self
@@ -77,16 +88,40 @@ impl Engine {
         let mut substitutes = Substitutes::default();
         substitutes.read_segments(self, self.late_selection(&batch, range, &completeness), &late).await?;
         let days = late.iter().flat_map(times_ns).filter(|ts_ns| *ts_ns <= until_ns).filter_map(Day::of);
-        for day in BTreeSet::from_iter(days) {
+        let days = BTreeSet::from_iter(days);
+        for &day in &days {
             let marker = TimeRange::new(day.end_ns() + MARKER_NS, day.end_ns() + MARKER_NS + 1);
             substitutes
                 .read_sums(self, self.late_selection(&batch, marker, &completeness), day, &late)
                 .await?;
         }
-        if substitutes.sums.is_empty() && substitutes.segments.is_empty() {
+        // A record that cannot be read now may still exist.
+        let is_complete = partial.reasons().is_empty();
+        substitutes.unrecorded.retain(|day, sums| is_complete && days.contains(day) && !sums.is_empty());
+        if substitutes.unrecorded.is_empty() && substitutes.sums.is_empty() && substitutes.segments.is_empty()
+        {
             return Ok((batch, None));
         }
         self.pool.run(move || substitutes.remove_from(&batch)).await
+    }
+
+    /// Warns if the samples of the new blocks `metas` have waited in a write-ahead log while their time was aggregated. They were checked
+    /// before that, and the sums may have them from another copy.
+    pub async fn warn_of_aggregated_times(&self, metas: &[BlockMeta]) {
+        let old_ns = self.clock.now_ns().saturating_sub(DAY_NS);
+        for meta in metas.iter().filter(|meta| self.signal.has_floats() && meta.received_min_ns <= old_ns) {
+            let (tenant, range) = (&meta.tenant, TimeRange::new(meta.min_ns, meta.max_ns.saturating_add(1)));
+            let is_rewritten = |other: &Arc<BlockMeta>| other.downsampled.is_some();
+            // The flush must not depend on older parts of the catalogue.
+            let state = self.catalogue.state_of(tenant, range).await;
+            if state.is_ok_and(|state| state.blocks(tenant, range).iter().any(is_rewritten)) {
+                tracing::warn!(
+                    %tenant, from = model::time::rfc3339(meta.min_ns),
+                    "an old write-ahead log has samples of a downsampled or aggregated time; aggregated series may count twice until \
+                     label aggregation has processed them, so keep or restore their rule in label_aggregation"
+                );
+            }
+        }
     }
 
     fn late_selection(&self, batch: &Batch, range: TimeRange, completeness: &Completeness) -> Selection {
@@ -106,8 +141,7 @@ impl Substitutes {
         late: &[BatchStream<'_>],
     ) -> Result<()> {
         let series: HashSet<u64> = late.iter().map(BatchStream::fingerprint).collect();
-        let (matchers, mut lease) =
-            (Matcher::covering(late.iter().map(|stream| stream.labels))?, all.budget.lease(0)?);
+        let (matchers, mut lease) = (series_and_sums(late)?, all.budget.lease(0)?);
         let mut runs = select::select(engine.clone(), Selection { matchers, ..all }, Deletions::default());
         let mut stored = HashMap::<u64, (Vec<Segment>, Vec<i64>)>::new();
         while let Some(run) = runs.try_next().await? {
@@ -117,6 +151,11 @@ impl Substitutes {
                 lease.grow((rows.len() * size_of::<(Segment, i64)>()) as u64)?;
                 segments.extend(rows.rows().filter_map(|row| Segment::of_row(&row)));
                 times_ns.extend(aggregation::sample_times_ns(&rows));
+            } else {
+                for day in aggregation::summed_days(&run.rows.into_plain()) {
+                    lease.grow(run.stream.labels.bytes().len() as u64)?;
+                    self.unrecorded.entry(day).or_default().insert(run.stream.labels.clone());
+                }
             }
         }
         for (fingerprint, (segments, mut times_ns)) in
@@ -149,6 +188,9 @@ impl Substitutes {
             for record in
                 rows.rows().filter_map(|row| Record::decode(row.metadata.get(RECORD_NAME)?)).map(Arc::new)
             {
+                if let Some(sums) = self.unrecorded.get_mut(&day) {
+                    sums.remove(&run.stream.labels);
+                }
                 let members =
                     record.coverage.members().filter(|(fingerprint, _)| series.contains(fingerprint));
                 self.sums.extend(members.map(|(fingerprint, _)| ((day, fingerprint), record.clone())));
@@ -166,12 +208,24 @@ impl Substitutes {
             let are_in_sum =
                 aggregation::repeated_samples(fingerprint, &Vec::from_iter(times_ns(&stream)), sum_of);
             let segments = self.segments.get(&fingerprint).map_or(&[][..], Vec::as_slice);
+            let unrecorded = self
+                .unrecorded
+                .iter()
+                .filter(|(_, sums)| sums.iter().any(|sum| may_be_member(stream.labels, sum)));
+            let doubtful_days: Vec<TimeRange> = unrecorded.map(|(day, _)| day.range()).collect();
             for (row, is_in_sum) in stream.rows().zip(are_in_sum) {
                 let next = segments.get(segments.partition_point(|segment| segment.end_ns <= row.ts_ns));
-                if is_in_sum || next.is_some_and(|segment| segment.start_ns < row.ts_ns) {
+                let is_replaced = is_in_sum || next.is_some_and(|segment| segment.start_ns < row.ts_ns);
+                if is_replaced || doubtful_days.iter().any(|day| day.contains(row.ts_ns)) {
                     let example =
                         || format!("that of {} at {}", stream.labels, model::time::rfc3339(row.ts_ns));
-                    replaced.get_or_insert_with(|| ReplacedRows { count: 0, example: example() }).count += 1;
+                    let replaced = replaced.get_or_insert_with(|| ReplacedRows {
+                        count: 0,
+                        example: example(),
+                        may_be_new: false,
+                    });
+                    replaced.count += 1;
+                    replaced.may_be_new |= !is_replaced;
                 } else {
                     output.add_row(row);
                 }
@@ -180,6 +234,16 @@ impl Substitutes {
         }
         (output.build().with_origin_of(batch), replaced)
     }
+}
+
+/// Matchers for the `late` series and for their sums, which lack some of their labels.
+fn series_and_sums(late: &[BatchStream<'_>]) -> Result<Vec<Matcher>> {
+    let or_absent = |matcher: Matcher| match matcher.op {
+        _ if matcher.name == "__name__" => Ok(matcher),
+        MatchOp::Equal => Matcher::any_of(&matcher.name, [&*matcher.value, ""]),
+        _ => Matcher::new(&matcher.name, MatchOp::Regex, &format!("{}|", matcher.value)),
+    };
+    Matcher::covering(late.iter().map(|stream| stream.labels))?.into_iter().map(or_absent).collect()
 }
 
 fn times_ns<'b>(stream: &BatchStream<'b>) -> impl Iterator<Item = i64> + use<'b> {

@@ -209,3 +209,28 @@ fn series_that_would_vanish_between_the_samples_of_their_sum_are_skipped() {
     assert_eq!(skip_reason(Gauge, HOUR_NS, &[&steady, &short_lived]), None);
     assert_eq!(skip_reason(Counter, HOUR_NS, &[&hourly]), None);
 }
+
+#[test]
+fn a_counter_whose_increase_across_midnight_is_lost_is_reported() {
+    for (last_minute, next_minute, count) in [(-10, 10, 0), (-90, 10, 0), (-10, 90, 1)] {
+        let row = |minute: i64| {
+            (MIDNIGHT_NS + minute * MINUTE_NS, Sample::Float((100 + minute) as f64), Labels::default())
+        };
+        let rows = [last_minute - 1, last_minute, next_minute, next_minute + 1].map(row);
+        let (read, later): (Vec<_>, Vec<_>) =
+            rows.into_iter().partition(|row| Day(100).read_range(0).contains(row.0));
+        let mut stored = RowsBySeries::from([("a".to_owned(), read)]);
+        aggregate(&mut stored, "hits_total", Some(MetricType::Counter), 100).unwrap();
+        stored.get_mut("a").unwrap().extend(later);
+        let (metric_type, evident_type) = (Some(MetricType::Counter), None);
+        let mut sum = Sum::new(
+            Target { labels: labels("hits_total", ""), interval_ns: INTERVAL_NS, metric_type, evident_type },
+            Day(101),
+        );
+        for (pod, rows) in stored {
+            let stream = Stream::new(labels("hits_total", &pod));
+            sum.add(Member { stream: &stream, rows: &encode(rows), sparse_ns: 0 }).unwrap();
+        }
+        assert_eq!(sum.interrupted_counters, count, "{last_minute} {next_minute}");
+    }
+}

@@ -241,8 +241,12 @@ fn day_cuts(ts_ns: &[i64]) -> Option<Vec<usize>> {
     let (distance_bits, time_bits) = pairs.fold((0, 0), |(distance_bits, time_bits), (one, next)| {
         (distance_bits | next.wrapping_sub(*one).wrapping_sub(1), time_bits | next)
     });
-    let candidates = if day_border::may_be_cut(time_bits, 0) { 1..ts_ns.len() } else { 0..0 };
-    (distance_bits >= 0).then(|| candidates.filter(|at| day_border::is_start(ts_ns[*at])).collect())
+    let candidates = if day_border::may_be_cut(time_bits, ts_ns[0]) { 1..ts_ns.len() } else { 0..0 };
+    (distance_bits >= 0).then(|| {
+        candidates
+            .filter(|at| day_border::is_start(ts_ns[*at]) || day_border::is_end(ts_ns[at - 1]))
+            .collect()
+    })
 }
 
 /// Adds the position of each value for which `continues` does not hold after the value before it.

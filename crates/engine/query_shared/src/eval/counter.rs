@@ -73,7 +73,8 @@ fn seconds(from_ns: i64, to_ns: i64) -> f64 {
 /// Whether label aggregation has moved the days between two neighbouring samples to a sum, which then has their increase.
 #[inline]
 pub fn is_aggregated_between(before_ns: i64, after_ns: i64) -> bool {
-    after_ns.wrapping_sub(before_ns) > DAY_NS && day_border::is_start(after_ns)
+    after_ns.wrapping_sub(before_ns) > DAY_NS
+        && (day_border::is_start(after_ns) || day_border::is_end(before_ns))
 }
 
 /// Whether the increase between any two of `samples` is their difference.

@@ -3,7 +3,7 @@
 use super::content::BlockContent;
 use super::overlap::{Conflict, Overlap, StoredForm};
 use crate::block::BlockMeta;
-use aggregation::{Coverage, Day, RECORD_NAME, Record, Stretch};
+use aggregation::{Coverage, Day, RECORD_NAME, Record, Stretch, may_be_member};
 use base::Result;
 use base::unit::{DAY_NS, MINUTE_NS};
 use bucket::Bucket;
@@ -52,12 +52,6 @@ fn day_of(ts_ns: i64) -> Option<Day> {
 
 fn days_of(run: &RunStats, range: TimeRange) -> impl Iterator<Item = Day> + use<> {
     Day::between(run.min_ns.max(range.start_ns), run.max_ns.min(range.end_ns.saturating_sub(1)))
-}
-
-/// Whether `series` has the labels of `sum`, and more.
-fn may_be_member(series: LabelsRef<'_>, sum: &Labels) -> bool {
-    series.bytes().len() > sum.bytes().len()
-        && sum.iter().all(|(name, value)| series.get(name) == Some(value))
 }
 
 fn is_deleted(deletions: &[Arc<dyn Deletion>], labels: &Labels, day: Day) -> bool {

@@ -58,6 +58,8 @@ struct Writer {
     removed: HashSet<Labels>,
     inputs: BTreeSet<usize>,
     replaced: usize,
+    /// See [`Sum::interrupted_counters`]. The labels are those of one of their sums.
+    interrupted: Option<(usize, Labels)>,
 }
 
 /// Puts the sums of `plan`, the border rows of their members, and copies of the blocks without these members.
@@ -83,6 +85,12 @@ pub async fn write(engine: &Engine, job: &Arc<Job>, mut plan: Plan) -> Result<Ou
     }
     let writer = *engine.pool.run(move || writer.finish().map(|()| writer)).await??;
     put(engine, writer.finished, &mut output).await?;
+    if let Some((series, example)) = writer.interrupted {
+        tracing::warn!(
+            tenant = %job.tenant, midnight = model::time::rfc3339(job.day.start_ns()), series, %example,
+            "sums lack the increase of counters during a gap that lasts over an hour beyond midnight"
+        );
+    }
     let removed: Arc<dyn Deletion> = Arc::new(AggregatedRows { job: job.clone(), series: writer.removed });
     for at in writer.inputs {
         let input = &job.blocks[at];
@@ -130,6 +138,7 @@ impl Writer {
             removed: HashSet::new(),
             inputs: BTreeSet::new(),
             replaced: 0,
+            interrupted: None,
         }
     }
 
@@ -161,6 +170,7 @@ impl Writer {
     fn finish_group(&mut self, group: Group) -> Result<()> {
         let target = self.plan.targets[group.number].clone();
         let count = group.members.iter().filter(|(series, _)| series.stream.labels != target.labels).count();
+        let interrupted = group.sum.as_ref().map_or(0, |sum| sum.interrupted_counters);
         let rows = match group.sum.and_then(Sum::finish) {
             _ if count == 0 => return Ok(()),
             Ok(rows) => rows,
@@ -170,6 +180,9 @@ impl Writer {
             }
         };
         self.replaced += count;
+        if interrupted > 0 {
+            self.interrupted.get_or_insert_with(|| (0, target.labels.clone())).0 += interrupted;
+        }
         for (series, borders) in group.members {
             self.removed.insert(series.stream.labels.clone());
             self.inputs.extend(series.places.iter().filter(|place| place.is_in_day).map(|place| place.block));

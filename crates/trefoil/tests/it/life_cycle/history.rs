@@ -1,7 +1,7 @@
 //! Takes each step on the servers and in the model, and compares them.
 
 use super::answers::{Answers, Cell};
-use super::deployment::{Deployment, RETENTION_NS, call, get, send};
+use super::deployment::{Deployment, call, get, send};
 use super::episode::{self, Episode, SERVICES, USERS};
 use super::model::{CellState, Effect, Model, RequestId};
 use super::promql;
@@ -224,10 +224,7 @@ impl History {
     /// Sends every few samples of the cells again that are still stored. The server may reject them, but no answer may change.
     async fn repeat_samples(&mut self) {
         self.model.age(now_ns());
-        // Beyond the retention, a pin keeps a sum without the record of its members. That is a known issue.
-        let is_retained =
-            |(episode, _): &(usize, _)| now_ns() - self.model.episodes[*episode].start_ns < RETENTION_NS;
-        for (episode, metrics) in self.metrics.iter().enumerate().filter(is_retained) {
+        for (episode, metrics) in self.metrics.iter().enumerate() {
             let is_stored = |service: &str, user: &str| {
                 let is_wanted = |cell: &Cell| {
                     (cell.episode, cell.signal, cell.service, cell.user)

@@ -132,6 +132,11 @@ fn troubled_counter(seed: u64, length_ns: i64, sample: impl Fn(i64, f64) -> Samp
             17..19 => samples.push((ts_ns, sample(ts_ns, value + 1.0))),
             19..21 => samples.push((ts_ns, Sample::Exemplar(0.5))),
             21..23 => ts_ns = (ts_ns / DAY_NS + 1 + random.below(2) as i64) * DAY_NS + day_border::START_NS,
+            23 => {
+                ts_ns = (ts_ns / DAY_NS + 1) * DAY_NS;
+                samples.push((ts_ns + day_border::END_NS, sample(ts_ns, value)));
+                (ts_ns, value) = (ts_ns + DAY_NS + 2 * HOUR_NS, value + 50.0);
+            }
             _ => {}
         }
         samples.push((ts_ns, sample(ts_ns, value)));

@@ -424,9 +424,19 @@ async fn an_aggregated_day_between_a_pinned_and_a_recent_one_counts_once() {
     write_days(&metrics, "steady_total", Sample::Float).await;
     write_days(&metrics, "restarted_total", |at| Sample::Float(at % 200.0)).await;
     write_days(&metrics, "sizes", histogram).await;
+    // It is absent for two hours on both sides of the end of the aggregated day.
+    let paused = |at: f64| match at {
+        ..276.0 => at,
+        300.0.. => at - 25.0,
+        _ => f64::from_bits(STALE_BITS),
+    };
+    write_days(&metrics, "paused_total", |at| Sample::Float(paused(at))).await;
     metrics.store.flush(None).await.unwrap();
     let queries = [
         "sum(increase(steady_total[2d] offset -36h))",
+        "sum(increase(steady_total[2d] anchored offset -36h))",
+        "sum(increase(restarted_total[2d] smoothed offset -36h))",
+        "sum(increase(paused_total[2d] offset -36h))",
         "sum(rate(restarted_total[2d] offset -36h))",
         "histogram_count(sum(increase(sizes[2d] offset -36h)))",
     ];
@@ -438,4 +448,25 @@ async fn an_aggregated_day_between_a_pinned_and_a_recent_one_counts_once() {
     for ((text, before), after) in queries.iter().zip(before).zip(answers().await) {
         compare(text, &before, &after, -0.01..=0.01);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pinned_sum_that_has_lost_its_record_still_rejects_its_members() {
+    let metrics = Metrics::new().await;
+    metrics.aggregate(NOW_NS).await;
+    let (engine, range) =
+        (&metrics.store.engine, TimeRange::new(MIDNIGHT_NS - HOUR_NS, MIDNIGHT_NS - 10 * MINUTE_NS));
+    let pinned =
+        PinnedRows(vec![Arc::new(PinnedSelection { hash: 1, range, matchers: Vec::new(), predicate: None })]);
+    for meta in engine.catalogue.state().blocks(&Tenant::single(), TimeRange::ALL) {
+        let expired = crate::retention_rules::RowRetention::all(&meta);
+        engine.trim(&meta, expired, pinned.clone(), CompactionMode::Forced).await.unwrap();
+    }
+    let (before, batch) = (metrics.answers().await, Metrics::batch(1, -120..-80));
+    // It is unknown whether the sum has these samples, so an import is told, too.
+    for batch in [batch.clone(), batch.into_import()] {
+        let error = metrics.store.append(batch).await.unwrap_err();
+        assert!(error.to_string().starts_with("200 samples"), "{error}");
+    }
+    assert_eq!(metrics.answers().await, before);
 }

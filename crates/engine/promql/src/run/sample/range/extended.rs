@@ -7,6 +7,7 @@ use crate::run::sample::operator::Operator;
 use crate::run::sample::{Annotation, AnnotationSink, Value, Window};
 use model::sample::ResetHint;
 use promql_syntax::ast::BinaryOp;
+use query_shared::eval::counter::is_aggregated_between;
 
 /// Sample: Unix nanoseconds and value.
 type Sample = (i64, Value);
@@ -30,15 +31,12 @@ pub fn change_between_ends(
         annotate(Annotation::NotGauge);
     }
     let samples = window.samples();
-    let (start, end) = values_at_ends(&samples, window, is_smoothed, is_counter, annotate)?;
-    let mut change = calculate(BinaryOp::Sub, &end, &start, annotate)?;
-    if is_counter {
-        // An interpolated value at the start already takes a reset before the next sample into account.
-        let is_start_interpolated = is_smoothed && samples.first()?.0 < window.before_ns;
-        let counted = samples.get(usize::from(is_start_interpolated)..)?;
-        for pair in counted.windows(2).filter(|pair| is_reset(&pair[0].1, &pair[1].1)) {
-            change = calculate(BinaryOp::Add, &change, &pair[0].1, annotate)?;
-        }
+    // A sum of label aggregation has the increase between two parts.
+    let mut parts = samples.chunk_by(|one, next| !is_counter || !is_aggregated_between(one.0, next.0));
+    let mut change = change_of_part(parts.next()?, window, is_smoothed, is_counter, annotate)?;
+    for part in parts {
+        let later = change_of_part(part, window, is_smoothed, is_counter, annotate)?;
+        change = calculate(BinaryOp::Add, &change, &later, annotate)?;
     }
     Some(match change {
         Value::Histogram(histogram) => {
@@ -48,6 +46,26 @@ pub fn change_between_ends(
         }
         number => number,
     })
+}
+
+fn change_of_part(
+    samples: &[Sample],
+    window: Window<'_>,
+    is_smoothed: bool,
+    is_counter: bool,
+    annotate: AnnotationSink<'_>,
+) -> Option<Value> {
+    let (start, end) = values_at_ends(samples, window, is_smoothed, is_counter, annotate)?;
+    let mut change = calculate(BinaryOp::Sub, &end, &start, annotate)?;
+    if is_counter {
+        // An interpolated value at the start already takes a reset before the next sample into account.
+        let is_start_interpolated = is_smoothed && samples.first()?.0 < window.before_ns;
+        let counted = samples.get(usize::from(is_start_interpolated)..)?;
+        for pair in counted.windows(2).filter(|pair| is_reset(&pair[0].1, &pair[1].1)) {
+            change = calculate(BinaryOp::Add, &change, &pair[0].1, annotate)?;
+        }
+    }
+    Some(change)
 }
 
 /// Samples within the range, with one at its start and one at its end.
