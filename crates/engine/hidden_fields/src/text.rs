@@ -29,7 +29,7 @@ const ESCAPE: u8 = 8;
 /// Length up to which a look at each byte costs less than starting the searches.
 const SHORT_TEXT_BYTES: usize = 48;
 
-/// Paths of the strings of JSON whose members only the next layer can read, by the start of their contents.
+/// Paths of the strings whose members only the next layer can read, by the start of their contents.
 type StringPaths = BTreeMap<usize, Vec<u8>>;
 
 /// A part of a text that is replaced by the mask.
@@ -58,10 +58,10 @@ pub fn mask(rules: &Rules, text: &[u8]) -> Option<Vec<u8>> {
     mask_below(rules, "", text)
 }
 
-/// Whether `value` begins like an object or array. The paths of its fields then continue the path of the value, because protocols
+/// Whether `value` begins like an object, array or element. The paths of its fields then continue the path of the value, because protocols
 /// and loggers turn any part of a document into a string. Other values, such as `name:80` in `host`, have no members.
 pub fn has_members(value: &[u8]) -> bool {
-    matches!(value.trim_ascii_start(), [b'{' | b'[', ..])
+    matches!(value.trim_ascii_start(), [b'{' | b'[' | b'<', ..])
 }
 
 /// Like [`mask`], for the value of the field `parent`, which is not hidden as a whole.
@@ -194,7 +194,7 @@ fn find(rules: &Rules, parent: &[u8], text: &[u8], layer: usize) -> Vec<Edit> {
             paths = json::find_fields(rules, parent, text, &mut edits);
         }
     } else if has_fields {
-        edits.extend(pairs::find(rules, parent, text));
+        edits.extend(pairs::find(rules, parent, text, &mut paths));
     }
     edits.extend(addresses.into_iter().map(Edit::plain));
     edits.retain(|edit| !edit.place.is_empty());

@@ -99,7 +99,7 @@ pub fn find_fields(rules: &Rules, parent: &[u8], json: &[u8], edits: &mut Vec<Ed
                 if string.contains(&b'\\') {
                     paths.extend((!parent.is_empty()).then(|| (content.start, parent.to_vec())));
                 } else if may_have_field_below(rules, parent, string) {
-                    let found = pairs::find(rules, parent, string);
+                    let found = pairs::find(rules, parent, string, &mut StringPaths::new());
                     edits.extend(found.into_iter().map(|edit| edit.shifted(content.start)));
                 }
             }

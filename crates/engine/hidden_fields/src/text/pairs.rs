@@ -3,15 +3,18 @@
 //! The search looks for a key in front of every separator, also within other values, so a stray quote cannot make it miss a
 //! field. Where the end of a value is uncertain, the later one is taken.
 
-use super::Edit;
 use super::escapes::DecodedText;
 use super::json::{block_end, closing_quote};
+use super::{Edit, StringPaths, has_members};
 use crate::field_name::{NAME_BYTES_MAX, is_word_byte};
 use crate::rule::{Rules, hides_field};
 use crate::value_kind::{skip, skip_back};
 
 /// Most passes over a text, which nested values cause. A text that needs more is hidden from there on.
 const PASSES_MAX: usize = 64;
+
+/// Most elements that one end tag closes. Those of HTML, such as `<br>`, may have no end tag of their own.
+const UNCLOSED_MAX: usize = 16;
 
 /// Keys from the outermost object to the current field.
 pub struct FieldPath {
@@ -85,27 +88,58 @@ struct Pair<'t> {
     value_start: usize,
 }
 
-/// Edits for the values of the hidden fields in `text`, whose paths continue `parent`.
-pub fn find(rules: &Rules, parent: &[u8], text: &[u8]) -> Vec<Edit> {
-    let (mut edits, mut path, mut block_ends) = (Vec::new(), FieldPath::below(parent), Vec::new());
-    let (mut quotes, mut searched_bytes) = (QuoteState::default(), 0);
+/// A value whose members are being searched.
+struct Parent<'t> {
+    /// For an element, the end of the value around it.
+    end: usize,
+    /// The name in the tag that ends an element; empty for other values.
+    tag: &'t [u8],
+}
+
+/// Edits for the values of the hidden fields in `text`, whose paths continue `parent`. Adds the strings with members to `paths`.
+pub fn find(rules: &Rules, parent: &[u8], text: &[u8], paths: &mut StringPaths) -> Vec<Edit> {
+    let (mut edits, mut path, mut parents) = (Vec::new(), FieldPath::below(parent), Vec::<Parent<'_>>::new());
+    let (mut quotes, mut searched_bytes, mut last, mut tag) = (QuoteState::default(), 0, 0, &text[..0]);
     for at in memchr::memchr3_iter(b':', b'=', b'>', text) {
+        // The name of the tag in which `at` lies. That of an end tag begins with its slash.
+        if let Some(open) = memchr::memrchr(b'<', &text[last..at]).map(|open| last + open + 1) {
+            tag = &text[open..skip(text, open, |byte| is_word_byte(byte) || b"_-.:/".contains(&byte))];
+        }
+        last = at;
+        if text[at] == b'>'
+            && let [b'/', name @ ..] = std::mem::take(&mut tag)
+        {
+            let mut elements = parents.iter().rev().take(UNCLOSED_MAX).take_while(|one| !one.tag.is_empty());
+            let closed = elements.position(|one| one.tag == name).map_or(0, |depth| depth + 1);
+            parents.iter_mut().rev().take(closed).for_each(|one| one.end = at);
+        }
+        while parents.pop_if(|one| one.end <= at).is_some() {
+            path.leave();
+        }
         let Some(pair) = (if text[at] == b'>' { element(text, at) } else { pair(text, at) }) else {
             continue;
         };
-        while block_ends.pop_if(|end| *end <= at).is_some() {
-            path.leave();
-        }
+        let (start, is_element) = (pair.value_start, pair.syntax == Syntax::Xml);
         // The first key in `user=Account(name=a)` begins with the name of the type, which is no part of the path.
         let inner_key = memchr::memrchr2(b'(', b'[', pair.key).map(|open| &pair.key[open + 1..]);
-        if inner_key.into_iter().chain([pair.key]).any(|key| path.set_key(key).is_hidden(rules)) {
+        // An attribute continues the path of its element. Those of a hidden element, such as its type, stay.
+        let is_attribute =
+            text[at] == b'=' && (1..=NAME_BYTES_MAX).contains(&tag.len()) && !hides_field(rules, tag);
+        let attribute = is_attribute.then(|| [local_name(tag), local_name(pair.key)].join(&b'.'));
+        // The last key stays in the path.
+        let keys =
+            [attribute.as_deref(), inner_key, Some(pair.key), is_element.then(|| local_name(pair.key))];
+        if keys.into_iter().flatten().any(|key| path.set_key(key).is_hidden(rules)) {
             let edit = value(text, &pair, quotes.is_open_at(text, at));
             searched_bytes += edit.place.len();
             edits.push(edit);
-        } else if let Some(open) = block_start(text, pair.value_start) {
-            let end = block_end(text, open);
+        } else if is_element && text[start..].trim_ascii_start().starts_with(b"<") {
+            parents.push(Parent { end: parents.last().map_or(text.len(), |one| one.end), tag: pair.key });
+            path.enter();
+        } else if let Some(end) = members_end(text, start) {
+            paths.extend((text[start] == b'"').then(|| (start + 1, path.end().to_vec())));
             searched_bytes += end - at;
-            block_ends.push(end);
+            parents.push(Parent { end, tag: &[] });
             path.enter();
         }
         if searched_bytes > PASSES_MAX * text.len() {
@@ -114,6 +148,23 @@ pub fn find(rules: &Rules, parent: &[u8], text: &[u8]) -> Vec<Edit> {
         }
     }
     edits
+}
+
+/// A name of XML without the prefix of its namespace.
+fn local_name(name: &[u8]) -> &[u8] {
+    &name[memchr::memrchr(b':', name).map_or(0, |colon| colon + 1)..]
+}
+
+/// End of the value at `at`, if that is an object, an array, or a string with members.
+fn members_end(text: &[u8], at: usize) -> Option<usize> {
+    match text[at..] {
+        // Some programs put JSON between quotes without escaping it.
+        [b'"', b'{', b'"', next, ..] if is_word_byte(next) => Some(block_end(text, at + 1)),
+        [quote @ (b'"' | b'\''), ref rest @ ..] => {
+            has_members(rest).then(|| closing_quote(text, at + 1, quote))
+        }
+        _ => block_start(text, at).map(|open| block_end(text, open)),
+    }
 }
 
 /// Position of the bracket of the object at `at`, which may follow the name of its type.
