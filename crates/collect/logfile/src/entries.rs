@@ -5,7 +5,7 @@ use crate::encoding::Encoding;
 use crate::lines::{LINE_BYTES_MAX, LineReader};
 use crate::open::{LogText, open};
 use crate::records::Records;
-use crate::spacing::DuplicateSpacer;
+use crate::spacing::FileSpacer;
 use crate::time::{Assumption, LineTimes, Survey, TimeSettings};
 use base::{Error, Result};
 use std::collections::HashMap;
@@ -28,7 +28,7 @@ pub struct EntryReader<'a> {
     times: LineTimes,
     /// The last timestamp that a line had. Initially it is the first timestamp of the text, which the lines before it inherit.
     last_ns: i64,
-    spacer: DuplicateSpacer,
+    spacer: FileSpacer,
     /// First line of the next entry, if it was read.
     next: Entry,
     has_next: bool,
@@ -87,7 +87,7 @@ impl<'a> EntryReader<'a> {
             is_live,
             times,
             last_ns,
-            spacer: DuplicateSpacer::of_log(None),
+            spacer: FileSpacer::default(),
             next: Entry::default(),
             has_next: false,
             error: None,

@@ -5,13 +5,15 @@
 //! again stores nothing twice.
 
 use base::unit::SECOND_NS;
-use std::collections::{HashSet, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::hash::BuildHasher as _;
 
 /// Times that are remembered. Lines of several threads alternate between a few.
 const TIMES_MAX: usize = 32;
 /// Texts that are remembered for a time.
 const TEXTS_MAX: usize = 1 << 20;
+/// Lines in each of the two generations of a [`FileSpacer`]. Both take about 4 MB.
+const GENERATION_LINES: usize = 100_000;
 /// Lines after a rotation or restart can repeat times that are this much older than the newest one before it.
 const OVERLAP_NS: i64 = 10 * SECOND_NS;
 
@@ -128,6 +130,74 @@ impl DuplicateSpacer {
             moment.texts = HashSet::new();
         }
         ts_ns.saturating_add(moment.offset_ns)
+    }
+}
+
+/// A spacer for a whole file. It also finds equal lines with a fraction of a second between which many other times lie, which takes
+/// too much memory for each stream of an agent.
+pub struct FileSpacer {
+    spacer: DuplicateSpacer,
+    /// The newer one first.
+    generations: [Generation; 2],
+    /// The lines of all earlier generations. Its table is empty.
+    forgotten: Generation,
+    generation_lines: usize,
+}
+
+#[derive(Default)]
+struct Generation {
+    /// The first free offset by the hash of time and text.
+    offsets_ns: HashMap<u64, i64, foldhash::fast::FixedState>,
+    /// The oldest and the newest time.
+    times_ns: Option<(i64, i64)>,
+    /// First offset that no line has got.
+    free_offset_ns: i64,
+}
+
+impl Generation {
+    fn include(&mut self, times_ns: Option<(i64, i64)>, free_offset_ns: i64) {
+        self.times_ns = self.times_ns.into_iter().chain(times_ns).reduce(|a, b| (a.0.min(b.0), a.1.max(b.1)));
+        self.free_offset_ns = self.free_offset_ns.max(free_offset_ns);
+    }
+
+    fn spans(&self, ts_ns: i64) -> bool {
+        self.times_ns.is_some_and(|(oldest_ns, newest_ns)| (oldest_ns..=newest_ns).contains(&ts_ns))
+    }
+}
+
+impl Default for FileSpacer {
+    fn default() -> Self {
+        let (generations, forgotten) = Default::default();
+        Self {
+            spacer: DuplicateSpacer::of_log(None),
+            generations,
+            forgotten,
+            generation_lines: GENERATION_LINES,
+        }
+    }
+}
+
+impl FileSpacer {
+    /// Time for the next line, which was written at `ts_ns`.
+    pub fn next(&mut self, ts_ns: i64, text: &[u8]) -> i64 {
+        let spaced_ns = self.spacer.next(ts_ns, text);
+        if ts_ns % SECOND_NS == 0 {
+            return spaced_ns;
+        }
+        let (key, [newer, older]) = (self.spacer.hasher.hash_one((ts_ns, text)), &mut self.generations);
+        if newer.offsets_ns.len() >= self.generation_lines {
+            self.forgotten.include(older.times_ns, older.free_offset_ns);
+            *older = std::mem::take(newer);
+        }
+        let known = [&*newer, &*older]
+            .into_iter()
+            .filter(|one| one.spans(ts_ns))
+            .find_map(|one| one.offsets_ns.get(&key));
+        let unknown_ns = if self.forgotten.spans(ts_ns) { self.forgotten.free_offset_ns } else { 0 };
+        let offset_ns = known.copied().unwrap_or(unknown_ns).max(spaced_ns - ts_ns);
+        newer.offsets_ns.insert(key, offset_ns + 1);
+        newer.include(Some((ts_ns, ts_ns)), offset_ns + 1);
+        ts_ns.saturating_add(offset_ns)
     }
 }
 

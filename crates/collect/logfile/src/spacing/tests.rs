@@ -28,3 +28,21 @@ fn only_times_that_may_recur_are_moved_after_a_mark() {
     assert_eq!(times.map(|ts_ns| spacer.next(ts_ns, b"a") - ts_ns), [0, 7, 0, 7, 0]);
     assert!((102..200).all(|second| spacer.next(second * SECOND_NS, b"a") == second * SECOND_NS));
 }
+
+#[test]
+fn no_two_lines_of_a_file_become_equal_in_any_order() {
+    for generation_lines in [1, 7, 100, GENERATION_LINES] {
+        let (mut spacer, mut stored) =
+            (FileSpacer { generation_lines, ..FileSpacer::default() }, HashSet::new());
+        for number in 0..5000i64 {
+            let (ts_ns, text) = (number * number % 211 * SECOND_NS / 10, [(number % 3) as u8]);
+            let spaced_ns = spacer.next(ts_ns, &text);
+            assert!(
+                stored.insert((spaced_ns, text)) && (0..=number).contains(&(spaced_ns - ts_ns)),
+                "{number}"
+            );
+        }
+        let mut later_ns = (300..900).map(|tenth| tenth * SECOND_NS / 10);
+        assert!(later_ns.all(|ts_ns| spacer.next(ts_ns, b"a") == ts_ns));
+    }
+}
