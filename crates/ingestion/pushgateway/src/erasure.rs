@@ -3,7 +3,7 @@
 //! The worker of a tenant applies the current requests itself before it shows, samples or changes a group. So it does not matter which
 //! node has taken a request, or which one owned the tenant then. When a request is due, any node erases the document.
 
-use crate::group::Group;
+use crate::group::{Family, Group};
 use crate::groups::parse_document;
 use crate::service::Pushgateway;
 use base::Result;
@@ -75,27 +75,37 @@ pub fn document_without(document: &[u8], erasures: &[Erasure]) -> Result<Option<
 }
 
 impl Group {
-    /// Returns the test whether one of `erasures` covers a series of this group. All series count as pushed with its last push.
-    pub(crate) fn erased_by<'a>(&self, erasures: &'a [Erasure]) -> impl Fn(&Labels) -> bool + use<'a> {
-        let pushed_ms = if self.push_time_ms > 0 { self.push_time_ms } else { self.failure_time_ms };
-        let pushed_ns = pushed_ms.saturating_mul(MS_NS);
-        let later: Vec<_> =
-            erasures.iter().filter(|one| one.covers_sample_times(pushed_ns, pushed_ns)).collect();
+    /// Returns the test whether one of `erasures` covers a series of `family`. It counts as pushed with the last push of the group, and
+    /// with its own, because a POST can arrive before this node has learned of a request.
+    pub(crate) fn erased_by<'a>(
+        &self,
+        family: &Family,
+        erasures: &'a [Erasure],
+    ) -> impl Fn(&Labels) -> bool + use<'a> {
+        let times_ns = [self.last_push_ms(), self.pushed_ms(family)].map(|ms| ms.saturating_mul(MS_NS));
+        let later: Vec<_> = erasures
+            .iter()
+            .filter(|one| times_ns.iter().any(|ns| one.covers_sample_times(*ns, *ns)))
+            .collect();
         move |labels| later.iter().any(|erasure| erasure.rows.matches(labels.as_ref()))
     }
 
     /// The group without the series that `erasures` cover; `None` if it has none. The result may have no parts.
     pub(crate) fn without(&self, erasures: &[Erasure]) -> Option<Self> {
-        let is_erased = self.erased_by(erasures);
-        self.series().find(|(labels, _)| is_erased(labels))?;
+        self.families().find(|family| {
+            family.series.iter().map(|(labels, _)| labels).any(self.erased_by(family, erasures))
+        })?;
         let mut rest = self.clone();
         for part in &mut rest.parts {
             for family in &mut part.families {
+                let is_erased = self.erased_by(family, erasures);
                 Arc::make_mut(family).series.retain(|(labels, _)| !is_erased(labels));
             }
             part.families.retain(|family| !family.series.is_empty());
         }
         rest.parts.retain(|part| !part.families.is_empty());
+        let kept = rest.families().filter_map(|family| self.earlier_push_times_ms.get_key_value(&family.key));
+        rest.earlier_push_times_ms = kept.map(|(key, ms)| (key.clone(), *ms)).collect();
         Some(rest)
     }
 }

@@ -7,7 +7,7 @@ use ingest_rules::{ActiveRules, RuleOutcome};
 use model::sample::Sample;
 use model::{Batch, BatchBuilder, Labels, LabelsRef, Limits, RowRef, Signal, Tenant, float_body};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 
 /// The metrics with the times of the last successful and the last failed push. Their names are the keys of their families.
@@ -24,6 +24,9 @@ pub struct Group {
     pub(crate) push_time_ms: i64,
     pub(crate) failure_time_ms: i64,
     pub(crate) parts: Vec<Part>,
+    /// The push times of the families that later pushes have left as they were, by their keys.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) earlier_push_times_ms: BTreeMap<String, i64>,
 }
 
 /// The families of a group that have passed the same ingest rules.
@@ -130,6 +133,16 @@ impl Group {
         self.push_time_ms.max(self.failure_time_ms)
     }
 
+    /// The time of the push that has brought `family`.
+    pub(crate) fn pushed_ms(&self, family: &Family) -> i64 {
+        self.earlier_push_times_ms.get(&family.key).copied().unwrap_or(self.last_push_ms())
+    }
+
+    /// The time of the last successful push, or else of the last failed one.
+    pub(crate) fn last_push_ms(&self) -> i64 {
+        if self.push_time_ms > 0 { self.push_time_ms } else { self.failure_time_ms }
+    }
+
     /// The group after `push`, which has failed unless it has `families`.
     pub(crate) fn after(
         old: Option<&Self>,
@@ -167,6 +180,10 @@ impl Group {
             .parts
             .iter_mut()
             .for_each(|part| part.families.retain(|family| !replaced.contains(&*family.key)));
+        if let Some(old) = old.filter(|old| old.push_time_ms != group.push_time_ms) {
+            group.earlier_push_times_ms =
+                group.families().map(|kept| (kept.key.clone(), old.pushed_ms(kept))).collect();
+        }
         families.retain(|family| !family.series.is_empty());
         match group.parts.iter_mut().find(|part| part.rules == push.rules) {
             Some(part) => part.families.extend(families),

@@ -181,8 +181,12 @@ impl Groups {
         let mut new = Vec::new();
         for (key, old) in std::mem::take(&mut self.undo) {
             let old = old.map(|entry| entry.group).unwrap_or_default();
-            let is_erased = old.erased_by(&self.erasures);
-            self.ended.extend(old.series().map(|(labels, _)| labels).filter(|one| !is_erased(one)).cloned());
+            for family in old.families() {
+                let is_erased = old.erased_by(family, &self.erasures);
+                self.ended.extend(
+                    family.series.iter().map(|(labels, _)| labels).filter(|one| !is_erased(one)).cloned(),
+                );
+            }
             let kept: HashSet<_> = old.families().map(Arc::as_ptr).collect();
             let families = self.get(&key).into_iter().flat_map(Group::families);
             new.extend(families.filter(|family| !kept.contains(&Arc::as_ptr(family))).cloned());

@@ -72,3 +72,22 @@ async fn a_removed_tenant_gets_no_further_sample() {
     assert_eq!(node.list().await.len(), 1, "a late call leaves the groups of a new tenant");
     assert!(!world.has_stored("secret").await);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_post_before_the_owner_learns_of_a_request_saves_no_other_metric() {
+    for next_owner in [0, 1] {
+        let world = World::new(Limits::default());
+        let nodes = [world.node(0), world.node(1)];
+        nodes[0].send("PUT", "job/a", "m{user=\"secret\"} 1").await.unwrap();
+        let erasure = request(&world);
+        for body in ["n{user=\"secret\"} 4", "o 5"] {
+            nodes[0].send("POST", "job/a", body).await.unwrap();
+        }
+        *world.erasures.lock() = vec![erasure];
+        world.owner.store(next_owner, Relaxed);
+        world.next_round().await;
+        world.samples.lock().clear();
+        world.next_round().await;
+        assert_eq!(world.current(), ["n a secret 4", "o a 5"]);
+    }
+}
