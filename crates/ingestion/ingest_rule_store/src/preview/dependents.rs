@@ -219,7 +219,6 @@ impl Finder<'_> {
         let follows_span_metrics = self.preview.rules.iter().any(|rule| rule.action != "sample");
         let compare = move || -> Result<Vec<_>> {
             let (mut findings, mut lacks_rows) = (Vec::new(), false);
-            let is_rule = matches!(query.place.kind, Kind::AlertingRule | Kind::RecordingRule);
             for mut selector in variables::selectors(&query, trial.signal)? {
                 if trial.signal == Signal::Span && follows_span_metrics {
                     selector = spans::behind_span_metric(&selector)?.unwrap_or(selector);
@@ -227,9 +226,7 @@ impl Finder<'_> {
                 if selector.signal == trial.signal {
                     match effect::compare(&selector, &trial)? {
                         Some(finding) => findings.push((finding, selector.matchers)),
-                        None => {
-                            lacks_rows = lacks_rows || (is_rule && effect::lacks_rows(&selector, &trial)?)
-                        }
+                        None => lacks_rows = lacks_rows || effect::lacks_rows(&selector, &trial)?,
                     }
                 }
             }
@@ -281,6 +278,7 @@ impl Dependents {
                 self.affected.insert(at, Item { place, query, effect, labels, reason });
                 self.affected.truncate(AFFECTED_MAX);
             }
+            Err(_) if place.kind == Kind::Slo && self.unanalyzed.iter().any(|item| item.place == place) => {}
             Err(error) => {
                 self.unanalyzed_queries += 1;
                 let reason = shortened(&format!("The query was not checked: {error}"));

@@ -116,7 +116,8 @@ async fn queries_are_found_in_every_place() {
             "alerting_rule Idle g\nrecording_rule all g\ndashboard Shop annotation\ndashboard Shop element\ndashboard Shop folded\ndashboard Shop variable",
         ),
         (r#"signal: traces, selector: '{ name = "ping" }', action: drop"#, "slo shop g"),
-        ("signal: traces, selector: '{ kind = client }', action: drop", "dashboard Shop spans"),
+        // The preview has seen no failed request, so the SLO is listed as unanalyzed.
+        ("signal: traces, selector: '{ kind = client }', action: drop", "dashboard Shop spans\nslo shop g"),
         ("signal: traces, selector: '{ kind = server }', action: sample, rate: 0.001", ""),
     ] {
         assert_eq!(listed(keys, dashboard.clone(), file, &["kind", "name", "part"]).await, expected);
