@@ -161,6 +161,7 @@ mod tests {
             let _: std::result::Result<Vec<()>, _> = timeout(Duration::from_secs(60), readers).await;
             counts.push(bucket.inner.requests.faults.request_count());
         }
+        assert!(counts[0] >= 1000 && counts[4] >= 20, "requests are not counted: {counts:?}");
         assert!(counts.is_sorted_by(|one, next| one >= next), "{counts:?}");
     }
 

@@ -10,6 +10,9 @@ const DAY_FLUSHES: u32 = 288;
 /// Pods that run at a time. A new one replaces the oldest at each flush.
 const PODS: u32 = 8;
 
+/// glibc counts the freed chunks in the cache of each thread as used, and these caches take days of flushes to fill.
+const TUNABLES: (&str, &str) = ("GLIBC_TUNABLES", "glibc.malloc.tcache_count=0");
+
 #[expect(unsafe_code, reason = "the function takes no pointer and can be called at any time")]
 fn live_bytes() -> usize {
     let counts = unsafe { libc::mallinfo2() };
@@ -57,6 +60,8 @@ async fn send(server: &Server, flush: u32) {
 #[tokio::test]
 #[ignore = "needs a long run in a process of its own"]
 async fn live_bytes_level_off_over_ten_days_of_flushes() {
+    let (name, value) = TUNABLES;
+    assert!(std::env::var(name).is_ok_and(|set| set == value), "run this test with {name}={value}");
     let (clock, mut server) = (TestClock::start(), Server::with_defaults());
     server.add_config(
         "compactor: {retention_enabled: true}\n\
@@ -84,9 +89,9 @@ async fn live_bytes_level_off_over_ten_days_of_flushes() {
         println!("mean live bytes of each day: {means:?}");
     }
     assert!(
-        server.metric("trefoil_store_blocks", "").await < f64::from(DAY_FLUSHES),
+        server.metric("trefoil_store_blocks{", "").await < f64::from(DAY_FLUSHES),
         "blocks are not compacted"
     );
-    // Bounded lists, such as that of deleted blocks, take some days to fill.
+    // The list of deleted blocks and the buffers of the compute threads are bounded, but take some days to fill.
     assert!(means[9] < means[4] + means[4] / 20, "{means:?}");
 }
