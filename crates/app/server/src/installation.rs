@@ -119,6 +119,15 @@ impl Installation {
         self.product
     }
 
+    /// Whether only the record in the data directory leads to the product, so that a restored directory would get another one.
+    pub fn needs_record_for_product(&self) -> bool {
+        let anew = self
+            .source
+            .read_file()
+            .and_then(|keys| choose_product(&self.source, Product::of(&keys), &keys, None));
+        self.basis == Basis::LastRun && anew.is_ok_and(|(product, _)| product != self.product)
+    }
+
     /// The data directory, if its last run decides the product although it had another file.
     pub fn directory_of_other_file(&self) -> Option<&Path> {
         let had_file = self.directory.usage.last_run().is_some_and(|last| last.had_file_of(&self.source));

@@ -39,6 +39,9 @@ pub struct LineSpacer {
     key: Option<Key>,
     /// The warning of a cluster that has no key.
     missing_key_warning: Option<Once>,
+    /// The warnings of a cluster about lines that a mask has moved, and about lines that other rules have changed.
+    shift_warning: Once,
+    merge_warning: Once,
 }
 
 impl Default for LineSpacer {
@@ -48,6 +51,8 @@ impl Default for LineSpacer {
             tables: Default::default(),
             key: None,
             missing_key_warning: None,
+            shift_warning: Once::new(),
+            merge_warning: Once::new(),
         }
     }
 }
@@ -105,7 +110,24 @@ impl StreamSpacer<'_> {
         if is_mask {
             pushed.shift_ns += self.shift_ns(old.ts_ns, [old.body, old.metadata.bytes()]);
         }
+        if self.spacer.key.is_some() && is_coarse(new.ts_ns) {
+            self.warn_of_change(is_mask);
+        }
         Some(pushed)
+    }
+
+    fn warn_of_change(&self, is_mask: bool) {
+        let (warning, effect) = if is_mask {
+            (&self.spacer.shift_warning, "masked log lines lose their order within a millisecond")
+        } else {
+            (
+                &self.spacer.merge_warning,
+                "log lines that parse or transform make equal are stored once if they reach different nodes",
+            )
+        };
+        warning.call_once(|| {
+            tracing::warn!(tenant = %self.batch.tenant(), "{effect}, because their timestamps are whole milliseconds; send finer timestamps");
+        });
     }
 
     /// Whether lines of other streams can become equal to those that get the `labels`.

@@ -3,6 +3,8 @@
 use crate::context::Context;
 use crate::error::HttpResult;
 use crate::tenant::{Tenants, granted_in_namespace};
+use auth::token::Permission;
+use model::Tenant;
 use policy::Policy;
 
 /// Most characters of the name of a person that an object keeps.
@@ -25,6 +27,21 @@ pub fn policy_in_namespace(tenants: &Tenants, namespace: &str) -> HttpResult<Pol
     let of_request = policy_of(tenants)?;
     let Some(principal) = tenants.principal() else { return Ok(of_request.clone()) };
     Ok(granted_in_namespace(principal, tenants.single()?, namespace)?.intersect(of_request)?)
+}
+
+/// Warns the operator if the caller saves rules whose `policy` shows values that the caller's own queries hide. The rules belong to a
+/// team, so they cannot take the caller's other bindings into account.
+pub fn warn_of_hidden_values(tenants: &Tenants, tenant: &Tenant, policy: &Policy) {
+    if let Some(principal) = tenants.principal()
+        && principal
+            .scope(tenant, Permission::Read)
+            .is_some_and(|read| !policy.hidden().includes(read.policy.hidden()))
+    {
+        tracing::warn!(
+            %tenant,
+            "{principal} saves rules that can copy values which only their viewer binding hides; put `hide` on their editor binding too"
+        );
+    }
 }
 
 /// Returns `policy` for an object that the request stores.

@@ -31,7 +31,8 @@ pub async fn backup(options: BackupOptions) -> Result<()> {
 }
 
 async fn add_state(options: &BackupOptions, tenant: Option<&Tenant>) -> Result<()> {
-    let config = options.run.source().load()?.config;
+    let installation = server::Installation::find(options.run.source())?;
+    let config = installation.load()?.config;
     let storage = Bucket::open(&config, &Registry::default())?;
     storage.guard_mount(&config);
     storage.check_mount().await.context("nothing was copied")?;
@@ -40,6 +41,13 @@ async fn add_state(options: &BackupOptions, tenant: Option<&Tenant>) -> Result<(
     let token_file = config.token_file();
     if token_file.exists() {
         eprintln!("The token file {} is not in the backup; copy it yourself.", token_file.display());
+    }
+    if installation.needs_record_for_product() {
+        eprintln!(
+            "The backup does not record how the configuration file is read. Pass -config.from={} to `trefoil restore` and to the \
+             restored server, or it may get other ports and defaults.",
+            installation.product().name()
+        );
     }
     let disks = DiskList::new(storage, Clock::System);
     let (lost, others): (Vec<_>, Vec<_>) =

@@ -103,7 +103,8 @@ fn print_requests(requests: &[ReopenedRequest], dry_run: bool, cancel_period: &s
     if let (Some(ReopenedRequest { tenant, id }), false) = (requests.first(), dry_run) {
         println!(
             "The data of a reopened request is hidden, and is deleted again in {cancel_period}. To keep it, cancel the request:\n  \
-             curl -X DELETE -H 'X-Scope-OrgID: {tenant}' 'http://localhost:3100/trefoil/api/v1/deletes?request_id={id}'"
+             curl -X DELETE -H 'X-Scope-OrgID: {tenant}' 'http://localhost:3100/trefoil/api/v1/deletes?request_id={id}'\n\
+             The lines of the alert history that the request has rewritten then show twice: with and without the deleted values."
         );
     }
 }

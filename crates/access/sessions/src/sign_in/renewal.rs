@@ -207,7 +207,12 @@ impl SignIn {
             Ok(profile)
                 if profile.subject != old.person.subject || profile.fingerprint != old.fingerprint =>
             {
-                Status::Rejected("the user name belongs to another entry of the directory now".to_owned())
+                let reason = if !old.fingerprint.is_empty() && profile.fingerprint == old.fingerprint {
+                    "the LDAP entry was renamed or moved, so it needs a new session and new personal tokens"
+                } else {
+                    "the user name belongs to another entry of the directory now"
+                };
+                Status::Rejected(reason.to_owned())
             }
             Ok(mut profile) => {
                 if profile.name.is_empty() {

@@ -134,11 +134,13 @@ impl Gossip {
         has_bucket: bool,
     ) -> Result<Vec<SenderInfo>> {
         let own_name = self.members.own().name.clone();
-        let (mut refusal, mut others) = (None, Vec::new());
+        let (mut refusal, mut others, mut may_be_cut_off) = (None, Vec::new(), false);
         for (address, answer) in
             resolved.addresses.iter().zip(self.ask_all(&resolved.addresses, has_bucket).await)
         {
             self.note(address, answer.as_ref().map(|answer| &answer.from.name));
+            // A refused connection shows that no node runs there.
+            may_be_cut_off |= answer.as_ref().is_err_and(|error| !is_refused(error));
             match answer {
                 Ok(answer) => {
                     others.extend(Some(self.take(address, answer)).filter(|from| from.name != own_name));
@@ -159,6 +161,10 @@ impl Gossip {
             Some(refusal) => {
                 tracing::warn!(error = %refusal, "a join address leads to a node of another cluster");
             }
+            None if may_be_cut_off && others.is_empty() => tracing::warn!(
+                "no other member can be reached; if some are running, the answers of this node lack their new data for up to a \
+                 minute before they say so; check the network between the nodes"
+            ),
             None => {}
         }
         Ok(others)
