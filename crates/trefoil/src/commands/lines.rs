@@ -1,11 +1,15 @@
 //! Log lines in responses, and how they are printed.
 
+mod compact;
+
 use crate::args::OutputFormat;
 use crate::output;
 use crate::terminal::{Colors, local_time_text};
 use anyhow::{Context, Result, bail};
+use compact::CompactLayout;
 use model::{Labels, LabelsBuilder};
 use serde_json::Value;
+use std::io::IsTerminal;
 
 /// Line of a response.
 #[derive(Debug, PartialEq, Eq, Hash, Clone)]
@@ -91,6 +95,8 @@ pub struct LinePrinter {
     /// Width of the labels column in characters. It grows with the labels.
     labels_width: usize,
     colors: Colors,
+    /// Only a terminal has it, because scripts rely on rows with all labels.
+    compact: Option<CompactLayout>,
 }
 
 /// Maximum width of the labels column. Longer labels shift the text of their line.
@@ -99,11 +105,22 @@ const LABELS_WIDTH_MAX: usize = 60;
 impl LinePrinter {
     /// A printer for `format`. `no_labels` leaves out the labels.
     pub fn new(format: OutputFormat, no_labels: bool) -> Self {
-        Self { format, has_labels: !no_labels, labels_width: 0, colors: Colors::stdout() }
+        let (has_labels, colors) = (!no_labels, Colors::stdout());
+        let is_compact = matches!(format, OutputFormat::Default) && std::io::stdout().is_terminal();
+        let compact =
+            is_compact.then(|| CompactLayout::new(has_labels, colors, jiff::tz::TimeZone::system()));
+        Self { format, has_labels, labels_width: 0, colors, compact }
     }
 
-    /// Prints one line.
-    pub fn print(&mut self, line: &Line) {
+    /// Prints the lines of one response.
+    pub fn print(&mut self, lines: &[Line]) {
+        match &mut self.compact {
+            Some(layout) => layout.rows(lines).iter().for_each(|row| println!("{row}")),
+            None => lines.iter().for_each(|line| self.print_whole(line)),
+        }
+    }
+
+    fn print_whole(&mut self, line: &Line) {
         match self.format {
             OutputFormat::Raw => output::print_as_is(&format!("{}\n", line.text)),
             OutputFormat::Jsonl => println!("{}", json_row(line, self.has_labels)),

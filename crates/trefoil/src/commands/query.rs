@@ -100,9 +100,7 @@ async fn lines(client: &Client, options: &QueryOptions, (start_ns, end_ns): (i64
         };
         progress.clear();
         let data = &response["data"];
-        for line in pager.add_page(parse_lines(data)?) {
-            printer.print(&line);
-        }
+        printer.print(&pager.add_page(parse_lines(data)?));
         progress.set(pager.progress_ms(), &format!("{} lines", pager.line_count()));
         if options.stats && pager.is_finished() {
             progress.clear();
@@ -118,8 +116,7 @@ async fn lines(client: &Client, options: &QueryOptions, (start_ns, end_ns): (i64
 async fn lines_in_one_request(client: &Client, options: &QueryOptions, range_ns: (i64, i64)) -> Result<()> {
     let data = whole_result::fetch(client, options, range_ns, count_lines).await?;
     let lines = parse_lines(&data)?;
-    let mut printer = LinePrinter::new(options.output, options.no_labels);
-    lines.iter().for_each(|line| printer.print(line));
+    LinePrinter::new(options.output, options.no_labels).print(&lines);
     if options.stats {
         print_stats(&data);
     }
@@ -301,8 +298,7 @@ pub async fn context(options: ContextOptions) -> Result<()> {
         response.map_err(|error| language::with_example(error, Language::Logql, &options.query))?;
     let mut lines = parse_lines(&response["data"])?;
     lines.sort_by_key(|line| line.ts_ns);
-    let mut printer = LinePrinter::new(options.output, options.no_labels);
-    lines.iter().for_each(|line| printer.print(line));
+    LinePrinter::new(options.output, options.no_labels).print(&lines);
     Ok(())
 }
 

@@ -156,11 +156,7 @@ async fn report_gap(client: &Client, query: &str, gap: Range<i64>) {
 fn print_frame(text: &str, printer: &mut LinePrinter, printed: &mut PrintedLines) -> Result<Vec<Line>> {
     let frame: Value = serde_json::from_str(text).context("the server sent a message that is not JSON")?;
     let lines = parse_lines(&json!({ "result": frame["streams"] })).map_err(|error| anyhow!("{error:#}"))?;
-    for line in &lines {
-        if printed.add(line) {
-            printer.print(line);
-        }
-    }
+    printer.print(&lines.iter().filter(|line| printed.add(line)).cloned().collect::<Vec<_>>());
     let warnings = frame["warnings"].as_array().map_or(&[][..], Vec::as_slice);
     for warning in warnings.iter().filter_map(Value::as_str) {
         eprintln!("{}", Colors::stderr().warning(&output::visible(warning)));

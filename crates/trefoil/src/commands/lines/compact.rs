@@ -1,0 +1,118 @@
+//! Log lines for a person at a terminal: the common labels once, and then time, level, the other stream labels and the message.
+
+use super::{LABELS_WIDTH_MAX, Line};
+use crate::terminal::Colors;
+use jiff::tz::TimeZone;
+use model::Labels;
+
+/// Labels that may hold the level, in the order of preference.
+const LEVEL_LABELS: [&str; 3] = ["detected_level", "level", "severity_text"];
+
+pub struct CompactLayout {
+    has_labels: bool,
+    colors: Colors,
+    zone: TimeZone,
+    /// The stream labels that all lines so far share. They only become fewer, so a tail seldom repeats them.
+    common: Option<Labels>,
+    labels_width: usize,
+}
+
+impl CompactLayout {
+    pub fn new(has_labels: bool, colors: Colors, zone: TimeZone) -> Self {
+        Self { has_labels, colors, zone, common: None, labels_width: 0 }
+    }
+
+    /// The rows for the next lines, after a heading if these lines change the common labels.
+    pub fn rows(&mut self, lines: &[Line]) -> Vec<String> {
+        let streams: Vec<_> = lines.iter().map(|line| self.stream_labels(line)).collect();
+        let Some(first) = self.common.as_ref().or(streams.first()) else { return Vec::new() };
+        let common = Labels::from_pairs(
+            first.iter().filter(|(name, value)| streams.iter().all(|stream| stream.get(name) == Some(value))),
+        );
+        let is_news = self.common.as_ref().map_or(!common.is_empty(), |before| *before != common);
+        let heading = is_news.then(|| self.colors.dim(&format!("common labels: {common}")));
+        let own: Vec<_> = streams.iter().map(|stream| differing_text(stream, &common)).collect();
+        let widths = own.iter().map(|text| text.chars().count().min(LABELS_WIDTH_MAX));
+        self.labels_width = widths.fold(self.labels_width, usize::max);
+        self.common = Some(common);
+        heading.into_iter().chain(lines.iter().zip(&own).map(|(line, own)| self.row(line, own))).collect()
+    }
+
+    fn stream_labels(&self, line: &Line) -> Labels {
+        let is_shown = |(name, value): &(&str, &str)| {
+            let is_level = LEVEL_LABELS.contains(name) && value.eq_ignore_ascii_case(level_of(line));
+            self.has_labels
+                && !is_level
+                && !line.metadata.iter().chain(&line.parsed).any(|other| other == name)
+        };
+        Labels::from_pairs(line.labels.iter().filter(is_shown))
+    }
+
+    fn row(&self, line: &Line, labels: &str) -> String {
+        let time = jiff::Timestamp::from_nanosecond(line.ts_ns.into()).unwrap_or_default();
+        let time = time.to_zoned(self.zone.clone()).strftime("%F %T%.3f").to_string();
+        let level = format!("{:<5}", level_of(line).to_uppercase());
+        let level = match level.trim_end() {
+            "ERROR" | "FATAL" | "CRITICAL" => self.colors.error(&level),
+            "WARN" | "WARNING" => self.colors.warning(&level),
+            _ => self.colors.dim(&level),
+        };
+        let labels = match self.labels_width {
+            0 => String::new(),
+            width => self.colors.of(labels, &format!("{labels:<width$} ")),
+        };
+        // A line that a stage could not read passes all filters after it, which the reader must know.
+        let error = line.labels.get("__error__").map(|error| self.colors.warning(&format!("[{error}] ")));
+        format!("{} {level} {labels}{}{}", self.colors.dim(&time), error.unwrap_or_default(), line.text)
+    }
+}
+
+fn level_of(line: &Line) -> &str {
+    LEVEL_LABELS
+        .iter()
+        .filter_map(|name| line.labels.get(name))
+        .find(|level| *level != "unknown")
+        .unwrap_or("-")
+}
+
+fn differing_text(stream: &Labels, common: &Labels) -> String {
+    let own = stream.iter().filter(|(name, _)| common.get(name).is_none());
+    own.map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn common_labels_are_shown_once_and_again_when_a_new_stream_lacks_one() {
+        let line = |app, pod| Line {
+            ts_ns: 1_500_000_000,
+            labels: Labels::from_pairs([
+                ("app", app),
+                ("pod", pod),
+                ("detected_level", "warn"),
+                ("trace_id", "1"),
+            ]),
+            metadata: vec!["detected_level".to_owned(), "trace_id".to_owned()],
+            parsed: Vec::new(),
+            text: "slow".to_owned(),
+        };
+        let mut layout = CompactLayout::new(true, Colors::none(), TimeZone::UTC);
+        let batches =
+            [vec![], vec![line("a", "x"), line("a", "yy")], vec![line("a", "z")], vec![line("b", "x")]];
+        assert_eq!(
+            batches.map(|lines| layout.rows(&lines)).concat(),
+            [
+                r#"common labels: {app="a"}"#,
+                "1970-01-01 00:00:01.500 WARN  pod=x  slow",
+                "1970-01-01 00:00:01.500 WARN  pod=yy slow",
+                "1970-01-01 00:00:01.500 WARN  pod=z  slow",
+                "common labels: {}",
+                "1970-01-01 00:00:01.500 WARN  app=b pod=x slow",
+            ]
+        );
+        let mut bare = CompactLayout::new(false, Colors::none(), TimeZone::UTC);
+        assert_eq!(bare.rows(&[line("a", "x"), line("b", "x")]), ["1970-01-01 00:00:01.500 WARN  slow"; 2]);
+    }
+}
