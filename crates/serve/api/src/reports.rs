@@ -5,10 +5,10 @@ use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::tenant::Tenants;
 use alertmanager::silence::repetition::{Repetition, RepetitionConfig};
-use alertmanager::tenant::{Attachment, Letter};
+use alertmanager::tenant::{Attachment, Letter, Setup};
 use auth::token::{ListedToken, Permission};
 use axum::extract::{Path, State};
-use base::{Backoff, Error, ErrorKind, Result};
+use base::{Backoff, Error, ErrorKind, Result, Warning};
 use config::access::RoleBindingConfig;
 use config::reports::ReportConfig;
 use config::{Config, Role};
@@ -32,6 +32,11 @@ const RETRY_PAUSE: Duration = Duration::from_secs(60);
 
 /// Requests of one tenant to send a report now that may run or wait for Chromium.
 const REQUESTS_MAX: usize = 2;
+
+static NO_RECEIVER: Warning = Warning {
+    cause: "a dashboard report cannot be sent, because the Alertmanager lacks its receiver or that has no email_configs",
+    fix: "correct the receiver in reports.dashboards or in the Alertmanager; the log names the report",
+};
 
 /// A report with its times.
 struct Report {
@@ -156,7 +161,8 @@ pub fn start(context: &Context, url: &str) -> Result<()> {
 }
 
 async fn send_on_time(context: Context, report: Arc<Report>) {
-    let mut looked_ns = context.clock().now_ns();
+    let (mut looked_ns, mut was_wrong) = (context.clock().now_ns(), false);
+    let ReportConfig { dashboard, receiver, .. } = &report.config;
     loop {
         tokio::time::sleep(TICK).await;
         let now_ns = context.clock().now_ns();
@@ -164,7 +170,19 @@ async fn send_on_time(context: Context, report: Arc<Report>) {
             report.times.next(now_ns).is_some_and(|(start_ns, _)| looked_ns < start_ns && start_ns <= now_ns);
         looked_ns = looked_ns.max(now_ns);
         let cluster = context.cluster();
-        if !is_due || !(cluster.is_alone() || cluster.owns(Role::Ruler, &work_name(&report.tenant))) {
+        let is_sender = cluster.is_alone() || cluster.owns(Role::Ruler, &work_name(&report.tenant));
+        // Receivers change while the server runs, so a check at its start would not be enough.
+        let is_wrong = is_sender && lacks_receiver(&context, &report).await;
+        context.registry().warnings().set(&NO_RECEIVER, &format!("{} {receiver}", report.tenant), is_wrong);
+        if is_wrong && !was_wrong {
+            tracing::warn!(
+                dashboard,
+                receiver,
+                "the receiver of a report is missing or has no email_configs"
+            );
+        }
+        was_wrong = is_wrong;
+        if !is_due || !is_sender {
             continue;
         }
         let (context, report) = (&context, &report);
@@ -175,6 +193,19 @@ async fn send_on_time(context: Context, report: Arc<Report>) {
         });
         attempts.await;
     }
+}
+
+async fn lacks_receiver(context: &Context, report: &Report) -> bool {
+    let Some(service) = &context.services().alertmanager else { return false };
+    let alertmanager = service.for_tenant(&report.tenant);
+    alertmanager.ready().await;
+    !may_get_mail(&alertmanager.setup(), &report.config.receiver)
+}
+
+/// A schedule passes, because its address is that of the person who is on call when the report is due.
+fn may_get_mail(setup: &Setup, receiver: &str) -> bool {
+    setup.config.receivers.get(receiver).is_some_and(|own| own.schedule.is_some())
+        || setup.receivers().any(|(name, all)| name == receiver && all.iter().any(|one| one.sends_mails()))
 }
 
 /// Checks that Chromium would read the dashboard as `tenant`, and returns the policy that it would have.
