@@ -43,7 +43,7 @@ use crate::query::trefoil::{documents, marks};
 use crate::query::{grafana, jaeger, loki, prometheus, tempo, trefoil, zipkin};
 use crate::reports;
 use crate::rules::data_source::DataSource;
-use crate::rules::{ingest, manage, noise, status};
+use crate::rules::{condition, ingest, manage, noise, status};
 use crate::tenant::Audience::{Admins, AnyPolicy};
 use crate::tenant::RequiredPermission;
 use crate::web;
@@ -500,6 +500,7 @@ fn grafana_endpoints() -> Table {
             get(grafana::dashboards::read).and(DELETE, grafana::dashboards::delete, Removes(Dashboard)),
         )
         .route("/api/dashboards/uid/{uid}/versions", get(grafana::dashboards::versions))
+        .route("/api/dashboards/uid/{uid}/versions/{version}", get(grafana::dashboards::version))
         .route("/api/dashboards/uid/{uid}/restore", post(grafana::dashboards::restore, Stores(Dashboard)))
         .route(
             "/api/folders",
@@ -529,6 +530,7 @@ fn grafana_endpoints() -> Table {
     Table::new()
         .route("/api/health", get(grafana::server::health))
         .route("/api/org", get(grafana::server::organization))
+        .route("/api/frontend/settings", get(grafana::server::settings))
         .route("/bootdata", get(grafana::server::boot_data))
         .route("/api/search", get(grafana::search::search))
         .route("/api/dashboards/tags", get(grafana::search::tags))
@@ -638,6 +640,7 @@ fn ruler_endpoints(context: &Context, queue: &QueryQueue) -> Table {
         .nest("/prometheus/api/v1", rule_states())
         .nest("/api/v1", rule_states())
         .route("/trefoil/api/v1/rules", get(status::definitions))
+        .route("/trefoil/api/v1/rule_condition", get_or_post(condition::split))
         .admit(AnyPolicy)
         .nest("/loki/api/v1/rules", rule_endpoints(Origin::LokiApi))
         .nest("/api/prom/rules", rule_endpoints(Origin::LokiApi))

@@ -1,5 +1,6 @@
 //! Rules and alerts, in the APIs of Loki, Mimir and Prometheus.
 
+pub mod condition;
 pub mod data_source;
 pub mod ingest;
 pub(crate) mod integration_alerts;

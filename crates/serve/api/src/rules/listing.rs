@@ -32,6 +32,7 @@ pub struct ListedGroup {
     policy: Policy,
     /// Results of another ruler.
     other: Option<Arc<GroupStatus>>,
+    has_conditions: bool,
 }
 
 /// The groups of some tenants, with the memory of what other rulers have sent.
@@ -87,6 +88,7 @@ impl Listing {
                 // After a change, the other ruler has another version of the group until both have read the bucket.
                 other: others.remove(&group.key).map(|status| group.align_status(Arc::new(status))),
                 group,
+                has_conditions: false,
             }));
         }
         listing.warnings = missing.tell();
@@ -125,6 +127,11 @@ impl Listing {
 }
 
 impl ListedGroup {
+    /// Adds the field `condition` to each rule.
+    pub fn with_conditions(self) -> Self {
+        Self { has_conditions: true, ..self }
+    }
+
     /// The newer one of the results of this process and of another one.
     fn status(&self) -> Arc<GroupStatus> {
         let own = self.group.shared_status();
@@ -170,7 +177,10 @@ impl ListedGroup {
         });
         let rules = rules.into_iter().filter_map(move |at| -> Option<Parts> {
             let rule = group.rules.get(at)?;
-            let fields = rule_json(rule, status.rules.get(at).unwrap_or(&RuleStatus::default()));
+            let mut fields = rule_json(rule, status.rules.get(at).unwrap_or(&RuleStatus::default()));
+            if self.has_conditions {
+                fields["condition"] = super::condition::of_expression(&rule.expression);
+            }
             if !rule.definition.is_alert() {
                 return Some(Box::new(once(fields.to_string())));
             }

@@ -64,7 +64,11 @@ pub async fn definitions(
     let items = Box::new(move |listed: ListedGroup| {
         let (source, definition) = (source_name(listed.group.key.origin), json!(listed.group.definition));
         let owner = listed.owner_field();
-        group_items(listed, &filter, &format!(r#""source":"{source}",{owner}"definition":{definition},"#))
+        group_items(
+            listed.with_conditions(),
+            &filter,
+            &format!(r#""source":"{source}",{owner}"definition":{definition},"#),
+        )
     });
     Listing::gather(&context, &tenants, &missing)
         .await?

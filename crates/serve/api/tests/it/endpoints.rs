@@ -391,3 +391,11 @@ async fn previews_and_tools_say_that_the_lookback_has_cut_their_range() {
         }
     }
 }
+
+#[tokio::test]
+async fn the_threshold_of_a_rule_is_changed() {
+    let app = small().await;
+    let good = get(&app, "/trefoil/api/v1/rule_condition?query=a%3E1+unless+b%3E2&threshold=3").await;
+    assert!(good.body.contains(r#""expr":"a > 3 unless b>2""#), "{}", good.body);
+    assert_eq!(get(&app, "/trefoil/api/v1/rule_condition?query=a%3E").await.status, 400);
+}

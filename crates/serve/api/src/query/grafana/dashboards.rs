@@ -5,6 +5,7 @@ use super::{json, parse, rewrite};
 use crate::context::Context;
 use crate::dashboard_access::author_of;
 use crate::error::{HttpError, HttpResult};
+use crate::params::Params;
 use crate::query::json_response;
 use crate::query::trefoil::documents::list_reply;
 use crate::tenant::Tenants;
@@ -16,7 +17,7 @@ use dashboards::{
 };
 use http::StatusCode;
 use model::time::rfc3339;
-use serde_json::json;
+use serde_json::{Value, json};
 
 /// Time that Grafana writes where there is none.
 const NO_TIME: &str = "0001-01-01T00:00:00Z";
@@ -97,7 +98,7 @@ impl SaveRequest {
 }
 
 /// The document for a dashboard with this uid and folder. Numbers that Grafana gives are left out.
-fn stored(dashboard: Json<'_>, uid: &str, folder: &str) -> String {
+fn stored(dashboard: Json<'_>, uid: &str, folder: &str, metadata: Option<&str>) -> String {
     let (uid, quoted_folder) = (Json::quote(uid), Json::quote(folder));
     if is_object(dashboard) {
         let metadata = dashboard.get("metadata");
@@ -107,7 +108,18 @@ fn stored(dashboard: Json<'_>, uid: &str, folder: &str) -> String {
     }
     let mut known = vec![("uid", uid.as_str())];
     known.extend((!folder.is_empty()).then_some(("folder", quoted_folder.as_str())));
+    known.extend(metadata.map(|metadata| ("metadata", metadata)));
     dashboard.edit(&["id", "version", "folder"], &known)
+}
+
+/// The labels that a dashboard has below `/apis`, as the JSON of a member `metadata`. This API cannot send them, so a save keeps them.
+async fn label_metadata(documents: &TenantDashboards, name: &str) -> HttpResult<Option<String>> {
+    let Some(document) = documents.read(Kind::Dashboard, name).await? else { return Ok(None) };
+    let metadata = task::run_blocking(move || {
+        let labels = Json::of(&document.content).get("metadata").get("labels");
+        labels.is_object().then(|| Json::NULL.edit(&[], &[("labels", labels.raw())]))
+    });
+    Ok(metadata.await)
 }
 
 /// Creates or replaces a dashboard.
@@ -134,9 +146,12 @@ pub async fn save(State(context): State<Context>, tenants: Tenants, body: Bytes)
     }
     let (name, expected) =
         present.map_or_else(|| (name_of(&uid), 0), |present| (present.name, present.version));
+    let metadata = if expected > 0 { label_metadata(&documents, &name).await? } else { None };
     let (author, own_uid, own_folder) = (author_of(&tenants, &request.message), uid.clone(), folder.clone());
-    let content =
-        rewrite(&documents, body, move |body| stored(body.get("dashboard"), &own_uid, &own_folder)).await?;
+    let content = rewrite(&documents, body, move |body| {
+        stored(body.get("dashboard"), &own_uid, &own_folder, metadata.as_deref())
+    })
+    .await?;
     let version =
         match documents.write(Kind::Dashboard, &name, Some(expected), &content, author.clone()).await {
             // Somebody else has just saved it. The name is looked up again, because it may belong to another uid.
@@ -176,7 +191,7 @@ pub async fn read(State(context): State<Context>, tenants: Tenants, Path(uid): P
     let answer = rewrite(&documents, content, move |content| {
         let (id, version) = (number_of(&uid).to_string(), entry.version.to_string());
         let known = [("id", &*id), ("uid", &Json::quote(&uid)), ("version", &version)];
-        let dashboard = dashboard_of(content).edit(&["folder"], &known);
+        let dashboard = dashboard_of(content).edit(&["folder", "metadata"], &known);
         Json::NULL.edit(&[], &[("meta", &meta), ("dashboard", &dashboard)])
     });
     Ok(json_response(answer.await?))
@@ -225,28 +240,77 @@ pub async fn delete(State(context): State<Context>, tenants: Tenants, Path(uid):
     json(&json!({"id": number_of(&uid), "title": title, "message": format!("Dashboard {title} deleted")}))
 }
 
+fn version_json(uid: &str, one: &Version) -> Value {
+    json!({
+        "id": one.version,
+        "dashboardId": number_of(uid),
+        "uid": uid,
+        "version": one.version,
+        "parentVersion": one.version.saturating_sub(1),
+        "created": time(one.saved_ms),
+        "createdBy": one.by,
+        "message": one.message,
+    })
+}
+
+/// The parameter `name`; 0 without it.
+fn whole_number(params: &Params, name: &str) -> HttpResult<usize> {
+    match params.get(name) {
+        "" => Ok(0),
+        text => text
+            .parse()
+            .map_err(|_| HttpError::bad_request(format!("{name} is {text:?}; it must be a whole number"))),
+    }
+}
+
 /// Lists the versions of a dashboard, newest first.
 pub async fn versions(
     State(context): State<Context>,
     tenants: Tenants,
     Path(uid): Path<String>,
+    params: Params,
 ) -> HttpResult {
+    let start = whole_number(&params, "start")?.max(whole_number(&params, "continueToken")?);
+    let end = match whole_number(&params, "limit")? {
+        0 => usize::MAX,
+        limit => start.saturating_add(limit),
+    };
     let documents = context.dashboards_of(&tenants)?;
     let entry = catalogue::get(&documents, Kind::Dashboard, &uid).await?.0;
     let versions = documents.versions(&entry.name).await?;
-    let described = versions.into_iter().map(move |one| {
-        json!({
-            "id": one.version,
-            "dashboardId": number_of(&uid),
-            "uid": uid,
-            "version": one.version,
-            "parentVersion": one.version.saturating_sub(1),
-            "created": time(one.saved_ms),
-            "createdBy": one.by,
-            "message": one.message,
-        })
+    let token = if end < versions.len() { end.to_string() } else { String::new() };
+    let described = versions.into_iter().take(end).skip(start).map(move |one| version_json(&uid, &one));
+    let close = format!(r#"],"continueToken":"{token}"}}"#);
+    list_reply(&context, &tenants, 0)?.json(r#"{"versions":["#, described, close).await
+}
+
+/// Returns a version with its dashboard as `data`.
+pub async fn version(
+    State(context): State<Context>,
+    tenants: Tenants,
+    Path((uid, number)): Path<(String, u64)>,
+) -> HttpResult {
+    let documents = context.dashboards_of(&tenants)?;
+    let entry = catalogue::get(&documents, Kind::Dashboard, &uid).await?.0;
+    let (found, content) = kept_version(&documents, &entry, Some(number)).await?;
+    let answer = rewrite(&documents, content, move |content| {
+        let known = [("uid", &*Json::quote(&uid)), ("version", &number.to_string())];
+        let data = dashboard_of(content).edit(&["folder", "metadata"], &known);
+        Json::of(version_json(&uid, &found).to_string().as_bytes()).edit(&[], &[("data", &data)])
     });
-    list_reply(&context, &tenants, 0)?.json(r#"{"continueToken":"","versions":["#, described, "]}").await
+    Ok(json_response(answer.await?))
+}
+
+async fn kept_version(
+    documents: &TenantDashboards,
+    entry: &Entry,
+    number: Option<u64>,
+) -> HttpResult<(Version, Bytes)> {
+    let found = documents.versions(&entry.name).await?.into_iter().find(|one| Some(one.version) == number);
+    found.and_then(|one| one.content.clone().map(|content| (one, content))).ok_or_else(|| {
+        let text = format!("the version {} of the dashboard {:?} is not kept", json!(number), entry.uid());
+        HttpError::new(StatusCode::NOT_FOUND, text)
+    })
 }
 
 /// Makes an earlier version the newest one.
@@ -259,18 +323,12 @@ pub async fn restore(
     let documents = context.dashboards_of(&tenants)?;
     let wanted = parse(&body, |body| body.get("version").number()).await?;
     let entry = catalogue::get(&documents, Kind::Dashboard, &uid).await?.0;
-    let number = json!(wanted);
-    let versions = documents.versions(&entry.name).await?;
-    let found = versions.into_iter().find(|one| Some(one.version) == wanted).and_then(|one| one.content);
-    let Some(content) = found else {
-        let text = format!("the version {number} of the dashboard {uid:?} is not kept");
-        return Err(HttpError::new(StatusCode::NOT_FOUND, text));
-    };
+    let (Version { version: number, .. }, content) = kept_version(&documents, &entry, wanted).await?;
     // The folder decides who sees the dashboard, so it is not restored.
     let (own_uid, folder) = (uid.clone(), entry.summary.folder.clone());
     let content = rewrite(&documents, content, move |old| {
         let dashboard = if is_object(old) { old } else { dashboard_of(old) };
-        stored(dashboard, &own_uid, &folder)
+        stored(dashboard, &own_uid, &folder, None)
     })
     .await?;
     let author = author_of(&tenants, &format!("Restored from version {number}"));

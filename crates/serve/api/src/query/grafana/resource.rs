@@ -82,7 +82,7 @@ impl Resource {
             _ => {
                 let dashboard = dashboard_of(content);
                 // The folder and the uid move to the metadata of the object.
-                (dashboard.edit(&["folder", "uid"], &[]), dashboard.get("folder"))
+                (dashboard.edit(&["folder", "uid", "metadata"], &[]), dashboard.get("folder"))
             }
         };
         let (uid, generation) = (Json::quote(uid), revision.to_string());

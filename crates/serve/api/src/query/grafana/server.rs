@@ -12,10 +12,18 @@ const GRAFANA_VERSION: &str = "13.0.0";
 /// Namespace of all objects: that of the first organization, because the tenant is named by the token or a header.
 pub const NAMESPACE: &str = "default";
 
+fn version(context: &Context) -> String {
+    format!("{GRAFANA_VERSION}+trefoil.{}", context.process().build.version)
+}
+
 /// `/api/health`
 pub async fn health(State(context): State<Context>) -> HttpResult {
-    let version = format!("{GRAFANA_VERSION}+trefoil.{}", context.process().build.version);
-    json(&json!({"commit": "", "database": "ok", "version": version}))
+    json(&json!({"commit": "", "database": "ok", "version": version(&context)}))
+}
+
+/// `/api/frontend/settings`
+pub async fn settings(State(context): State<Context>) -> HttpResult {
+    json(&json!({"namespace": NAMESPACE, "buildInfo": {"commit": "", "version": version(&context)}}))
 }
 
 /// `/bootdata`

@@ -330,3 +330,31 @@ async fn a_dashboard_without_a_uid_is_changed_by_its_id() {
     let (_, second) = client.call("POST", "/api/dashboards/db", change).await;
     assert_eq!((&second["uid"], &second["version"]), (&first["uid"], &json!(2)));
 }
+
+#[tokio::test]
+async fn saves_keep_labels_and_their_versions_are_read_in_pages() {
+    let client = Client::new();
+    assert!(client.get("/api/frontend/settings").await.1["buildInfo"]["version"].is_string());
+    let mut object = dashboard("a", "first");
+    object["metadata"]["labels"] = json!({"team": "x"});
+    client.call("POST", DASHBOARDS, object).await;
+    for title in ["second", "third"] {
+        let body = json!({"dashboard": {"uid": "a", "title": title}, "overwrite": true});
+        assert_eq!(client.call("POST", "/api/dashboards/db", body).await.0, 200);
+    }
+    let listed = client.get(&format!("{DASHBOARDS}?labelSelector=team=x")).await.1;
+    assert_eq!(listed["items"][0]["spec"], json!({"title": "third"}));
+    assert!(client.get("/api/dashboards/uid/a").await.1["dashboard"]["metadata"].is_null());
+
+    let versions = "/api/dashboards/uid/a/versions";
+    for (query, version, token) in
+        [("limit=1&start=0", 3, "1"), ("limit=1&continueToken=1", 2, "2"), ("start=2", 1, "")]
+    {
+        let page = client.get(&format!("{versions}?{query}")).await.1;
+        let found = json!([page["versions"][0]["version"], page["versions"][1], page["continueToken"]]);
+        assert_eq!(found, json!([version, null, token]));
+    }
+    assert_eq!(client.get(&format!("{versions}/1")).await.1["data"]["title"], "first");
+    assert_eq!(client.get(&format!("{versions}/4")).await.0, 404);
+    assert_eq!(client.get(&format!("{versions}?limit=x")).await.0, 400);
+}

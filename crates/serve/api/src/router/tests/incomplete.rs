@@ -30,6 +30,7 @@ const NOT_ASKED: &[(&str, &[&str])] = &[
             "/board/{name}/{version}",
             "/uid/{uid}",
             "/uid/{uid}/versions",
+            "/uid/{uid}/versions/{version}",
             "/folders/{uid}",
             "/folders/id/{id}",
             "/{plural}/{name}",

@@ -1,0 +1,73 @@
+//! Finds where the parts of a parsed query stand in its text, because the trees of LogQL and TraceQL have no positions. With them an
+//! edit keeps the layout and the comments of a rule.
+
+use query::join::Language;
+use std::ops::Range;
+
+/// The bytes of a query in lower case, with spaces for comments and quotes for all bytes of strings.
+pub struct Outline(Vec<u8>);
+
+impl Outline {
+    pub fn of(text: &str, language: Language) -> Self {
+        let (mut bytes, mut at) = (text.to_ascii_lowercase().into_bytes(), 0);
+        while at < bytes.len() {
+            let (opening, closing, filler): (usize, &[u8], u8) = match &bytes[at..] {
+                [b'"', ..] => (1, b"\"", b'"'),
+                [b'`', ..] => (1, b"`", b'"'),
+                [b'#', ..] if language != Language::TraceQl => (1, b"\n", b' '),
+                [b'/', b'/', ..] => (2, b"\n", b' '),
+                [b'/', b'*', ..] => (2, b"*/", b' '),
+                _ => {
+                    at += 1;
+                    continue;
+                }
+            };
+            let mut end = at + opening;
+            while end < bytes.len() && !bytes[end..].starts_with(closing) {
+                end += 1 + usize::from(closing == b"\"" && bytes[end] == b'\\');
+            }
+            end = bytes.len().min(end + closing.len());
+            bytes[at..end].fill(filler);
+            at = end;
+        }
+        Self(bytes)
+    }
+
+    /// The query without the spaces and comments around it.
+    pub fn whole(&self) -> Range<usize> {
+        self.trimmed(0..self.0.len())
+    }
+
+    fn part(&self, place: &Range<usize>) -> &[u8] {
+        self.0.get(place.clone()).unwrap_or_default()
+    }
+
+    fn trimmed(&self, place: Range<usize>) -> Range<usize> {
+        let part = self.part(&place);
+        let start = place.start + part.len() - part.trim_ascii_start().len();
+        start..start + part.trim_ascii().len()
+    }
+
+    /// The two sides of the last `word` in `place` that is outside of brackets, apart from parentheses around all of `place`.
+    pub fn split(&self, place: &Range<usize>, word: &str) -> Option<[Range<usize>; 2]> {
+        let (part, mut depth) = (self.part(place), 0);
+        let is_letter =
+            |at: usize| part.get(at).is_some_and(|byte| byte.is_ascii_alphabetic() || *byte == b'_');
+        for (at, byte) in part.iter().enumerate().skip(1).rev() {
+            depth += i32::from(b")]}".contains(byte)) - i32::from(b"([{".contains(byte));
+            let is_in_name = is_letter(at) && (is_letter(at - 1) || is_letter(at + word.len()));
+            if depth == 0 && !is_in_name && part[at..].starts_with(word.as_bytes()) {
+                let at = place.start + at;
+                return Some([self.trimmed(place.start..at), self.trimmed(at + word.len()..place.end)]);
+            }
+        }
+        let is_wrapped = part.starts_with(b"(") && part.ends_with(b")");
+        is_wrapped.then(|| self.split(&self.trimmed(place.start + 1..place.end - 1), word)).flatten()
+    }
+
+    /// The right side of a comparison without the modifier `bool`.
+    pub fn without_bool(&self, place: Range<usize>) -> Range<usize> {
+        let rest = self.part(&place).strip_prefix(b"bool");
+        rest.map_or(place.clone(), |rest| self.trimmed(place.end - rest.len()..place.end))
+    }
+}

@@ -1,0 +1,223 @@
+//! The parts of a rule's expression. PromQL and LogQL compare only values that exist, so the expression itself must say what happens
+//! without data.
+
+use super::page_query;
+use super::tree::{COMPARISONS, Node};
+use base::Result;
+use query::join::Language;
+use rules::expression::{Ambiguous, Expression};
+use serde_json::{Value, json};
+use std::ops::Range;
+
+/// A series is missed for as long as this subquery finds it. Each evaluation reads that time, so it is short.
+const MEMORY: &str = "[1h:1m]";
+
+#[derive(Clone, Copy)]
+pub struct Comparison {
+    pub operator: &'static str,
+    pub threshold: f64,
+}
+
+impl Comparison {
+    fn holds_for_zero(self) -> bool {
+        match self.operator {
+            ">" => 0.0 > self.threshold,
+            ">=" => 0.0 >= self.threshold,
+            "<" => 0.0 < self.threshold,
+            "<=" => 0.0 <= self.threshold,
+            "==" => self.threshold == 0.0,
+            _ => self.threshold != 0.0,
+        }
+    }
+}
+
+/// The comparison that gives alerts their value.
+struct Compared<'a> {
+    values: &'a Node,
+    comparison: Comparison,
+    /// The bytes from the first operand to the second.
+    place: Range<usize>,
+}
+
+/// The right side of `and` and `unless` only selects among the alerts of the left side. A rule with `or` has no single threshold.
+fn find_comparison(mut node: &Node) -> Option<Compared<'_>> {
+    while let Some(guarded) = node.operation(&["and", "unless"]) {
+        node = &guarded.left;
+    }
+    let found = node.operation(&COMPARISONS)?;
+    let (values, operator, threshold) = match (found.left.quantity.constant, found.right.quantity.constant) {
+        (None, Some(threshold)) => (&found.left, found.operator, threshold),
+        (Some(threshold), None) => (&found.right, mirrored(found.operator), threshold),
+        _ => return None,
+    };
+    let place = found.left.place.start..found.right.place.end;
+    threshold.is_finite().then_some(Compared {
+        values,
+        comparison: Comparison { operator, threshold },
+        place,
+    })
+}
+
+fn mirrored(operator: &'static str) -> &'static str {
+    match operator {
+        ">" => "<",
+        ">=" => "<=",
+        "<" => ">",
+        "<=" => ">=",
+        same => same,
+    }
+}
+
+pub struct SplitRule {
+    written: String,
+    /// The expression without the part that makes it fire without data. `root` is its tree.
+    plain: String,
+    root: Node,
+    language: Language,
+    fires_without_data: bool,
+}
+
+impl SplitRule {
+    pub fn parse(text: &str, ambiguous: Ambiguous) -> Result<Self> {
+        let whole = Self::parse_plain(text.to_owned(), ambiguous)?;
+        let words = |text: &str| text.split_whitespace().collect::<String>();
+        // The part for missing data is only taken out if it can be written again, so that no edit loses a condition.
+        let inner = whole.possible_plain_texts().into_iter().find_map(|plain| {
+            let inner = Self::parse_plain(plain, whole.ambiguous()).ok()?;
+            (words(&inner.firing_without_data()?) == words(text)).then_some(inner)
+        });
+        Ok(inner.map_or(whole, |inner| Self { written: text.to_owned(), fires_without_data: true, ..inner }))
+    }
+
+    fn parse_plain(plain: String, ambiguous: Ambiguous) -> Result<Self> {
+        let expression = Expression::parse(&mcp::variables::with_placeholders(&plain), ambiguous)?;
+        let (root, language) = (Node::of(&expression), expression.language());
+        Ok(Self { written: plain.clone(), plain, root, language, fires_without_data: false })
+    }
+
+    fn ambiguous(&self) -> Ambiguous {
+        Ambiguous::preferring(self.language == Language::PromQl)
+    }
+
+    fn text_of(&self, node: &Node) -> &str {
+        self.plain.get(node.place.clone()).unwrap_or_default()
+    }
+
+    fn replaced(&self, place: &Range<usize>, text: &str) -> String {
+        let (before, after) = (self.plain.get(..place.start), self.plain.get(place.end..));
+        [before.unwrap_or_default(), text, after.unwrap_or_default()].concat()
+    }
+
+    /// The expressions of which [`Self::firing_without_data`] could have made this one.
+    fn possible_plain_texts(&self) -> Vec<String> {
+        if let Some(either) = self.root.operation(&["or"]) {
+            return vec![self.replaced(&self.root.place, self.text_of(&either.right))];
+        }
+        let Some(Compared { values, .. }) = find_comparison(&self.root) else { return Vec::new() };
+        let firsts = std::iter::successors(Some(values), |node| Some(&node.operation(&["or"])?.left));
+        firsts.skip(1).take(2).map(|first| self.replaced(&values.place, self.text_of(first))).collect()
+    }
+
+    /// Whether the sentence of the rule is true without data, as "fewer than 1 line" is.
+    fn fires_by_itself(&self) -> bool {
+        find_comparison(&self.root)
+            .is_some_and(|one| one.values.quantity.is_count && one.comparison.holds_for_zero())
+    }
+
+    /// The expression that also fires without data. TraceQL has no operator for that.
+    fn firing_without_data(&self) -> Option<String> {
+        let node = find_comparison(&self.root).filter(|_| self.language != Language::TraceQl)?.values;
+        let (values, rule) = (self.text_of(node), self.text_of(&self.root));
+        let zeros = format!("last_over_time(({values}){MEMORY}) * 0 or on () vector(0)");
+        Some(match (self.fires_by_itself(), node.quantity.is_grouped) {
+            (true, true) => self.replaced(&node.place, &format!("({values} or {zeros})")),
+            (true, false) => self.replaced(&node.place, &format!("({values} or on () vector(0))")),
+            (false, true) => {
+                self.replaced(&self.root.place, &format!("(({zeros}) unless {values}) or {rule}"))
+            }
+            (false, false) => {
+                self.replaced(&self.root.place, &format!("(vector(0) unless on () {values}) or {rule}"))
+            }
+        })
+    }
+
+    /// The rule's own comparison, or "above 0" for a number of log lines or spans.
+    pub fn proposed_comparison(&self) -> Option<Comparison> {
+        let quantity = self.root.quantity;
+        let counts_rows = quantity.is_count && matches!(quantity.unit_id(), "lines" | "spans");
+        let any = counts_rows.then_some(Comparison { operator: ">", threshold: 0.0 });
+        find_comparison(&self.root).map(|one| one.comparison).or(any)
+    }
+
+    /// The rule with another comparison. Without a choice, it fires without data if its sentence is true then.
+    pub fn with_comparison(&self, comparison: Comparison, fires_without_data: Option<bool>) -> Result<Self> {
+        let Comparison { operator, threshold } = comparison;
+        let operator = if self.language == Language::TraceQl && operator == "==" { "=" } else { operator };
+        let (place, values) = match find_comparison(&self.root) {
+            Some(found) => (found.place, self.text_of(found.values).to_owned()),
+            None if self.root.operation.is_some() => {
+                (self.root.place.clone(), format!("({})", self.text_of(&self.root)))
+            }
+            None => (self.root.place.clone(), self.text_of(&self.root).to_owned()),
+        };
+        let text = self.replaced(&place, &format!("{values} {operator} {threshold}"));
+        let plain = Self::parse_plain(text, self.ambiguous())?;
+        match plain.firing_without_data().filter(|_| fires_without_data.unwrap_or(plain.fires_by_itself())) {
+            Some(text) => Self::parse(&text, self.ambiguous()),
+            None => Ok(plain),
+        }
+    }
+
+    /// The query for a chart: the rule without its threshold. It is PromQL or LogQL.
+    fn values(&self) -> String {
+        let whole = &self.root.place;
+        let text = match find_comparison(&self.root) {
+            Some(found) if self.root.operation(&COMPARISONS).is_some() => {
+                self.text_of(found.values).to_owned()
+            }
+            Some(Compared { values, place, .. }) => {
+                let [before, after] =
+                    [whole.start..place.start, place.end..whole.end].map(|part| self.plain.get(part));
+                [before.unwrap_or_default(), self.text_of(values), after.unwrap_or_default()].concat()
+            }
+            None => self.text_of(&self.root).to_owned(),
+        };
+        if self.language == Language::TraceQl { format!("traceql({text})") } else { text }
+    }
+
+    /// What charts and the values of alerts need.
+    pub fn summary(&self) -> Value {
+        let found = find_comparison(&self.root);
+        let quantity = found.as_ref().map_or(&self.root, |one| one.values).quantity;
+        json!({
+            "values": self.values(),
+            "language": if self.language == Language::LogQl { "logql" } else { "promql" },
+            "comparison": found.map(|one| json!({"operator": one.comparison.operator, "threshold": one.comparison.threshold})),
+            "unit": quantity.unit_id(),
+            "readsRows": quantity.reads_rows,
+            "firesWithoutData": self.firing_without_data().map(|_| self.fires_without_data),
+        })
+    }
+
+    /// What the form of a rule needs.
+    pub fn form(&self) -> Value {
+        let (mut form, values) = (self.summary(), self.values());
+        let quantity = find_comparison(&self.root).map_or(&self.root, |one| one.values).quantity;
+        form["source"] = match page_query::span_query_in(&values) {
+            Some(text) => json!({"text": text, "language": "traceql"}),
+            None => json!({"text": values, "language": form["language"]}),
+        };
+        form["expr"] = self.written.as_str().into();
+        form["firesByItself"] = self.fires_by_itself().into();
+        form["isGrouped"] = quantity.is_grouped.into();
+        form["isFiltered"] = self.root.quantity.is_filtered.into();
+        // A single event must not leave the window before the pending period ends.
+        form["pendingPeriod"] = match (quantity.reads_rows, quantity.has_window) {
+            (true, _) => "",
+            (false, true) => "1m",
+            (false, false) => "5m",
+        }
+        .into();
+        form
+    }
+}
