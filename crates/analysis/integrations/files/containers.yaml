@@ -16,6 +16,8 @@ dashboard:
       description: The working set of the ten containers that are nearest to their limit. At 100%, the kernel drops caches, and then kills a process.
       width: 12
       unit: percentunit
+      worst: max
+      current: {title: Highest memory usage, of: max}
       queries:
         - expr: |
             topk(10, max by (instance, name, container) (label_replace(
@@ -28,6 +30,9 @@ dashboard:
       description: The share of scheduling periods in which a container reached its CPU limit and had to wait. This adds latency even if its average use is low.
       width: 12
       unit: percentunit
+      worst: max
+      alert: ContainerCpuThrottled
+      current: {title: Most throttled, of: max}
       queries:
         - expr: |
             topk(10, max by (instance, name, container) (label_replace(
@@ -38,6 +43,8 @@ dashboard:
       when_empty: No container has a CPU limit, so none is throttled.
     - title: CPU in use, in cores
       description: The ten busiest containers.
+      worst: max
+      current: {title: Most cores in use, of: max}
       queries:
         - expr: |
             topk(10, sum by (instance, name, container) (label_replace(
@@ -48,6 +55,8 @@ dashboard:
     - title: Memory in use
       description: The ten largest working sets. A line that only rises is a leak, and a sudden drop is a restart or a killed process.
       unit: bytes
+      worst: max
+      current: {title: Largest container, of: max}
       queries:
         - expr: |
             topk(10, max by (instance, name, container) (label_replace(
@@ -68,6 +77,7 @@ dashboard:
       when_empty: This needs container_start_time_seconds from the agent's container_metrics or from cAdvisor.
     - title: Processes killed for lack of memory
       description: Kills in the five minutes before each point. A container that ends with its process is often gone before it can report the kill.
+      worst: max
       queries:
         # The line "none" tells a quiet time from missing metrics.
         - expr: |
@@ -80,6 +90,7 @@ dashboard:
     - title: Network traffic
       description: The busiest interface of each pod, and of each container outside of pods. One in the host's network shows the host's traffic.
       unit: bps
+      worst: max
       queries:
         # The agent reports traffic for the pod, and the kubelet for its sandbox. "unless" drops the host, which has neither name.
         - expr: |
@@ -95,6 +106,7 @@ dashboard:
       when_empty: This needs the agent's container_metrics with the host's /proc, or cAdvisor with the metrics network.
     - title: Threads
       description: The ten containers with the most threads and processes. A steady rise is a leak, or work that piles up.
+      worst: max
       queries:
         - expr: |
             topk(10, max by (instance, name, container) (label_replace(

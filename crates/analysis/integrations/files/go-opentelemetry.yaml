@@ -10,6 +10,9 @@ dashboard:
     - title: Goroutines
       description: A jump means that requests pile up behind something slow. A line that only rises is a leak.
       unit: short
+      worst: max
+      alert: GoTooManyGoroutines
+      current: {title: Most goroutines, of: max}
       queries:
         - expr: topk(10, go_goroutine_count{job=~"$job", instance=~"$instance"})
           legend: '{{job}} {{instance}}'
@@ -17,6 +20,8 @@ dashboard:
     - title: Memory in use
       description: All that the runtime holds, including stacks. A line that only rises is a leak.
       unit: bytes
+      worst: max
+      current: {title: Largest process, of: max}
       queries:
         - expr: topk(10, sum by (job, instance) (go_memory_used_bytes{job=~"$job", instance=~"$instance"}))
           legend: '{{job}} {{instance}}'
@@ -24,6 +29,7 @@ dashboard:
     - title: Wait for a core
       description: The average time from when a goroutine can run until it does. It rises when the program lacks CPU or is throttled.
       unit: s
+      worst: max
       queries:
         - expr: |
             topk(10,
@@ -35,6 +41,8 @@ dashboard:
     - title: Share of GOMEMLIMIT in use
       description: Near 100%, the garbage collector runs more and more often. Above it, it cannot free enough.
       unit: percentunit
+      worst: max
+      alert: GoMemoryAboveLimit
       queries:
         - expr: topk(10, sum by (job, instance) (go_memory_used_bytes{job=~"$job", instance=~"$instance"}) / max by (job, instance) (go_memory_limit_bytes))
           legend: '{{job}} {{instance}}'
@@ -42,6 +50,7 @@ dashboard:
     - title: Heap size of the next collection
       description: By default this is twice the live heap, so it shows growth without the noise of garbage.
       unit: bytes
+      worst: max
       queries:
         - expr: topk(10, go_memory_gc_goal_bytes{job=~"$job", instance=~"$instance"})
           legend: '{{job}} {{instance}}'
@@ -49,6 +58,8 @@ dashboard:
     - title: Allocations
       description: The more a program allocates, the more often it collects garbage.
       unit: Bps
+      worst: max
+      current: {title: Highest allocation rate, of: max}
       queries:
         - expr: topk(10, rate(go_memory_allocated_bytes_total{job=~"$job", instance=~"$instance"}[$__rate_interval]))
           legend: '{{job}} {{instance}}'

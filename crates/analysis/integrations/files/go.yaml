@@ -11,12 +11,17 @@ dashboard:
     - title: Goroutines
       description: A jump means that requests pile up behind something slow. A line that only rises is a leak.
       unit: short
+      worst: max
+      alert: GoTooManyGoroutines
+      current: {title: Most goroutines, of: max}
       queries:
         - expr: topk(10, go_goroutines{job=~"$job", instance=~"$instance"})
           legend: '{{job}} {{instance}}'
       when_empty: This needs the Go collector of client_golang, which its default registry has.
     - title: CPU in use, in cores
       description: The ten busiest processes. If this rises with the garbage collections, the program allocates too much or is at its GOMEMLIMIT.
+      worst: max
+      current: {title: Most cores in use, of: max}
       queries:
         - expr: topk(10, rate(process_cpu_seconds_total{job=~"$job", instance=~"$instance"}[$__rate_interval]) and on (job, instance) go_goroutines)
           legend: '{{job}} {{instance}}'
@@ -24,6 +29,8 @@ dashboard:
     - title: Memory of the process
       description: The ten largest resident sets. If this rises while the heap does not, look at goroutines and C libraries.
       unit: bytes
+      worst: max
+      current: {title: Largest process, of: max}
       queries:
         - expr: topk(10, process_resident_memory_bytes{job=~"$job", instance=~"$instance"} and on (job, instance) go_goroutines)
           legend: '{{job}} {{instance}}'
@@ -31,6 +38,7 @@ dashboard:
     - title: Heap in use
       description: Live objects and garbage. If the low points rise, the program keeps more and more.
       unit: bytes
+      worst: max
       queries:
         - expr: topk(10, go_memstats_heap_alloc_bytes{job=~"$job", instance=~"$instance"})
           legend: '{{job}} {{instance}}'
@@ -38,18 +46,21 @@ dashboard:
     - title: Allocations
       description: The more a program allocates, the more often it collects garbage.
       unit: Bps
+      worst: max
       queries:
         - expr: topk(10, rate(go_memstats_alloc_bytes_total{job=~"$job", instance=~"$instance"}[$__rate_interval]))
           legend: '{{job}} {{instance}}'
       when_empty: This needs the Go collector of client_golang, which its default registry has.
     - title: Garbage collections per second
       description: Each one uses a quarter of the cores while it runs. A rise without more allocations means that the program is near its GOMEMLIMIT.
+      worst: max
       queries:
         - expr: topk(10, rate(go_gc_duration_seconds_count{job=~"$job", instance=~"$instance"}[$__rate_interval]))
           legend: '{{job}} {{instance}}'
       when_empty: This needs the Go collector of client_golang, which its default registry has.
     - title: Threads
       description: Go starts a thread for each goroutine that blocks in a system call or in C, so a jump often means a slow disk or DNS server.
+      worst: max
       queries:
         - expr: topk(10, go_threads{job=~"$job", instance=~"$instance"})
           legend: '{{job}} {{instance}}'
@@ -57,6 +68,9 @@ dashboard:
     - title: File descriptors in use
       description: The ten processes that are nearest to their limit. At 100%, they can open no file and accept no connection.
       unit: percentunit
+      worst: max
+      alert: GoFileDescriptorsAlmostUsed
+      current: {title: Highest descriptor usage, of: max}
       queries:
         - expr: topk(10, process_open_fds{job=~"$job", instance=~"$instance"} / process_max_fds and on (job, instance) go_goroutines)
           legend: '{{job}} {{instance}}'

@@ -10,9 +10,35 @@ dashboard:
     - {label: host_name, title: Host}
     - {label: instance, title: Instance}
   panels:
+    - title: All hosts
+      description: The values at the end of the range. Click a column to sort by it, or a host to see only that host.
+      type: table
+      width: 24
+      unit: percentunit
+      queries:
+        - legend: CPU
+          alert: HostCpuSaturated
+          expr: |
+            1 - sum by (host_name, instance) (rate(system_cpu_time_seconds_total{state=~"idle|wait", host_name=~"$host_name", instance=~"$instance"}[$__rate_interval]))
+              / sum by (host_name, instance) (rate(system_cpu_time_seconds_total[$__rate_interval]))
+        - legend: Memory
+          alert: HostMemoryAlmostFull
+          expr: |
+            sum by (host_name, instance) (system_memory_usage_bytes{state="used", host_name=~"$host_name", instance=~"$instance"})
+              / sum by (host_name, instance) (system_memory_usage_bytes{state!~"slab.*"})
+        - legend: Fullest disk
+          alert: HostDiskAlmostFull
+          expr: |
+            max by (host_name, instance) (
+              sum by (host_name, instance, mountpoint) (system_filesystem_usage_bytes{state="used", mode!="ro", host_name=~"$host_name", instance=~"$instance"})
+                / (sum by (host_name, instance, mountpoint) (system_filesystem_usage_bytes{state=~"used|free"}) > 0)
+            )
+      when_empty: No host has reported in the last five minutes of this range.
     - title: CPU in use
       description: The ten busiest hosts, as a share of all their cores. Near 100%, see whether the load exceeds 1 per core.
       unit: percentunit
+      worst: max
+      alert: HostCpuSaturated
       queries:
         - expr: |
             topk(10, 1 -
@@ -24,6 +50,8 @@ dashboard:
     - title: Memory in use
       description: The ten fullest hosts. Caches and shared memory do not count. Near 100%, the kernel swaps or kills a process.
       unit: percentunit
+      worst: max
+      alert: HostMemoryAlmostFull
       queries:
         # The slab states are part of the others.
         - expr: |
@@ -36,6 +64,8 @@ dashboard:
     - title: Disk space in use
       description: The ten fullest writable file systems, as df shows them. At 100%, only root can still write.
       unit: percentunit
+      worst: max
+      alert: HostDiskAlmostFull
       queries:
         - expr: |
             topk(10,
@@ -46,6 +76,7 @@ dashboard:
       when_empty: This needs the scraper filesystem of the receiver hostmetrics.
     - title: Load per core
       description: Tasks that run or wait for the CPU or a disk, averaged over a minute. Above 1, tasks have to wait.
+      worst: max
       queries:
         # Older Collectors have a series for each core instead of their count.
         - expr: |
@@ -60,6 +91,7 @@ dashboard:
     - title: Disk latency
       description: The average time of a read or write on the ten slowest disks, including the time in the queue.
       unit: s
+      worst: max
       queries:
         - expr: |
             topk(10,
@@ -71,6 +103,7 @@ dashboard:
     - title: Disk traffic
       description: The busiest disk of each host. A flat top, together with a rising latency, is the limit of the disk.
       unit: Bps
+      worst: max
       queries:
         - expr: |
             topk by (direction) (5, max by (host_name, instance, direction) (
@@ -81,6 +114,7 @@ dashboard:
     - title: Network traffic
       description: The busiest interface of each host, other than the loopback. A flat top is the limit of the link.
       unit: bps
+      worst: max
       queries:
         - expr: |
             topk by (direction) (5, 8 * max by (host_name, instance, direction) (
@@ -90,6 +124,7 @@ dashboard:
       when_empty: This needs the scraper network of the receiver hostmetrics.
     - title: Lost packets per second
       description: Packets that an interface dropped, or that had errors. Connections stall while they are sent again.
+      worst: max
       queries:
         - expr: |
             topk(10, sum by (host_name, instance) (
@@ -100,6 +135,7 @@ dashboard:
       when_empty: This needs the scraper network of the receiver hostmetrics.
     - title: Established TCP connections
       description: A jump means more clients or slower answers. A steady rise means that a program does not close its connections.
+      worst: max
       queries:
         - expr: topk(10, sum by (host_name, instance) (system_network_connections{state="ESTABLISHED", host_name=~"$host_name", instance=~"$instance"}))
           legend: '{{host_name}} {{instance}}'

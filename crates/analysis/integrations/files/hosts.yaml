@@ -6,9 +6,43 @@ dashboard:
   variables:
     - {label: instance, title: Host}
   panels:
+    - title: All hosts
+      description: The values at the end of the range. Click a column to sort by it, or a host to see only that host.
+      type: table
+      width: 24
+      unit: percentunit
+      queries:
+        - legend: CPU
+          alert: HostCpuSaturated
+          expr: |
+            1 - sum by (instance) (rate(node_cpu_seconds_total{mode=~"idle|iowait", instance=~"$instance"}[$__rate_interval]))
+              / sum by (instance) (rate(node_cpu_seconds_total{instance=~"$instance"}[$__rate_interval]))
+        - legend: Memory
+          alert: HostMemoryAlmostFull
+          expr: |
+            max by (instance) (1 - node_memory_MemAvailable_bytes{instance=~"$instance"} / node_memory_MemTotal_bytes)
+        - legend: Fullest disk
+          alert: HostDiskAlmostFull
+          expr: |
+            max by (instance) (
+              (node_filesystem_size_bytes{instance=~"$instance"} - node_filesystem_free_bytes)
+                / (node_filesystem_size_bytes - node_filesystem_free_bytes + node_filesystem_avail_bytes > 0)
+                unless node_filesystem_readonly == 1
+            )
+        - legend: Cores
+          unit: none
+          expr: |
+            count by (instance) (group by (instance, cpu) (node_cpu_seconds_total{mode="idle", instance=~"$instance"}))
+        - legend: RAM
+          unit: bytes
+          expr: |
+            max by (instance) (node_memory_MemTotal_bytes{instance=~"$instance"})
+      when_empty: No host has reported in the last five minutes of this range.
     - title: CPU in use
       description: The ten busiest hosts, as a share of all their cores. Near 100%, see whether tasks wait for the CPU.
       unit: percentunit
+      worst: max
+      alert: HostCpuSaturated
       queries:
         # Without the divisor, a host whose samples cover only a part of the interval would seem busy.
         - expr: |
@@ -21,6 +55,8 @@ dashboard:
     - title: Memory in use
       description: The ten fullest hosts. Caches that the kernel can free do not count, so near 100% it swaps or kills a process.
       unit: percentunit
+      worst: max
+      alert: HostMemoryAlmostFull
       queries:
         - expr: topk(10, max by (instance) (1 - node_memory_MemAvailable_bytes{instance=~"$instance"} / node_memory_MemTotal_bytes))
           legend: '{{instance}}'
@@ -28,6 +64,8 @@ dashboard:
     - title: Disk space in use
       description: The ten fullest writable file systems, as df shows them. At 100%, only root can still write.
       unit: percentunit
+      worst: max
+      alert: HostDiskAlmostFull
       queries:
         - expr: |
             topk(10, max by (instance, mountpoint) (
@@ -40,6 +78,7 @@ dashboard:
     - title: Time spent waiting for a resource
       description: The share of time in which at least one task waited. The highest line names the resource that slows the host.
       unit: percentunit
+      worst: max
       queries:
         - expr: topk(3, max by (instance) (rate(node_pressure_cpu_waiting_seconds_total{instance=~"$instance"}[$__rate_interval])))
           legend: '{{instance}} CPU'
@@ -51,6 +90,7 @@ dashboard:
     - title: Disk latency
       description: The average time of a read or write on the ten slowest disks, including the time in the queue.
       unit: s
+      worst: max
       queries:
         - expr: |
             topk(10, max by (instance, device) (
@@ -62,6 +102,7 @@ dashboard:
     - title: Disk traffic
       description: The busiest disk of each host. A flat top, together with a rising latency, is the limit of the disk.
       unit: Bps
+      worst: max
       queries:
         - expr: topk(5, max by (instance) (rate(node_disk_read_bytes_total{instance=~"$instance"}[$__rate_interval])))
           legend: '{{instance}} read'
@@ -71,6 +112,7 @@ dashboard:
     - title: Network traffic
       description: The busiest interface of each host, other than the loopback. A flat top is the limit of the link.
       unit: bps
+      worst: max
       queries:
         - expr: topk(5, 8 * max by (instance) (rate(node_network_receive_bytes_total{device!="lo", instance=~"$instance"}[$__rate_interval])))
           legend: '{{instance}} received'
@@ -79,6 +121,7 @@ dashboard:
       when_empty: This needs the collector netdev of the agent or of node exporter.
     - title: TCP problems per second
       description: Retransmissions mean that the network loses packets. Dropped connections mean that a server accepts them too slowly.
+      worst: max
       queries:
         - expr: topk(5, max by (instance) (rate(node_netstat_Tcp_RetransSegs{instance=~"$instance"}[$__rate_interval])))
           legend: '{{instance}} retransmissions'

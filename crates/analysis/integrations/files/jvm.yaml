@@ -11,6 +11,9 @@ dashboard:
     - title: Old generation after a collection
       description: What survives garbage collection, as a share of the room for it. A steady rise is a leak, and ends in an OutOfMemoryError. It is 0 until the first such collection.
       unit: percentunit
+      worst: max
+      alert: JvmHeapAlmostFull
+      current: {title: Fullest old generation, of: max}
       queries:
         - expr: |
             topk(10, max by (job, instance) (
@@ -23,6 +26,9 @@ dashboard:
     - title: Time in garbage collection
       description: The share of time in which the application is paused. Above a few percent, the heap is too small or too full.
       unit: percentunit
+      worst: max
+      alert: JvmGarbageCollectionHigh
+      current: {title: Most time in GC, of: max}
       queries:
         # The "Cycles" of ZGC and Shenandoah run beside the application.
         - expr: |
@@ -35,6 +41,8 @@ dashboard:
       when_empty: This needs JvmMetrics of the Prometheus client, JvmGcMetrics of Micrometer, or OpenTelemetry's Java agent, and a first garbage collection.
     - title: CPU in use, in cores
       description: The ten busiest JVMs. If this rises with the time in garbage collection, look at the heap first.
+      worst: max
+      current: {title: Most cores in use, of: max}
       queries:
         # Older versions of Micrometer have only process_cpu_usage, which is much noisier.
         - expr: |
@@ -48,6 +56,7 @@ dashboard:
       when_empty: This needs JvmMetrics of the Prometheus client, ProcessorMetrics of Micrometer, or OpenTelemetry's Java agent.
     - title: Threads
       description: A jump means that requests pile up behind something slow. A flat top is a full thread pool.
+      worst: max
       queries:
         - expr: |
             topk(10, sum by (job, instance) (
@@ -59,6 +68,7 @@ dashboard:
       when_empty: This needs JvmMetrics of the Prometheus client, JvmThreadMetrics of Micrometer, or OpenTelemetry's Java agent.
     - title: Blocked threads
       description: Threads that wait to enter a synchronized block. A thread dump shows which thread holds the lock.
+      worst: max
       queries:
         # OpenTelemetry leaves out a state that no thread has.
         - expr: |
@@ -73,6 +83,7 @@ dashboard:
     - title: Average garbage collection pause
       description: Each request that runs during a pause takes this much longer. A JVM that did not collect has 0.
       unit: s
+      worst: max
       queries:
         - expr: |
             topk(10, sum by (job, instance) (
@@ -89,6 +100,8 @@ dashboard:
     - title: Heap in use
       description: Live objects and garbage. A sawtooth is normal; if its low points rise, the application keeps more and more.
       unit: bytes
+      worst: max
+      current: {title: Largest heap, of: max}
       queries:
         - expr: |
             topk(10, sum by (job, instance) (
@@ -100,6 +113,7 @@ dashboard:
     - title: Memory for classes and code
       description: This is outside the heap, and counts towards a container's limit. A steady rise means that classes are generated or loaded again and again.
       unit: bytes
+      worst: max
       queries:
         - expr: |
             topk(10, sum by (job, instance) (
@@ -111,6 +125,8 @@ dashboard:
     - title: File descriptors in use
       description: The ten processes that are nearest to their limit. At 100%, they can open no file and accept no connection.
       unit: percentunit
+      worst: max
+      alert: JvmFileDescriptorsAlmostUsed
       queries:
         - expr: |
             topk(10, max by (job, instance) (

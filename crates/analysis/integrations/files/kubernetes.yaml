@@ -15,6 +15,8 @@ dashboard:
     - title: Missing replicas
       description: Pods that a Deployment, StatefulSet or DaemonSet wants, but that are not ready. The next panels show why.
       stacked: true
+      worst: max
+      current: {title: Most replicas missing, of: max}
       queries:
         - expr: |
             topk(10, max by (cluster, namespace, workload) (label_join(
@@ -27,6 +29,8 @@ dashboard:
       when_empty: This needs the resources deployments, statefulsets or daemonsets in the agent's kubernetes_state or in kube-state-metrics.
     - title: Restarts in 15 minutes
       description: The restarts of each container, added up over its pods. The page Pods has the last log lines before each.
+      worst: max
+      current: {title: Most restarts of a container, of: max}
       queries:
         - expr: |
             topk(10, sum by (cluster, namespace, container) (max by (cluster, namespace, pod, container) (
@@ -38,6 +42,7 @@ dashboard:
     - title: Why pods do not run
       description: Pods that no node can take, and containers that wait to start. The events of a pod have the details.
       stacked: true
+      worst: max
       queries:
         - expr: |
             topk(10, count by (cluster, namespace, reason) (max by (cluster, namespace, pod, reason) (
@@ -51,6 +56,7 @@ dashboard:
     - title: Why containers restarted
       description: Containers that restarted in the last 15 minutes, by the reason of their last exit. OOMKilled means that they lacked memory.
       stacked: true
+      worst: max
       queries:
         - expr: |
             topk(10, count by (cluster, namespace, container, reason) (max by (cluster, namespace, pod, container, reason) (
@@ -63,6 +69,7 @@ dashboard:
     - title: Unhealthy nodes
       description: Nodes that are not ready, or that evict pods because they lack memory, disk space or process ids.
       stacked: true
+      worst: max
       queries:
         - expr: |
             topk(10, max by (cluster, node, condition) (
@@ -75,6 +82,7 @@ dashboard:
     - title: Rollouts
       description: Deployments whose specification changed in the five minutes before each point, by a rollout or by scaling. Compare with when the trouble began.
       stacked: true
+      worst: max
       queries:
         - expr: |
             topk(10, group by (cluster, namespace, deployment) (
@@ -86,6 +94,8 @@ dashboard:
     - title: Requested share of the nodes
       description: What the running pods of the chosen namespaces request, of all that the nodes offer. Near 100%, new pods cannot be scheduled.
       unit: percentunit
+      worst: max
+      current: {title: Most requested resource, of: max}
       queries:
         - expr: |
             sum by (cluster, resource) (
@@ -96,6 +106,7 @@ dashboard:
       when_empty: This needs pods with requests, and the resources pods and nodes in the agent's kubernetes_state or in kube-state-metrics.
     - title: CPU in use, in cores
       description: The ten busiest containers, each added up over its pods. The dashboard Containers has single pods and their throttling.
+      worst: max
       queries:
         - expr: |
             topk(10, sum by (cluster, namespace, container) (
@@ -106,6 +117,7 @@ dashboard:
     - title: Memory in use
       description: The ten largest working sets, each added up over its pods. The dashboard Containers compares single pods with their limits.
       unit: bytes
+      worst: max
       queries:
         - expr: |
             topk(10, sum by (cluster, namespace, container) (max by (cluster, namespace, pod, container) (

@@ -10,6 +10,8 @@ dashboard:
       description: Whether the exporter can connect. At 0 %, the server is down, has no free connection or rejects the exporter's login, or the exporter itself does not answer. The line ends a day after the last answer of the exporter.
       width: 6
       unit: percentunit
+      worst: min
+      current: {title: Status, of: up}
       queries:
         - expr: |-
             min by (instance) (mysql_up{instance=~"$instance"}
@@ -20,6 +22,9 @@ dashboard:
       description: The share of max_connections in use. At 100 %, clients get the error "Too many connections".
       width: 6
       unit: percentunit
+      worst: max
+      alert: MySQLConnectionsNearLimit
+      current: {title: Highest connection usage, of: max}
       queries:
         - expr: |-
             max by (instance) (mysql_global_status_threads_connected{instance=~"$instance"}
@@ -30,6 +35,8 @@ dashboard:
       description: If statements fall while running threads rise, the database is blocked. If both fall, the clients have stopped.
       width: 12
       unit: short
+      worst: max
+      current: {title: Statements/s, of: sum}
       queries:
         - expr: sum by (instance) (rate(mysql_global_status_questions{instance=~"$instance"}[$__rate_interval]))
           legend: "{{instance}}"
@@ -37,6 +44,8 @@ dashboard:
     - title: Running threads
       description: Connections that are in the middle of a statement. A jump means that statements pile up; SHOW PROCESSLIST tells what they wait for.
       unit: short
+      worst: max
+      current: {title: Threads running, of: sum}
       queries:
         - expr: sum by (instance) (mysql_global_status_threads_running{instance=~"$instance"})
           legend: "{{instance}}"
@@ -44,6 +53,8 @@ dashboard:
     - title: Waiting for row locks
       description: The average number of statements that wait for an InnoDB row lock. A wait is counted when it ends. The view sys.innodb_lock_waits names the blocking transaction.
       unit: short
+      worst: max
+      alert: MySQLRowLockWaits
       queries:
         - expr: sum by (instance) (rate(mysql_global_status_innodb_row_lock_time{instance=~"$instance"}[$__rate_interval])) / 1000
           legend: "{{instance}}"
@@ -51,6 +62,8 @@ dashboard:
     - title: Replication lag
       description: How far each replica is behind its source. A line that ends means that replication has stopped.
       unit: s
+      worst: max
+      alert: MySQLReplicaBehind
       queries:
         - expr: |-
             max by (instance) (mysql_slave_status_seconds_behind_master{instance=~"$instance"}
@@ -61,6 +74,7 @@ dashboard:
       description: Queries that took longer than long_query_time, joins without an index, and temporary tables that went to disk.
       width: 6
       unit: short
+      worst: max
       queries:
         - expr: sum(rate(mysql_global_status_slow_queries{instance=~"$instance"}[$__rate_interval])) * 60
           legend: slow
@@ -73,6 +87,7 @@ dashboard:
       description: If table scans jump while statements stay level, a query has lost its index or got a worse plan.
       width: 6
       unit: short
+      worst: max
       queries:
         - expr: sum(rate(mysql_global_status_handlers_total{instance=~"$instance", handler="read_rnd_next"}[$__rate_interval]))
           legend: table scan
@@ -83,6 +98,7 @@ dashboard:
       description: Pages that InnoDB did not find in its buffer pool. They rise after a restart, during large scans, and when the data in use outgrows the pool.
       width: 6
       unit: short
+      worst: max
       queries:
         - expr: sum by (instance) (rate(mysql_global_status_innodb_buffer_pool_reads{instance=~"$instance"}[$__rate_interval]))
           legend: "{{instance}}"
@@ -91,6 +107,7 @@ dashboard:
       description: Clients that were rejected at max_connections, attempts that failed, for example with a wrong password, and clients that vanished or timed out.
       width: 6
       unit: short
+      worst: max
       queries:
         - expr: sum(rate(mysql_global_status_connection_errors_total{instance=~"$instance", error="max_connections"}[$__rate_interval])) * 60
           legend: at the limit

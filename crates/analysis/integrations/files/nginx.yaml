@@ -9,6 +9,8 @@ dashboard:
     - title: Reachable
       description: Whether the exporter can read stub_status. At 0 %, nginx is down, has no free connection or denies access to that page, or the exporter itself does not answer. The line ends a day after the last answer of the exporter.
       unit: percentunit
+      worst: min
+      current: {title: Status, of: up}
       queries:
         - expr: |-
             min by (instance) (nginx_up{instance=~"$instance"}
@@ -18,6 +20,8 @@ dashboard:
     - title: Requests per second
       description: All requests, whether they succeeded or not. Their status codes are in the access log.
       unit: short
+      worst: max
+      current: {title: Requests/s, of: sum}
       queries:
         - expr: sum by (instance) (rate(nginx_http_requests_total{instance=~"$instance"}[$__rate_interval]))
           legend: "{{instance}}"
@@ -25,6 +29,8 @@ dashboard:
     - title: Requests in progress
       description: Requests that wait for an upstream or are being answered, including WebSockets and the exporter's own. If they rise while requests per second do not, responses have become slow.
       unit: short
+      worst: max
+      current: {title: Active requests, of: sum}
       queries:
         - expr: sum by (instance) (nginx_connections_writing{instance=~"$instance"})
           legend: "{{instance}}"
@@ -32,6 +38,8 @@ dashboard:
     - title: Dropped connections per second
       description: Connections that nginx accepted and closed at once, usually because worker_connections is exhausted. They are missing from the access log.
       unit: short
+      worst: max
+      current: {title: Dropped connections/s, of: sum}
       queries:
         - expr: |-
             sum by (instance) (rate(nginx_connections_accepted{instance=~"$instance"}[$__rate_interval])
@@ -53,6 +61,7 @@ dashboard:
     - title: New connections per second
       description: If this approaches the rate of requests, clients no longer reuse their connections, and each request pays for a handshake.
       unit: short
+      worst: max
       queries:
         - expr: sum by (instance) (rate(nginx_connections_accepted{instance=~"$instance"}[$__rate_interval]))
           legend: "{{instance}}"

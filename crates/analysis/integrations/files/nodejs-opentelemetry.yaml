@@ -10,6 +10,9 @@ dashboard:
     - title: Longest block of the event loop
       description: No request makes progress during a block. The floor of 10 ms is the resolution of the measurement.
       unit: s
+      worst: max
+      alert: NodejsEventLoopBlocked
+      current: {title: Longest block, of: max}
       queries:
         - expr: topk(10, nodejs_eventloop_delay_max_seconds{job=~"$job", instance=~"$instance"})
           legend: '{{job}} {{instance}}'
@@ -17,6 +20,8 @@ dashboard:
     - title: Event loop in use
       description: The share of time in which the loop is not idle. Near 100%, the process is saturated however many cores the host has.
       unit: percentunit
+      worst: max
+      current: {title: Busiest event loop, of: max}
       queries:
         - expr: topk(10, nodejs_eventloop_utilization_ratio{job=~"$job", instance=~"$instance"})
           legend: '{{job}} {{instance}}'
@@ -24,6 +29,8 @@ dashboard:
     - title: Heap in use
       description: If the low points rise, the program keeps more and more. It crashes at --max-old-space-size.
       unit: bytes
+      worst: max
+      current: {title: Largest heap, of: max}
       queries:
         - expr: topk(10, sum by (job, instance) (v8js_memory_heap_used_bytes{job=~"$job", instance=~"$instance"}))
           legend: '{{job}} {{instance}}'
@@ -31,6 +38,7 @@ dashboard:
     - title: Event loop delay, 99th percentile
       description: If this rises too, blocks are frequent and most requests notice them.
       unit: s
+      worst: max
       queries:
         - expr: topk(10, nodejs_eventloop_delay_p99_seconds{job=~"$job", instance=~"$instance"})
           legend: '{{job}} {{instance}}'
@@ -38,6 +46,9 @@ dashboard:
     - title: Time in garbage collection
       description: The share of time in which no JavaScript runs. It climbs shortly before a process dies of a full heap.
       unit: percentunit
+      worst: max
+      alert: NodejsGarbageCollectionHigh
+      current: {title: Most time in GC, of: max}
       queries:
         - expr: topk(10, sum by (job, instance) (rate(v8js_gc_duration_seconds_sum{job=~"$job", instance=~"$instance"}[$__rate_interval])))
           legend: '{{job}} {{instance}}'
@@ -45,6 +56,7 @@ dashboard:
     - title: Active resources
       description: Sockets, timers and requests that are open. A rise means that work piles up, or that something is not closed.
       unit: short
+      worst: max
       queries:
         - expr: topk(10, sum by (job, instance) (v8js_resource_active{job=~"$job", instance=~"$instance"}))
           legend: '{{job}} {{instance}}'

@@ -11,12 +11,17 @@ dashboard:
     - title: Longest block of the event loop
       description: No request makes progress during a block. The floor of 10 ms is the resolution of the measurement.
       unit: s
+      worst: max
+      alert: NodejsEventLoopBlocked
+      current: {title: Longest block, of: max}
       queries:
         - expr: topk(10, nodejs_eventloop_lag_max_seconds{job=~"$job", instance=~"$instance"})
           legend: '{{job}} {{instance}}'
       when_empty: This needs collectDefaultMetrics() of prom-client.
     - title: CPU in use, in cores
       description: JavaScript runs on one thread, so a process near 1 is saturated however many cores the host has.
+      worst: max
+      current: {title: Most cores in use, of: max}
       queries:
         - expr: topk(10, rate(process_cpu_seconds_total{job=~"$job", instance=~"$instance"}[$__rate_interval]) and on (job, instance) nodejs_heap_size_used_bytes)
           legend: '{{job}} {{instance}}'
@@ -24,6 +29,8 @@ dashboard:
     - title: Heap in use
       description: If the low points rise, the program keeps more and more. It crashes at --max-old-space-size.
       unit: bytes
+      worst: max
+      current: {title: Largest heap, of: max}
       queries:
         - expr: topk(10, nodejs_heap_size_used_bytes{job=~"$job", instance=~"$instance"})
           legend: '{{job}} {{instance}}'
@@ -31,6 +38,7 @@ dashboard:
     - title: Event loop delay, 99th percentile
       description: If this rises too, blocks are frequent and most requests notice them.
       unit: s
+      worst: max
       queries:
         - expr: topk(10, nodejs_eventloop_lag_p99_seconds{job=~"$job", instance=~"$instance"})
           legend: '{{job}} {{instance}}'
@@ -38,6 +46,9 @@ dashboard:
     - title: Time in garbage collection
       description: The share of time in which no JavaScript runs. It climbs shortly before a process dies of a full heap.
       unit: percentunit
+      worst: max
+      alert: NodejsGarbageCollectionHigh
+      current: {title: Most time in GC, of: max}
       queries:
         - expr: topk(10, sum by (job, instance) (rate(nodejs_gc_duration_seconds_sum{job=~"$job", instance=~"$instance"}[$__rate_interval])))
           legend: '{{job}} {{instance}}'
@@ -45,6 +56,7 @@ dashboard:
     - title: Memory of the process
       description: The ten largest resident sets. If this rises while the heap does not, look at buffers and native modules.
       unit: bytes
+      worst: max
       queries:
         - expr: topk(10, process_resident_memory_bytes{job=~"$job", instance=~"$instance"} and on (job, instance) nodejs_heap_size_used_bytes)
           legend: '{{job}} {{instance}}'
@@ -52,6 +64,7 @@ dashboard:
     - title: Active resources
       description: Sockets, timers and requests that are open. A rise means that work piles up, or that something is not closed.
       unit: short
+      worst: max
       queries:
         - expr: topk(10, sum by (job, instance) (nodejs_active_resources{job=~"$job", instance=~"$instance"}))
           legend: '{{job}} {{instance}}'
@@ -59,6 +72,8 @@ dashboard:
     - title: File descriptors in use
       description: The ten processes that are nearest to their limit. At 100%, they can open no file and accept no connection.
       unit: percentunit
+      worst: max
+      alert: NodejsFileDescriptorsAlmostUsed
       queries:
         - expr: topk(10, process_open_fds{job=~"$job", instance=~"$instance"} / process_max_fds and on (job, instance) nodejs_heap_size_used_bytes)
           legend: '{{job}} {{instance}}'

@@ -10,6 +10,8 @@ dashboard:
       description: Whether the exporter can connect. At 0 %, the server is down or rejects the exporter's login, or the exporter itself does not answer. The line ends a day after the last answer of the exporter.
       width: 6
       unit: percentunit
+      worst: min
+      current: {title: Status, of: up}
       queries:
         - expr: |-
             min by (instance) (pg_up{instance=~"$instance"}
@@ -20,6 +22,9 @@ dashboard:
       description: The share of max_connections in use. Clients are rejected shortly before 100 %, because a few connections are reserved for superusers.
       width: 6
       unit: percentunit
+      worst: max
+      alert: PostgreSQLConnectionsNearLimit
+      current: {title: Highest connection usage, of: max}
       queries:
         - expr: |-
             sum by (instance) (pg_stat_database_numbackends{instance=~"$instance"})
@@ -30,6 +35,8 @@ dashboard:
       description: If commits fall while sessions pile up, the database is blocked. If both fall, the clients have stopped. Failed statements appear as rollbacks.
       width: 12
       unit: short
+      worst: max
+      current: {title: Commits/s, of: sum}
       queries:
         - expr: sum(rate(pg_stat_database_xact_commit{instance=~"$instance"}[$__rate_interval]))
           legend: committed
@@ -50,6 +57,7 @@ dashboard:
     - title: Oldest open transaction
       description: A line that climbs steadily is one transaction that does not end. It keeps its locks and holds back vacuum. Look for the oldest xact_start in pg_stat_activity.
       unit: s
+      worst: max
       queries:
         - expr: max by (instance) (pg_stat_activity_max_tx_duration{instance=~"$instance", backend_type!="autovacuum worker"})
           legend: "{{instance}}"
@@ -57,6 +65,8 @@ dashboard:
     - title: Replication lag
       description: The WAL that the slowest connected replica has not yet replayed, shown for its primary. A line that ends means that no replica is connected.
       unit: bytes
+      worst: max
+      alert: PostgreSQLReplicaBehind
       queries:
         - expr: max by (instance) (pg_stat_replication_pg_wal_lsn_diff{instance=~"$instance"})
           legend: "{{instance}}"
@@ -65,6 +75,7 @@ dashboard:
       description: If far more rows are scanned while transactions stay level, a query has lost its index or got a worse plan.
       width: 6
       unit: short
+      worst: max
       queries:
         - expr: sum(rate(pg_stat_database_tup_returned{instance=~"$instance"}[$__rate_interval]))
           legend: scanned
@@ -78,6 +89,7 @@ dashboard:
       description: Reads that missed shared_buffers, counted as blocks of 8 KiB, and temporary files of sorts and joins that exceeded work_mem.
       width: 6
       unit: Bps
+      worst: max
       queries:
         - expr: sum(rate(pg_stat_database_blks_read{instance=~"$instance"}[$__rate_interval])) * 8192
           legend: uncached reads
@@ -88,6 +100,7 @@ dashboard:
       description: Statements that PostgreSQL cancelled to end a deadlock, or on a replica because they conflicted with replay. The server's log names them.
       width: 6
       unit: short
+      worst: max
       queries:
         - expr: sum(rate(pg_stat_database_deadlocks{instance=~"$instance"}[$__rate_interval])) * 60
           legend: deadlocks
@@ -98,6 +111,8 @@ dashboard:
       description: Tables and indexes, without the WAL. If the disk fills while these lines stay level, check WAL archiving and replication slots.
       width: 6
       unit: bytes
+      worst: max
+      current: {title: Largest database, of: max}
       queries:
         - expr: max by (datname) (pg_database_size_bytes{instance=~"$instance", datname!~"template[01]"})
           legend: "{{datname}}"

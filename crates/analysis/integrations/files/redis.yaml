@@ -10,6 +10,8 @@ dashboard:
       description: Whether the exporter can connect. At 0 %, the server is down, has no free connection or rejects the exporter's password, or the exporter itself does not answer. The line ends a day after the last answer of the exporter.
       width: 6
       unit: percentunit
+      worst: min
+      current: {title: Status, of: up}
       queries:
         - expr: |-
             min by (instance) (redis_up{instance=~"$instance"}
@@ -20,6 +22,7 @@ dashboard:
       description: Commands that Redis rejected, for example because memory is full or a save failed, commands that failed while running, and connections rejected at maxclients. INFO errorstats has the kinds.
       width: 6
       unit: short
+      worst: max
       queries:
         - expr: sum(rate(redis_commands_rejected_calls_total{instance=~"$instance"}[$__rate_interval]))
           legend: rejected commands
@@ -32,6 +35,8 @@ dashboard:
       description: A fall without errors means that the clients have stopped, or that a slow command blocks them.
       width: 12
       unit: short
+      worst: max
+      current: {title: Commands/s, of: sum}
       queries:
         - expr: sum by (instance) (rate(redis_commands_processed_total{instance=~"$instance"}[$__rate_interval]))
           legend: "{{instance}}"
@@ -39,6 +44,8 @@ dashboard:
     - title: Memory limit used
       description: The share of maxmemory in use. At 100 %, Redis evicts keys or rejects writes, depending on its maxmemory-policy.
       unit: percentunit
+      worst: max
+      alert: RedisMemoryNearLimit
       queries:
         - expr: max by (instance) (redis_memory_used_bytes{instance=~"$instance"} / (redis_memory_max_bytes{instance=~"$instance"} > 0))
           legend: "{{instance}}"
@@ -46,6 +53,7 @@ dashboard:
     - title: Execution time per second, by command
       description: The five commands that took the most time in total. Redis runs one command at a time, so near 1 s all clients wait. SLOWLOG GET shows the slow calls.
       unit: s
+      worst: max
       queries:
         - expr: |-
             sum by (cmd) (rate(redis_commands_duration_seconds_total{instance=~"$instance"}[$__rate_interval]))
@@ -55,6 +63,9 @@ dashboard:
     - title: Connections used
       description: The share of maxclients in use. A steady climb is a client that leaks connections.
       unit: percentunit
+      worst: max
+      alert: RedisConnectionsNearLimit
+      current: {title: Highest connection usage, of: max}
       queries:
         - expr: |-
             max by (instance) (redis_connected_clients{instance=~"$instance"}
@@ -65,6 +76,7 @@ dashboard:
       description: The share of lookups that found their key. When it falls, the database behind the cache gets more load.
       width: 6
       unit: percentunit
+      worst: min
       queries:
         - expr: |-
             sum by (instance) (rate(redis_keyspace_hits_total{instance=~"$instance"}[$__rate_interval]))
@@ -76,6 +88,8 @@ dashboard:
       description: A steady climb is usually keys without a TTL. A sudden drop is a flush, or a restart without persistence.
       width: 6
       unit: bytes
+      worst: max
+      current: {title: Total memory, of: sum}
       queries:
         - expr: max by (instance) (redis_memory_used_bytes{instance=~"$instance"})
           legend: "{{instance}}"
@@ -84,6 +98,7 @@ dashboard:
       description: Expired keys reached their TTL. Evicted keys were removed early because memory is full.
       width: 6
       unit: short
+      worst: max
       queries:
         - expr: sum(rate(redis_expired_keys_total{instance=~"$instance"}[$__rate_interval]))
           legend: expired
@@ -94,6 +109,7 @@ dashboard:
       description: At 0 %, the replica has lost its primary or is still loading a full copy, and its data is old.
       width: 6
       unit: percentunit
+      worst: min
       queries:
         - expr: min by (instance) (redis_master_link_up{instance=~"$instance"})
           legend: "{{instance}}"

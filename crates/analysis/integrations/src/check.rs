@@ -2,7 +2,7 @@
 
 use crate::Integration;
 use crate::dashboard::COLUMNS;
-use crate::file::{Alert, Dashboard, Panel};
+use crate::file::{Alert, Dashboard, Panel, PanelKind};
 use crate::query::{self, THRESHOLD, TIME_VARIABLES};
 use promql_syntax::ast::{Expr, Modifiers, ValueType};
 use std::collections::BTreeSet;
@@ -36,7 +36,7 @@ pub fn problems(integration: &Integration) -> Vec<String> {
         problems.selector(&format!("recognised_by[{at}]"), selector);
     }
     if let Some(dashboard) = dashboard {
-        problems.dashboard(dashboard);
+        problems.dashboard(dashboard, alerts);
     }
     problems.count("alerts", alerts.len(), 0, ALERTS_MAX);
     let mut names = BTreeSet::new();
@@ -111,7 +111,7 @@ impl Problems {
         }
     }
 
-    fn dashboard(&mut self, Dashboard { variables, panels }: &Dashboard) {
+    fn dashboard(&mut self, Dashboard { variables, panels }: &Dashboard, alerts: &[Alert]) {
         self.count("dashboard.variables", variables.len(), 0, VARIABLES_MAX);
         let mut names = Vec::from(TIME_VARIABLES.map(|(name, _)| name));
         for (at, variable) in variables.iter().enumerate() {
@@ -124,7 +124,16 @@ impl Problems {
         }
         self.count("dashboard.panels", panels.len(), 1, PANELS_MAX);
         for (at, panel) in panels.iter().enumerate() {
-            self.panel(&format!("dashboard.panels[{at}] ({})", panel.title), panel, &names);
+            let place = format!("dashboard.panels[{at}] ({})", panel.title);
+            self.panel(&place, panel, &names);
+            for name in panel.queries.iter().flat_map(|query| &query.alert).chain(&panel.alert) {
+                if !alerts.iter().any(|alert| alert.name == *name && alert.threshold.is_some()) {
+                    self.add(
+                        &place,
+                        format!("no alert {name:?} has a threshold; name one of this file that has"),
+                    );
+                }
+            }
         }
     }
 
@@ -133,6 +142,10 @@ impl Problems {
         self.require_text(&format!("{place}: when_empty"), &panel.when_empty);
         if let Some(width) = panel.width.filter(|width| !(1..=COLUMNS).contains(width)) {
             self.add(place, format!("the width is {width}; choose one from 1 to {COLUMNS}"));
+        }
+        let has_columns = panel.queries.iter().any(|query| query.unit.is_some() || query.alert.is_some());
+        if has_columns && panel.kind != PanelKind::Table {
+            self.add(place, "only the queries of a table have a unit or an alert; move it to the panel");
         }
         self.count(&format!("{place}: queries"), panel.queries.len(), 1, QUERIES_MAX);
         let fix = format!("add it to dashboard.variables, or use one of ${}", variables.join(", $"));

@@ -1,6 +1,6 @@
 //! The dashboard of an integration as Grafana JSON.
 
-use crate::file::{Panel, PanelKind, Variable};
+use crate::file::{Current, Panel, PanelKind, Query, Reduction, Variable, Worst};
 use crate::{Integration, StoredNames};
 use serde_json::{Value, json};
 
@@ -10,6 +10,7 @@ pub const DASHBOARD_TAG: &str = "integration";
 
 pub(crate) const COLUMNS: u8 = 24;
 const DEFAULT_WIDTH: u8 = 8;
+const CURRENT_VALUES_PER_ROW: usize = 6;
 /// The version of Grafana's schema that has all fields which are written here.
 const SCHEMA_VERSION: u32 = 39;
 
@@ -25,8 +26,17 @@ impl Integration {
         let (variables, selector) = (&dashboard.variables, names.apply(selector));
         let variables =
             variables.iter().enumerate().map(|(at, one)| variable(one, &selector, &variables[..at]));
-        let panels = dashboard.panels.iter().zip(positions(&dashboard.panels)).zip(1..);
-        let panels = panels.map(|((one, position), id)| panel(one, id, &position, names));
+        let all = [current_values(&dashboard.panels), dashboard.panels.clone()].concat();
+        let panels = all.iter().zip(positions(&all)).zip(1..).map(|((one, position), id)| {
+            let mut json = panel(one, id, &position, names);
+            self.add_health(one, &mut json);
+            if one.kind == PanelKind::Table {
+                json["transformations"] =
+                    json!([{"id": "merge"}, {"id": "organize", "options": {"excludeByName": {"Time": true}}}]);
+                json["fieldConfig"]["overrides"] = self.columns(one, &dashboard.variables);
+            }
+            json
+        });
         Some(json!({
             "uid": self.dashboard_name(),
             "title": self.title,
@@ -39,6 +49,91 @@ impl Integration {
             "panels": panels.collect::<Value>(),
         }))
     }
+
+    /// The colours on both sides of an alert's default threshold. By `trefoilAlert`, the UI finds the threshold that the user chose.
+    fn thresholds(&self, name: Option<&String>, worst: Option<Worst>) -> Option<Value> {
+        let value = self.alerts.iter().find(|alert| Some(&alert.name) == name)?.default_threshold()?;
+        let [below, above] = if worst == Some(Worst::Min) { ["red", "green"] } else { ["green", "red"] };
+        let steps = json!([{"color": below, "value": null}, {"color": above, "value": value}]);
+        Some(json!({"mode": "absolute", "steps": steps, "trefoilAlert": name}))
+    }
+
+    fn add_health(&self, panel: &Panel, json: &mut Value) {
+        let defaults = &mut json["fieldConfig"]["defaults"];
+        if panel.kind == PanelKind::Stat && panel.current.as_ref().is_some_and(|one| one.of == Reduction::Up)
+        {
+            let states =
+                json!({"0": {"text": "Down", "color": "red"}, "1": {"text": "Up", "color": "green"}});
+            defaults["mappings"] = json!([{"type": "value", "options": states}]);
+            json["options"]["colorMode"] = "value".into();
+        } else if let Some(thresholds) = self.thresholds(panel.alert.as_ref(), panel.worst) {
+            defaults["thresholds"] = thresholds;
+            if panel.kind == PanelKind::Timeseries {
+                defaults["custom"]["thresholdsStyle"] = json!({"mode": "dashed"});
+            } else {
+                defaults["color"] = json!({"mode": "thresholds"});
+                json["options"]["colorMode"] = "value".into();
+            }
+        }
+    }
+
+    /// The overrides of a table. A label that is a variable links to the dashboard for that value.
+    fn columns(&self, table: &Panel, variables: &[Variable]) -> Value {
+        let column = |name: &str, properties: Vec<(&str, Value)>| {
+            let properties: Value =
+                properties.iter().map(|(id, value)| json!({"id": id, "value": value})).collect();
+            json!({"matcher": {"id": "byName", "options": name}, "properties": properties})
+        };
+        let labels = variables.iter().map(|Variable { label, title }| {
+            let url = format!(
+                "/d/{DASHBOARD_PREFIX}{}?var-{label}=${{__value.raw}}&${{__url_time_range}}",
+                self.name
+            );
+            column(
+                label,
+                vec![
+                    ("links", json!([{"title": "Show only this one", "url": url}])),
+                    ("displayName", json!(title)),
+                    ("noValue", json!("–")),
+                ],
+            )
+        });
+        let values = table.queries.iter().zip('A'..='Z').map(|(query, letter)| {
+            let mut properties = vec![("displayName", json!(query.legend)), ("noValue", json!("–"))];
+            properties.extend(query.unit.as_ref().map(|unit| ("unit", json!(unit))));
+            if let Some(thresholds) = self.thresholds(query.alert.as_ref(), table.worst) {
+                properties.extend([
+                    ("thresholds", thresholds),
+                    ("color", json!({"mode": "thresholds"})),
+                    ("custom.cellOptions", json!({"type": "gauge"})),
+                ]);
+            }
+            let name = if table.queries.len() > 1 { format!("Value #{letter}") } else { "Value".to_owned() };
+            column(&name, properties)
+        });
+        labels.chain(values).collect()
+    }
+}
+
+/// A stat for each panel that has a current value. They share the first row.
+fn current_values(panels: &[Panel]) -> Vec<Panel> {
+    let count = panels.iter().filter(|panel| panel.current.is_some()).count();
+    let width = Some(COLUMNS / count.clamp(1, CURRENT_VALUES_PER_ROW) as u8);
+    let stat = |panel: &Panel| {
+        let (Current { title, of }, first) = (panel.current.clone()?, panel.queries.first()?);
+        let function = match of {
+            Reduction::Min | Reduction::Up => "min",
+            Reduction::Max => "max",
+            Reduction::Sum => "sum",
+        };
+        // The line break ends a comment.
+        let expr = format!("{function}({}\n)", first.expr.trim_end());
+        let queries = vec![Query { expr, legend: String::new(), unit: None, alert: None }];
+        let description =
+            format!("The {function} of the series in the panel “{}”, at the end of the range.", panel.title);
+        Some(Panel { title, description, kind: PanelKind::Stat, width, queries, ..panel.clone() })
+    };
+    panels.iter().filter_map(stat).collect()
 }
 
 fn data_source() -> Value {
@@ -74,7 +169,11 @@ fn variable(variable: &Variable, selector: &str, earlier: &[Variable]) -> Value 
 /// Fills rows from left to right. The panels of a row share the height of its highest one.
 fn positions(panels: &[Panel]) -> Vec<Value> {
     let width = |panel: &Panel| u32::from(panel.width.unwrap_or(DEFAULT_WIDTH));
-    let height = |panel: &Panel| if panel.kind == PanelKind::Stat { 4 } else { 8 };
+    let height = |panel: &Panel| match panel.kind {
+        PanelKind::Stat if panel.current.is_some() => 3,
+        PanelKind::Stat => 4,
+        _ => 8,
+    };
     let (mut positions, mut rest, mut y) = (Vec::new(), panels, 0);
     while !rest.is_empty() {
         let fits = |count: &usize| rest[..*count].iter().map(width).sum::<u32>() <= COLUMNS.into();
@@ -101,6 +200,7 @@ fn panel(panel: &Panel, id: u32, position: &Value, names: &StoredNames) -> Value
             // The last value of a range would also show series that have ended, and those that only once were in a `topk`.
             "instant": !is_chart,
             "range": is_chart,
+            "format": if panel.kind == PanelKind::Table { "table" } else { "time_series" },
         })
     });
     let (kind, options) = kind_and_options(panel);
@@ -114,6 +214,8 @@ fn panel(panel: &Panel, id: u32, position: &Value, names: &StoredNames) -> Value
         "targets": targets.collect::<Value>(),
         "fieldConfig": {"defaults": field_defaults(panel), "overrides": []},
         "options": options,
+        // The UI applies it, so that links and new rules get the plain query.
+        "trefoilValue": if is_chart { json!(panel.worst) } else { json!("current") },
     })
 }
 
@@ -122,15 +224,19 @@ fn kind_and_options(panel: &Panel) -> (&'static str, Value) {
     let has_names = panel.queries.iter().any(|query| !query.legend.is_empty());
     match panel.kind {
         PanelKind::Timeseries => {
-            let legend = json!({"showLegend": has_names, "displayMode": "list", "placement": "bottom"});
+            let legend = json!({"showLegend": has_names, "displayMode": "list", "placement": "bottom", "calcs": ["lastNotNull"]});
             ("timeseries", json!({"legend": legend, "tooltip": {"mode": "multi", "sort": "desc"}}))
         }
         PanelKind::Stat => {
             let text = if has_names { "value_and_name" } else { "value" };
             (
                 "stat",
-                json!({"reduceOptions": newest, "colorMode": "none", "graphMode": "none", "textMode": text}),
+                json!({"reduceOptions": newest, "colorMode": "none", "graphMode": "none", "textMode": text, "text": {"valueSize": 30}}),
             )
+        }
+        PanelKind::Table => {
+            let first = panel.queries.first().map(|query| &query.legend);
+            ("table", json!({"sortBy": [{"displayName": first, "desc": true}]}))
         }
         PanelKind::Bargauge => (
             "bargauge",
@@ -144,20 +250,21 @@ fn field_defaults(panel: &Panel) -> Value {
     let mut defaults = json!({"unit": unit, "noValue": panel.when_empty});
     match panel.kind {
         PanelKind::Timeseries => {
-            let (mode, opacity) = if panel.stacked { ("normal", 50) } else { ("none", 0) };
+            let (mode, opacity) = if panel.stacked { ("normal", 50) } else { ("none", 4) };
             defaults["custom"] =
-                json!({"axisSoftMin": 0, "fillOpacity": opacity, "stacking": {"mode": mode}});
+                json!({"axisSoftMin": 0, "lineWidth": 2, "fillOpacity": opacity, "stacking": {"mode": mode}});
             // A soft limit, because a share can exceed 1, as that of a container's request does.
             if unit == "percentunit" {
                 defaults["custom"]["axisSoftMax"] = 1.into();
             }
         }
-        PanelKind::Stat | PanelKind::Bargauge => {
+        PanelKind::Stat | PanelKind::Bargauge | PanelKind::Table => {
             // Grafana's default colours would call every value above 80 an error.
             defaults["color"] = json!({"mode": "fixed", "fixedColor": "blue"});
             defaults["min"] = 0.into();
             if unit == "percentunit" {
                 defaults["max"] = 1.into();
+                defaults["decimals"] = 1.into();
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use crate::meanings::Meanings;
 use base::unit::Period;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -60,6 +60,12 @@ pub struct Panel {
     pub unit: String,
     #[serde(default)]
     pub stacked: bool,
+    /// The value that a chart shows of each step. Without it, a chart shows the value at the end of the step.
+    pub worst: Option<Worst>,
+    /// The name of the alert whose threshold the panel shows.
+    pub alert: Option<String>,
+    /// A number at the top of the dashboard that sums up the first query.
+    pub current: Option<Current>,
     pub queries: Vec<Query>,
     /// The sentence that an empty panel shows. It names the collector or option that gives its metrics.
     pub when_empty: String,
@@ -74,6 +80,32 @@ pub enum PanelKind {
     Stat,
     /// The newest value of each series, as a bar.
     Bargauge,
+    /// The newest values, with a column for each query and a row for each set of labels.
+    Table,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Worst {
+    Min,
+    Max,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Current {
+    pub title: String,
+    pub of: Reduction,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Reduction {
+    Min,
+    Max,
+    Sum,
+    /// "Up" if all series are 1, and "Down" if one is 0.
+    Up,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -81,9 +113,12 @@ pub enum PanelKind {
 pub struct Query {
     /// PromQL, with `$__rate_interval` and the variables.
     pub expr: String,
-    /// With `{{label}}` for the values of labels.
+    /// With `{{label}}` for the values of labels. In a table, it is the title of the column.
     #[serde(default)]
     pub legend: String,
+    /// The unit and the alert of a column in a table, as in a [`Panel`].
+    pub unit: Option<String>,
+    pub alert: Option<String>,
 }
 
 /// An alerting rule. Its labels are `severity`, and its annotations `summary` and `description`.

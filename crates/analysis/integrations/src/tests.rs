@@ -43,6 +43,8 @@ fn problems_name_their_place_and_their_fix() {
         ("$job", "${pod}", "panels[1] (Size): queries[0]: the variable $pod does not exist here; add it"),
         ("[$__rate_interval])", "[$__rate_interval]) +* 1", "queries[0]: 1:43: parse error"),
         ("expr: queue_up}", "expr: 'queue_up[5m]'}", "it gives a range vector"),
+        ("width: 20", "alert: Empty", "(Up): no alert \"Empty\" has a threshold"),
+        ("expr: queue_up}", "expr: queue_up, unit: s}", "only the queries of a table have a unit"),
         ("No jobs.", "''", "when_empty: it is empty"),
         ("> $threshold", "> 1", "alerts[0] (Full): it has a threshold that expr does not use"),
         ("    threshold: {title: Above, default: 0.9}\n", "", "it uses $threshold, but has none"),
@@ -156,5 +158,24 @@ fn a_rule_is_similar_to_an_alert_about_the_same_metric() {
         let alert: Alert = serde_json::from_value(alert).unwrap();
         let watched = WatchedMetrics::by_expression(&promql_syntax::parse(own).unwrap(), &recordings);
         assert_eq!(WatchedMetrics::by_alert(&alert).overlaps(&watched), is_similar, "{offered} and {own}");
+    }
+}
+
+#[test]
+fn built_in_dashboards_begin_with_current_values_and_their_charts_hide_no_peak() {
+    for integration in Catalog::default().iter() {
+        let Some(json) = integration.grafana_json("up", &StoredNames::default()) else { continue };
+        let panels = json["panels"].as_array().unwrap();
+        assert!(panels[0]["type"] == "stat" || panels[0]["type"] == "table", "{}", integration.name);
+        for panel in panels.iter().filter(|panel| panel["type"] == "timeseries") {
+            // The peaks of the parts of a whole add up to more than the whole.
+            let is_stacked = panel["fieldConfig"]["defaults"]["custom"]["stacking"]["mode"] == "normal";
+            assert!(
+                is_stacked || panel["trefoilValue"].is_string(),
+                "{}: {}",
+                integration.name,
+                panel["title"]
+            );
+        }
     }
 }

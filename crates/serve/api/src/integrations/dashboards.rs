@@ -12,7 +12,7 @@ use integrations::{Catalog, DASHBOARD_PREFIX, DASHBOARD_TAG, Integration, Recogn
 use model::BoxFuture;
 
 /// Approximate size of the JSON of a panel, for callers that reserve memory before they read.
-const PANEL_BYTES: u64 = 1500;
+const PANEL_BYTES: u64 = 2500;
 
 pub struct IntegrationDashboards {
     catalog: Catalog,
