@@ -3,6 +3,8 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import type { Page } from 'playwright-core'
@@ -13,6 +15,7 @@ import type { DocumentEntry } from '../src/api/documents.ts'
 import { violations } from './axe.ts'
 import { expectNoErrors, openPage, startServer } from './harness.ts'
 import { button, countClicks, PATIENTLY, startSlack, type } from './journey.ts'
+import { statText } from './panels.ts'
 import { BINARY, launchServer } from './server.ts'
 
 const DISK_ALERT = 'A disk is almost full'
@@ -120,11 +123,9 @@ test('with only the metrics of a host, Home leads to a dashboard that is edited 
   await saveGroup(url, 'own', { name: 'own', rules: [{ alert: 'OurDiskRule', expr }] })
   const page = await openPage(`${url}/ui/home`, { viewport: { width: 1280, height: 1300 } })
   await page.getByRole('link', { name: 'Hosts', exact: true }).click()
-  await page
-    .getByRole('region', { name: 'Time since boot' })
-    .locator('.none')
-    .getByText('needs the collector')
-    .waitFor()
+  await page.getByRole('row', { name: /^web-1 80/ }).waitFor()
+  await page.getByText(/^Panels without data: .*Time since boot/).click()
+  await page.locator('details').getByText('needs the collector stat').waitFor()
   await button(page, 'Edit a copy').click()
   await page.getByText('You are editing the copy').waitFor()
   const { documents } = (await (await fetch(`${url}/trefoil/api/v1/documents/board`)).json()) as {
@@ -181,5 +182,19 @@ test('the commands for log files have the path prefix, the tenant and the token 
   writeFileSync(join(shell.cwd, 'app.log'), 'the shop is open\n')
   startAgent(await commandOf(page, 'Follow a file'), shell)
   await logs.getByText('Hosts:').waitFor()
+  expectNoErrors(page)
+})
+
+test('the steps for exporters lead to the dashboard of Redis', async () => {
+  const exporter = createServer((_, response) => response.setHeader('Content-Type', 'text/plain').end('redis_up 1\n'))
+  await once(exporter.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void exporter.close())
+  const [{ url }, shell] = [await startServer(), makeShell()]
+  const page = await openPage(`${url}/ui/add-data?view=exporters`)
+  const file = await commandOf(page, 'List the exporters')
+  writeFileSync(join(shell.cwd, 'agent.yaml'), file.replace('9121', String((exporter.address() as AddressInfo).port)))
+  startAgent(await commandOf(page, 'Scrape them with the agent'), shell)
+  await page.getByRole('link', { name: 'Redis', exact: true }).click()
+  expect(await statText(page, 'Status')).toBe('Up')
   expectNoErrors(page)
 })

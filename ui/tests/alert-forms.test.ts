@@ -1,5 +1,6 @@
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import type { Route } from 'playwright-core'
 import { expect, onTestFinished, test } from 'vitest'
 import type { RuleGroup } from '../src/api/alerts.ts'
 import type { ManagerConfig } from '../src/api/routing.ts'
@@ -136,5 +137,29 @@ test('on a phone, a form makes a receiver, and a posted alert is listed with its
   expect((await page.getByText('host=a team=db').boundingBox())?.height).toBeLessThan(30)
   await page.goto(`${server.url}/ui/home`)
   await page.getByText('4 alerts are firing').waitFor()
+  expectNoErrors(page)
+})
+
+test('a threshold is typed with a unit, and changes only the comparison that gives the value', async () => {
+  const { url } = await startServer()
+  const rules = [{ alert: 'Too slow', expr: 'took_seconds > 2 # the limit\nunless idle == 1' }]
+  await post(`${url}/prometheus/config/v1/rules/web`, { name: 'g', rules })
+  const page = await openPage(`${url}/ui/alerts`)
+  const link = await page.getByRole('link', { name: 'Explore' }).getAttribute('href')
+  expect(new URL(link ?? '', url).searchParams.get('q')).toBe('took_seconds # the limit\nunless idle == 1')
+  await page.getByRole('button', { name: /^ErrorLogged/ }).waitFor()
+  for (const name of ['More about Too slow', 'Edit']) await button(page, name).click()
+  expect(await page.getByLabel('Threshold').inputValue()).toBe('2')
+  // The server answers only after Save, which must not store the old expression.
+  const held: Route[] = []
+  await page.route('**/rule_condition', (route) => void held.push(route))
+  await page.getByLabel('Threshold').fill('500')
+  await page.getByLabel('Unit').selectOption('ms')
+  await button(page, 'Save').click()
+  await expect.poll(() => held.length).toBe(2)
+  for (const route of held.reverse()) await route.continue()
+  await page.getByRole('dialog').waitFor({ state: 'detached' })
+  const stored = await (await fetch(`${url}/prometheus/api/v1/rules`)).text()
+  expect(stored).toContain(JSON.stringify('took_seconds > 0.5 # the limit\nunless idle == 1'))
   expectNoErrors(page)
 })

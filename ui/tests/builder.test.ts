@@ -3,6 +3,7 @@
 import type { Locator, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { attribute, nanoseconds, post, pushSystemSamples, pushSystemSpans } from '../shop/otlp.ts'
+import { ratioOf, writeFormula } from '../src/language/builder/formula.ts'
 import { emptyModel, type Filter, type Operator, type QueryModel } from '../src/language/builder/model.ts'
 import { writeQuery } from '../src/language/builder/text.ts'
 import { attributeField } from '../src/language/builder/traceql.ts'
@@ -83,8 +84,8 @@ beforeAll(async () => {
 afterAll(() => server.stop())
 
 /** The values of the series of a model at the end, in ascending order. */
-async function valuesOf(model: QueryModel): Promise<number[]> {
-  const [query, time] = [writeQuery(model), String(END_MS / 1000)]
+async function valuesOf(model: QueryModel, query = writeQuery(model)): Promise<number[]> {
+  const time = String(END_MS / 1000)
   const path = {
     promql: `prometheus/api/v1/query?${new URLSearchParams({ query, time })}`,
     logql: `loki/api/v1/query?${new URLSearchParams({ query, time })}`,
@@ -259,4 +260,38 @@ test('a rule gets a name from its query, and keeps its comparison when the build
   expect(stored).toContain('NumberOfLogsOfHostile')
   expect(stored).toContain('Number of logs of hostile')
   expectNoErrors(page)
+})
+
+test('formulas give the right numbers, and a count without events is zero in them', async () => {
+  const only = (name: string, value: string): Filter => ({ name, origin: 'label', operator: '=', values: [value] })
+  const counted = { aggregation: 'count' as const, window: '5m' }
+  const logs = (tag: string) => ({
+    ...emptyModel('logql'),
+    ...counted,
+    filters: [only('service_name', 'hostile'), only('tag', tag)],
+  })
+  const spans = {
+    ...emptyModel('traceql'),
+    ...counted,
+    filters: [only('resource.service.name', '"hostile"'), only('span.size', '5')],
+  }
+  const series = (tag: string) => ({
+    ...emptyModel('promql'),
+    ...counted,
+    metric: 'level',
+    filters: [only('tag', tag)],
+  })
+  const cases: [QueryModel, string, number][] = [
+    [logs('axb'), 'A / B', 0.227],
+    [logs('none'), 'A / B', 0],
+    [{ ...logs('none'), groupBy: ['service_name'] }, 'B - A', 22],
+    [spans, '100 * (1 - A / B)', 76.19],
+    [{ ...spans, filters: spans.filters.with(1, only('span.size', '9')) }, 'B - A', 21],
+    [series('axb'), 'A / (A + B)', 0.143],
+    [series('none'), 'A + B', 6],
+  ]
+  for (const [model, arithmetic, value] of cases) {
+    const query = writeFormula({ ...ratioOf(model), arithmetic }, model.language)
+    expect.soft(await valuesOf(model, query), query).toEqual([value])
+  }
 })

@@ -68,6 +68,7 @@ test('a dashboard is made, changed, undone and restored by mouse', async () => {
   expect(download.suggestedFilename()).toMatch(/^Requests-.*\.csv$/)
   expect(await savedText(download)).toMatch(/^name,value,text\n\S+,[\d.]+,.*req\/s\n/)
 
+  await button('More actions').click()
   await button('Versions').click()
   const versions = page.getByRole('dialog', { name: 'Versions' })
   await versions.getByRole('button', { name: /^2/ }).click()
@@ -79,5 +80,7 @@ test('a dashboard is made, changed, undone and restored by mouse', async () => {
   page.once('dialog', (question) => void question.accept())
   await button('Delete New dashboard').click()
   await button('Delete New dashboard').waitFor({ state: 'detached' })
+  await button('Restore').click()
+  await page.getByText('This dashboard has no panels yet.').waitFor()
   expectNoErrors(page)
 })

@@ -108,6 +108,7 @@ test('a dashboard of Grafana is imported, used, edited and given back', async ()
   await page.getByRole('button', { name: 'Apply' }).click()
   await page.getByRole('button', { name: 'Save', exact: true }).click()
   await page.getByRole('button', { name: 'Edit', exact: true }).waitFor()
+  await page.getByRole('button', { name: 'More actions' }).click()
   const [download] = await Promise.all([
     page.waitForEvent('download'),
     page.getByRole('button', { name: /Download as JSON/ }).click(),

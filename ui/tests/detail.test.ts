@@ -13,6 +13,7 @@ test('a click asks the agents for ten minutes, and the page tells what they have
   try {
     await report([])
     const page = await openPage(`${server.url}/ui/logs?q=${encodeURIComponent('{app="shop"} |= "paid"')}`)
+    await page.getByRole('button', { name: 'More actions' }).click()
     await page.getByRole('button', { name: 'Fetch debug data' }).click()
     await page.getByText('were requested from the agents').waitFor()
     const asked = await report([])

@@ -3,7 +3,8 @@
 import type { Locator, Page } from 'playwright-core'
 import { expect, onTestFinished, test } from 'vitest'
 import { attribute, nanoseconds, post, pushSystemLines } from '../shop/otlp.ts'
-import { expectNoErrors, openPage, savedText } from './harness.ts'
+import { expectNoErrors, openPage, pushText, savedText, startServer } from './harness.ts'
+import { button, countClicks, type } from './journey.ts'
 import { launchServer } from './server.ts'
 
 /** Time between two exports of metrics. */
@@ -100,15 +101,47 @@ test('a dashboard with a request rate, a p95 and error logs takes at most twenty
 
   await click(page.getByRole('link', { name: 'Logs', exact: true }))
   await press(/^Keep only error/)
+  await press('More actions')
   await addTo(/last used/)
   await click(page.getByRole('link', { name: 'Added. Open the dashboard' }))
   expect(clicks).toBeLessThanOrEqual(CLICKS_MAX)
 
   expect(await medians(page, 'p95 request duration of checkout')).toEqual({ 'p95 request duration': P95_S })
   expect(await medians(page, 'Requests per second of checkout by route')).toEqual(REQUESTS_PER_S)
-  const logs = page.getByRole('region', { name: 'Error logs' }).getByRole('paragraph')
+  const logs = page.getByRole('region', { name: 'Error logs' }).getByRole('row')
   await expect
     .poll(() => logs.allInnerTexts())
     .toEqual(new Array(ERRORS).fill(expect.stringContaining('card declined')))
+  expectNoErrors(page)
+})
+
+test('an error-rate panel with an alert takes at most fifteen clicks', async () => {
+  const { url } = await startServer(['ruler.evaluation_interval=1s'])
+  const nowMs = Date.now()
+  // The lines share their time, so every window has one error in four lines.
+  const levels = ['error', 'info', 'info', 'info']
+  await pushText(
+    url,
+    { service_name: 'shop' },
+    levels.map((level, at) => [nowMs, `level=${level} order=${at}`]),
+  )
+  const page = await openPage(url)
+  const clicks = await countClicks(page)
+  await page.getByRole('link', { name: 'Logs', exact: true }).click()
+  await page.getByRole('button', { name: /^Keep only error/ }).click()
+  for (const name of ['Ratio or formula', 'Add to dashboard', 'Create a dashboard']) await button(page, name).click()
+  await page.getByRole('link', { name: 'Added. Open the dashboard' }).click()
+  await button(page, 'More: Share of error logs').click()
+  await page.getByRole('link', { name: 'Alert when…' }).click()
+  await type(page.getByLabel('Threshold'), '5')
+  await button(page, 'Save').click()
+  await page.getByText('Share of error logs is above 5 %').waitFor()
+  expect(await clicks()).toBeLessThanOrEqual(15)
+
+  await expect.poll(async () => (await fetch(`${url}/prometheus/api/v1/alerts`)).text()).toContain('"firing"')
+  await page.reload()
+  await page.getByText('25 %, above 5 %').waitFor()
+  await page.goto(`${url}/ui/dashboards?dashboard=new-dashboard`)
+  expect(await medians(page, 'Share of error logs')).toEqual({ 'Share of error logs': 0.25 })
   expectNoErrors(page)
 })

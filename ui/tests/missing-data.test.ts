@@ -3,11 +3,10 @@
 import { expect, test } from 'vitest'
 import { pushSystem } from '../shop/otlp.ts'
 import type { RuleGroup } from '../src/api/alerts.ts'
-import { alertQuery, withFixedWindow } from '../src/language/alertQuery.ts'
+import type { RuleParts } from '../src/api/ruleCondition.ts'
 import { emptyModel, needsMeasured, type Aggregation, type QueryModel } from '../src/language/builder/model.ts'
 import { writeQuery } from '../src/language/builder/text.ts'
-import { isOverLogs } from '../src/pages/alerts/rule.ts'
-import { compared, kindOf } from '../src/pages/alerts/ruleQuery.ts'
+import { withFixedWindow } from '../src/language/windows.ts'
 import { expectNoErrors, openPage, pushText, startServer, thisMinute } from './harness.ts'
 import { button } from './journey.ts'
 
@@ -58,9 +57,11 @@ test('each view, grouping, comparison and choice for missing data meets one even
       })),
     })
   }
-  async function firing(expression: string, isPromql: boolean, atMs: number): Promise<string[]> {
-    const path = isOverLogs(expression, isPromql) ? 'loki' : 'prometheus'
-    const params = new URLSearchParams({ query: withFixedWindow(expression), time: String(atMs / 1000) })
+  const split = async (params: Record<string, string>) =>
+    (await (await fetch(`${url}/trefoil/api/v1/rule_condition?${new URLSearchParams(params)}`)).json()) as RuleParts
+  async function firing({ expr: expression, language }: RuleParts, atMs: number): Promise<string[]> {
+    const path = language === 'logql' ? 'loki' : 'prometheus'
+    const params = new URLSearchParams({ query: expression, time: String(atMs / 1000) })
     const text = await (await fetch(`${url}/${path}/api/v1/query?${params}`)).text()
     expect(text, expression).toContain('"success"')
     const { result } = (JSON.parse(text) as { data: { result: { metric: Record<string, string> }[] } }).data
@@ -73,25 +74,28 @@ test('each view, grouping, comparison and choice for missing data meets one even
         const isPromql = base.language === 'promql'
         const model = { ...emptyModel(base.language), ...base, aggregation, groupBy }
         const query = writeQuery(needsMeasured(model) ? model : { ...model, measured: '' })
-        const values = alertQuery(query, base.language)
-        const kind = kindOf(values, isPromql)
+        const fromPage = { query: withFixedWindow(query), language: base.language, from_page: 'true' }
+        const kind = await split(fromPage)
         const isGrouped = groupBy.length > 0 || (isPromql && aggregation === 'none')
-        expect(kind, values).toMatchObject({ isGrouped })
+        expect(kind, query).toMatchObject({ isGrouped })
         const isCount = /^(count|rate|table)$/.test(aggregation) || (aggregation === 'none' && !isPromql)
-        if (!isPromql) expect(kind?.pending, values).toBe('')
+        if (!isPromql) expect(kind.pendingPeriod, query).toBe('')
         for (const comparison of [...FOR_EVENTS, ...FOR_ZERO]) {
           for (const choice of [undefined, true, false]) {
             const [operator, threshold] = comparison
-            const expression = compared(values, isPromql, { operator, threshold }, choice)
+            const rule = await split({
+              ...fromPage,
+              operator,
+              threshold: `${threshold}`,
+              fires_without_data: `${choice ?? ''}`,
+            })
             const isForEvents = FOR_EVENTS.some((one) => one === comparison)
             const fires = choice ?? (isCount && !isForEvents)
             const active = isForEvents ? [isGrouped ? 'shop' : 'all'] : []
             const silent = fires && isGrouped ? ['worker'] : []
-            expect.soft(await firing(expression, isPromql, nowMs), expression).toEqual([...active, ...silent])
+            expect.soft(await firing(rule, nowMs), rule.expr).toEqual([...active, ...silent])
             const later = !fires ? [] : isGrouped ? ['shop', 'worker'] : ['all']
-            expect
-              .soft(await firing(expression, isPromql, nowMs + 15 * MINUTE_MS), `silence: ${expression}`)
-              .toEqual(later)
+            expect.soft(await firing(rule, nowMs + 15 * MINUTE_MS), `silence: ${rule.expr}`).toEqual(later)
           }
         }
       }
@@ -110,8 +114,8 @@ test('a chart of log counts becomes a rule for a silent service, and the form sh
   expect(await choice()).toBe('do not fire')
   await page.getByLabel('Comparison').selectOption('<')
   await page.getByLabel('Threshold').fill('1')
-  expect(await choice()).toBe('fire')
-  expect(await page.getByLabel('Summary').inputValue()).toMatch(/ is below 1$/)
+  await expect.poll(choice).toBe('fire')
+  await expect.poll(() => page.getByLabel('Summary').inputValue()).toMatch(/ is below 1$/)
   await page.getByLabel('Name', { exact: true }).fill('Silent')
   await button(page, 'Save').click()
   const alerts = async () => {

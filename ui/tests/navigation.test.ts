@@ -95,6 +95,7 @@ test('a view is saved, opened and deleted in its menu, and a dashboard fills the
   await page.getByText('There are no saved views yet.').waitFor()
 
   await page.keyboard.press('Escape')
+  await button(page, 'More actions').click()
   await button(page, 'Kiosk').click()
   await rail(page).waitFor({ state: 'detached' })
   expectNoErrors(page)

@@ -52,7 +52,19 @@ async function mailServer(): Promise<[number, string[]]> {
 
 test('a dashboard is printed whole, in its time zone, and a panel is saved as a picture', async () => {
   const server = await startServer()
-  await put(`${server.url}/trefoil/api/v1/documents/board/shop`, { title: 'Shop', timezone: 'utc', panels })
+  const table = {
+    type: 'table',
+    title: 'Folded',
+    gridPos: { x: 0, y: 201, w: 24, h: 3 },
+    maxDataPoints: 30,
+    targets: [{ expr: 'vector(1)' }],
+  }
+  const row = { type: 'row', collapsed: true, gridPos: { x: 0, y: 200, w: 24, h: 1 }, panels: [table] }
+  await put(`${server.url}/trefoil/api/v1/documents/board/shop`, {
+    title: 'Shop',
+    timezone: 'utc',
+    panels: [...panels, row],
+  })
   const page = await openPage(`${server.url}/ui/boards?board=shop`, { timezoneId: 'Asia/Tokyo' })
   await page.waitForURL(/tz=utc/)
   const first = page.getByRole('region', { name: 'Panel 0' })
@@ -66,11 +78,16 @@ test('a dashboard is printed whole, in its time zone, and a panel is saved as a 
   expect(sizeOf(await savedBytes(download))[0]).toBeGreaterThan(2000)
 
   await page.evaluate(() => {
-    window.print = () => void (document.body.dataset.printed = document.body.innerText)
+    window.print = () => {
+      const { scrollHeight = NaN, clientHeight = 0 } = document.querySelector('[aria-label=Folded] .scroller') ?? {}
+      document.body.dataset.printed = `${document.body.innerText} cut off: ${scrollHeight - clientHeight}`
+    }
   })
+  await page.getByRole('button', { name: 'More actions' }).click()
   await page.getByRole('button', { name: 'Print or PDF' }).click()
   const printed = await page.locator('body[data-printed]').getAttribute('data-printed')
   expect(printed).toMatch(/Panel 4\s+74/)
+  expect(printed).toMatch(/Folded[^]* cut off: 0$/)
   expect(printed).not.toContain('Traces')
   await page.getByRole('link', { name: 'Traces' }).waitFor()
   expectNoErrors(page)
@@ -173,4 +190,15 @@ test('with sign-in, each report shows what the token of its receiver may read', 
   expect(JSON.parse(await send('shop-editor', '/trefoil/api/v1/reports/teams', {}))).toMatchObject([
     { receiver: 'shop' },
   ])
+})
+
+test('the status names a report without a receiver before it is due', async () => {
+  const report = {
+    dashboard: 'shop',
+    receiver: 'nobody',
+    at: new Date(Date.now() - 3_600_000).toISOString().slice(11, 16),
+  }
+  const { url } = await startServer([`reports.chromium=${CHROMIUM}`, `reports.dashboards=${JSON.stringify([report])}`])
+  const status = async () => (await fetch(`${url}/cluster/status`)).text()
+  await expect.poll(status, { interval: 1000 }).toContain('the Alertmanager lacks its receiver')
 })

@@ -133,6 +133,7 @@ test('an editor creates dashboards, rules and silences in the team’s folder an
   await button(page, 'New dashboard').click()
   await page.getByLabel('Title').fill('Orders')
   await button(page, 'Save').click()
+  await button(page, 'More actions').click()
   await button(page, 'Versions').click()
   await page.getByText('by shop-editor').first().waitFor()
   await visit(page, 'dashboards')

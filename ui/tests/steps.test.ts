@@ -4,7 +4,8 @@ import { expect, test } from 'vitest'
 import { pushSystem, pushSystemSamples } from '../shop/otlp.ts'
 import { Random } from '../shop/random.ts'
 import type { SystemSample } from '../shop/system.ts'
-import { expectNoErrors, openPage, rangeBefore, startServer, thisMinute } from './harness.ts'
+import { expectNoErrors, openPage, pushText, rangeBefore, startServer, thisMinute } from './harness.ts'
+import { button } from './journey.ts'
 import { panelOf, saveDashboard, stat, statText } from './panels.ts'
 
 const [MINUTE_MS, HOUR_MS, DAY_MS] = [60_000, 3_600_000, 86_400_000]
@@ -87,5 +88,61 @@ test('every range shows the present value of a gauge, and a wide panel shows a s
   }
   await page.goto(`${url}/ui/metrics?q=brand_new&${rangeBefore(endMs, 168 * 60)}`)
   await page.getByRole('row', { name: / 7 7 7 7 / }).waitFor()
+  expectNoErrors(page)
+})
+
+test('a built-in dashboard shows an outage of two minutes and the same present values in every range', async () => {
+  const { url } = await startServer()
+  const endMs = thisMinute()
+  const times = every(15_000, endMs - HOUR_MS, endMs)
+  await pushSystemSamples(url, [
+    ...samples('redis_up', 'gauge', times, (ms) => Number(Math.abs(endMs - 33 * MINUTE_MS - ms) > MINUTE_MS)),
+    ...samples('redis_commands_processed_total', 'counter', times, (ms) => (7 * (ms - endMs + HOUR_MS)) / 1000),
+  ])
+  const page = await openPage('about:blank')
+  for (const hours of [1, 720]) {
+    await page.goto(`${url}/ui/dashboards?dashboard=integration-redis&${rangeBefore(endMs, hours * 60)}`)
+    expect([await statText(page, 'Status'), Number(await statText(page, 'Commands/s'))]).toEqual(['Up', 7])
+    for (const name of ['More: Reachable', 'Full view', 'Data and query']) await button(page, name).click()
+    const cells = page.getByRole('table', { name: 'Data of the panel' }).locator('td:last-child')
+    await cells.first().waitFor()
+    expect((await cells.allInnerTexts()).join(''), `${hours} h`).toMatch(/^1*0+1+$/)
+  }
+  await page.route(/min_over_time/, (route) => route.fulfill({ status: 422, body: 'too many samples' }))
+  await page.reload()
+  await panelOf(page, 'Reachable')
+    .getByTitle(/may skip peaks.*too many samples/)
+    .waitFor()
+  expectNoErrors(page)
+})
+
+test('a search, its chart and the API count the same lines over an hour and over a month', async () => {
+  const { url } = await startServer(['limits_config.reject_old_samples=false'])
+  const random = new Random(11)
+  // Summer time begins within the last hour. Lines share their times, which are often those of steps.
+  const endMs = Date.parse('2026-03-29T01:27Z')
+  const times = Array.from({ length: 90 }, () => endMs - random.int(1, 25) * 2 * MINUTE_MS).sort()
+  const texts = times.map((ms, at): [number, string] => [ms, `${random.int(0, 2) ? 'failed' : 'done'} ${at}`])
+  await pushText(url, { service_name: 'login' }, texts)
+  const expected = String(texts.filter(([, text]) => text.startsWith('failed')).length)
+  const search = '{service_name="login"} |= "failed"'
+  const datasource = { type: 'loki' }
+  const dashboard = await saveDashboard(url, [
+    stat('Chart', { datasource, expr: `sum(count_over_time(${search} [$__interval]))` }, 'sum'),
+    { type: 'logs', targets: [{ datasource, expr: search }] },
+  ])
+  const page = await openPage('about:blank', { timezoneId: 'Europe/Berlin' })
+  const listed = () => page.getByRole('grid', { name: 'Log lines' }).getAttribute('aria-rowcount')
+  for (const hours of [1, 720]) {
+    const params = new URLSearchParams({
+      query: `sum(count_over_time(${search} [${hours}h]))`,
+      time: `${endMs / 1000}`,
+    })
+    expect(await (await fetch(`${url}/loki/api/v1/query?${params}`)).text()).toContain(`,"${expected}"]`)
+    await page.goto(`${dashboard}&${rangeBefore(endMs, hours * 60)}`)
+    expect([await statText(page, 'Chart'), await listed()], `${hours} h`).toEqual([expected, expected])
+    await page.goto(`${url}/ui/logs?q=${encodeURIComponent(search)}&${rangeBefore(endMs, hours * 60)}`)
+    expect(await listed()).toBe(expected)
+  }
   expectNoErrors(page)
 })

@@ -181,6 +181,7 @@ test('logs, metrics, a trace and a service are pinned, opened and unpinned on a 
     'service?name=cart',
   ]) {
     await page.goto(`${url}/ui/${address}`)
+    if (address.startsWith('logs')) await button(page, 'More actions').click()
     await button(page, 'Pin…').click()
     await page.getByText(/keeps about [1-9]/).waitFor()
     await page.getByRole('textbox', { name: 'Note' }).fill(`outage in ${address.split('?')[0]}`)
@@ -202,6 +203,7 @@ test('logs, metrics, a trace and a service are pinned, opened and unpinned on a 
 
 test('without a budget, the page names the setting that enables pins', async () => {
   const page = await openPage(`${openShop().url}/ui/logs`)
+  await button(page, 'More actions').click()
   await button(page, 'Pin…').click()
   await page.getByRole('dialog').getByText('max_pinned_size_bytes').waitFor()
   expect(await button(page, 'Pin').count()).toBe(0)

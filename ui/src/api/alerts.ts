@@ -13,10 +13,32 @@ export interface ActiveAlert {
   generatorURL?: string
 }
 
+export interface Comparison {
+  operator: string
+  threshold: number
+}
+
+/** The expression of a rule as the server has split it. */
+export interface Condition {
+  /** The query for a chart: the rule without its threshold. */
+  values: string
+  language: 'promql' | 'logql'
+  /** Null if the rule has no single threshold. */
+  comparison: Comparison | null
+  /** The id of a unit in Grafana, or `lines`, `spans` or `/s`; empty if it is not evident. */
+  unit: string
+  /** Whether log lines or spans are read. */
+  readsRows: boolean
+  /** Null if only the text of the expression can say it. */
+  firesWithoutData: boolean | null
+}
+
 export interface Rule {
   type: 'alerting' | 'recording'
   name: string
   query: string
+  /** Absent for the alerts of other senders. */
+  condition?: Condition | null
   /** Seconds for which the condition must hold. */
   duration?: number
   labels?: Labels

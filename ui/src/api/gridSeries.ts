@@ -5,12 +5,10 @@ import { withIntervals, withRange } from '../language/promql'
 import { isTotal, withFixedEnds, withStepWindows } from '../language/windows'
 import { gridOf, runsOf, type Grid, type Run } from '../state/grid'
 import { fetchLogSeries, fetchLogValues } from './loki'
-import { fetchSteps, type MetricOptions } from './prometheus'
+import { fetchSteps, POINTS_MAX, type MetricOptions } from './prometheus'
 import { numberOf, withCounts, type Frame, type Labels, type MatrixEntry } from './series'
 import { fetchSpanSeries, fetchSpanValues } from './tempo'
 
-/** The server rejects queries with more than 11,000 points. */
-const POINTS_MAX = 10_000
 /** Most steps of a TraceQL query that get a request each. */
 const SINGLE_STEPS_MAX = 100
 
@@ -82,7 +80,7 @@ const readSpans: RunReader = async (query, run, windowMs, grid, options) => {
 const READERS: Record<Language, RunReader> = { promql: readMetrics, logql: readLogs, traceql: readSpans }
 
 /** The grid, or that of UTC if a TraceQL query would need too many requests. */
-function feasibleGrid(language: Language, grid: Grid): Grid {
+export function feasibleGrid(language: Language, grid: Grid): Grid {
   const singles = grid.steps.filter(({ endMs }) => endMs % grid.stepMs !== 0)
   return language === 'traceql' && singles.length > SINGLE_STEPS_MAX
     ? gridOf(grid.range, grid.stepMs / 1000, 'UTC')
@@ -90,7 +88,7 @@ function feasibleGrid(language: Language, grid: Grid): Grid {
 }
 
 /** Joins the parts of each series, which come in the order of their times. */
-function joined(parts: MatrixEntry[]): MatrixEntry[] {
+export function joined(parts: MatrixEntry[]): MatrixEntry[] {
   const byLabels = new Map<string, MatrixEntry>()
   for (const { metric, values = [], histograms } of parts) {
     if (values.length === 0 && !histograms) continue
@@ -105,17 +103,18 @@ function joined(parts: MatrixEntry[]): MatrixEntry[] {
 /** The points of a query. A total covers exactly its step, and any other value has the same window at every step. */
 export async function fetchOnGrid(
   language: Language,
-  query: string,
+  query: string | ((stepMs: number) => string),
   wanted: Grid,
   { hasWholeEnd = false, isStepNamed = false, onwindows, ...options }: GridOptions = {},
 ): Promise<MatrixEntry[]> {
   const grid = feasibleGrid(language, wanted)
   const runs = runsOf(grid)
   const main = runs.find(({ lengthMs }) => lengthMs === grid.stepMs) ?? runs[0]
-  const flexible = isStepNamed ? withStepWindows(query, language, grid.stepMs / 1000) : query
   const read = (run: Run) => {
+    const own = typeof query === 'string' ? query : query(run.lengthMs)
+    const flexible = isStepNamed ? withStepWindows(own, language, grid.stepMs / 1000) : own
     const isOdd = run.lengthMs !== grid.stepMs && !(hasWholeEnd && run === runs.at(-1))
-    const [text, windowMs] = isOdd && isTotal(flexible, language) ? [flexible, run.lengthMs] : [query, grid.stepMs]
+    const [text, windowMs] = isOdd && isTotal(flexible, language) ? [flexible, run.lengthMs] : [own, grid.stepMs]
     return READERS[language](text, run, windowMs, grid, { ...options, ...(run === main && { onwindows }) })
   }
   return joined((await Promise.all(runs.map(read))).flat())

@@ -9,6 +9,8 @@ import { frameOf, numberOf, type Frame, type Histogram, type Labels, type Matrix
 const API = 'prometheus/api/v1/'
 /** `$__range` in a rule, which has no time range. */
 const RULE_RANGE_S = 300
+/** The server rejects queries with more than 11,000 points. */
+export const POINTS_MAX = 10_000
 
 interface Answer<T> {
   data: T
@@ -68,8 +70,11 @@ export async function expandRateInterval(
   signal?: AbortSignal,
 ): Promise<string> {
   if (!/\$\{?__/.test(query)) return query
+  const { startMs, endMs } = range
+  // The server limits the points of a query even if it evaluates none.
+  const end = { startMs: Math.max(startMs, endMs - POINTS_MAX * (stepS ?? 0) * 1000), endMs }
   const [path, params] = stepS
-    ? ['query_range', stepParams(query, range, stepS)]
+    ? ['query_range', stepParams(withRange(query, (endMs - startMs) / 1000), end, stepS)]
     : ['query', { query: withRange(query, RULE_RANGE_S), time: range.endMs / 1000 }]
   const { windows } = await evaluate<{ windows: Windows | null }>(path, { ...params, dry_run: 'true' }, { signal })
   return (windows?.query ?? params.query).replaceAll(`[${RULE_RANGE_S}s]`, '[5m]')

@@ -88,9 +88,12 @@
       {/if}
     {/each}
     {#if data.notes.length > 0}
-      <ul class="dim" aria-label="Notes">
-        {#each data.notes as note, at (at)}<li><b>Note:</b> {note}</li>{/each}
-      </ul>
+      <details class="dim">
+        <summary>Notes on what the diagnosis could not cover ({data.notes.length})</summary>
+        <ul aria-label="Notes">
+          {#each data.notes as note, at (at)}<li>{note}</li>{/each}
+        </ul>
+      </details>
     {/if}
   {/if}
 </div>

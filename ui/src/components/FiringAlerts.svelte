@@ -8,8 +8,8 @@
   import { agoText } from '../state/time'
   import { rulesOf, unsilenced, withPostedAlerts } from '../api/alertRules'
 
-  /** With `service`, only the alerts whose labels name it. */
-  let { service = '' }: { service?: string } = $props()
+  /** With `service`, only the alerts whose labels name it. With `names`, only those of these rules. */
+  let { service = '', names }: { service?: string; names?: string[] } = $props()
 
   const SHOWN_MAX = 6
   const SERVICE_LABELS = ['service_name', 'service', 'app', 'job']
@@ -19,11 +19,13 @@
   const silences = ask((signal) => (void route.nowMs, fetchSilences(signal).catch((): Silence[] => [])))
   const managed = ask((signal) => (void route.nowMs, fetchManagedAlerts(signal).catch((): ManagedAlert[] => [])))
   const firing = $derived(
-    withPostedAlerts(rulesOf(groups.data ?? []), managed.data ?? []).flatMap(({ rule, key, group }) => {
+    withPostedAlerts(rulesOf(groups.data ?? []), managed.data ?? []).flatMap(({ rule, key }) => {
       const alerts = unsilenced(rule, silences.data ?? [], 'firing').filter(
         ({ labels }) => !service || SERVICE_LABELS.some((name) => labels[name]?.split('/').at(-1) === service),
       )
-      return alerts[0] ? [{ rule, key, group, count: alerts.length, alert: alerts[0] }] : []
+      return alerts[0] && (!names || names.includes(rule.name))
+        ? [{ rule, key, count: alerts.length, alert: alerts[0] }]
+        : []
     }),
   )
   const count = $derived(firing.reduce((sum, one) => sum + one.count, 0))
@@ -34,17 +36,12 @@
 {:else if silences.data && count > 0}
   <div class="firing" role="status">
     <strong>{count} {count === 1 ? 'alert is firing' : 'alerts are firing'}</strong>
-    {#each firing.slice(0, SHOWN_MAX) as { rule, key, group, count, alert } (key)}
+    {#each firing.slice(0, SHOWN_MAX) as { rule, key, count, alert } (key)}
       <span class="row wrap one">
         <a href={href('alerts', { alert: key })}>{rule.name || 'Unnamed'}{count > 1 ? ` (${count})` : ''}</a>
         {#if alert.value}
           {#await loadPart(() => import('../pages/alerts/AlertValue.svelte')) then part}
-            {#if part}<part.default
-                query={rule.query}
-                {alert}
-                prefersPromql={group?.source === 'prometheus'}
-                readsRows={false}
-              />{/if}
+            {#if part}<part.default {rule} {alert} readsRows={false} />{/if}
           {/await}
         {/if}
         {#if alert.activeAt}<span class="dim">{agoText(Date.parse(alert.activeAt), route.nowMs)}</span>{/if}

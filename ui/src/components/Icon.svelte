@@ -26,7 +26,7 @@
     auto: 'M10 3a7 7 0 1 1 0 14 7 7 0 0 1 0-14M10 3v14M10 5.5h3.5M10 8.5h6M10 11.5h6M10 14.5h3.5',
     play: 'M6 4l10 6-10 6z',
     pause: 'M6.5 4v12M13.5 4v12',
-    more: 'M5 10v0M10 10v0M15 10v0',
+    more: 'M4 9.6h.8v.8H4zM9.6 9.6h.8v.8h-.8zM15.2 9.6h.8v.8h-.8z',
     plus: 'M10 4v12M4 10h12',
     columns: 'M3 4h14v12H3zM7.7 4v12M12.300 4v12',
     copy: 'M7 7h9v9H7zM13 7V4H4v9h3',

@@ -38,7 +38,8 @@
   }
 
   function onkeydown(event: KeyboardEvent): void {
-    if (event.key !== 'Escape' || !isOpen) return
+    // A dialog that was opened from the menu closes first.
+    if (event.key !== 'Escape' || !isOpen || root.querySelector('dialog')) return
     event.stopPropagation()
     event.preventDefault()
     close()

@@ -186,6 +186,9 @@
 </div>
 
 <style>
+  .number {
+    white-space: nowrap;
+  }
   .view {
     display: grid;
     grid-template-rows: minmax(180px, 1fr) minmax(96px, 38%);

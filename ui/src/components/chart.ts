@@ -332,7 +332,8 @@ function axes(host: HTMLElement, options: ChartOptions): uPlot.Axis[] {
 
 function valueRange(options: ChartOptions): uPlot.Scale.Range {
   return (_plot, low, high) => {
-    if (low === null || high === null || (low === 0 && high === 0)) return [options.min ?? 0, options.max ?? 1]
+    if (low === null || high === null || (low === 0 && high === 0 && !options.softMax))
+      return [options.min ?? 0, options.max ?? 1]
     const { softMin = Infinity, softMax = -Infinity } = options
     const all = [softMin, softMax, ...(options.thresholds ?? []).map((one) => one.value)].filter(Number.isFinite)
     const [least, most] = [Math.min(low, ...all), Math.max(high, ...all)]
@@ -341,6 +342,20 @@ function valueRange(options: ChartOptions): uPlot.Scale.Range {
     const start = options.min ?? (least >= 0 && least < most * 0.6 ? 0 : least - space)
     return [start, options.max ?? (most === start ? start + 1 : most + space)]
   }
+}
+
+/** Reports the point that is nearest to a click. uPlot swallows the click that ends a drag. */
+function pick(plot: uPlot, event: MouseEvent, options: ChartOptions, values: (number | null)[][]): void {
+  const { left, top } = plot.over.getBoundingClientRect()
+  const at = plot.posToIdx(event.clientX - left)
+  const distances = options.series.map((one, position) => {
+    if ((one.values[at] ?? null) === null) return Infinity
+    const below = event.clientY - top - plot.valToPos(values[position]?.[at] ?? 0, one.format ? 'right' : 'y')
+    // The area of a stacked series lies below its line.
+    return Math.abs(below) + (options.stacked && below < 0 ? plot.height : 0)
+  })
+  const least = Math.min(...distances)
+  if (Number.isFinite(least)) options.onpick?.(distances.indexOf(least), (options.times[at] ?? 0) * 1000)
 }
 
 export interface ChartHandle {
@@ -405,6 +420,7 @@ export function createChart(host: HTMLElement, range: TimeRange, options: ChartO
     [options.times, ...order.map((at) => values[at] ?? [])] as uPlot.AlignedData,
     host,
   )
+  plot.over.addEventListener('click', (event) => pick(plot, event, options, values))
   const observer = new ResizeObserver(() => {
     const next = size()
     if (next.width !== plot.width || next.height !== plot.height) plot.setSize(next)

@@ -62,6 +62,8 @@ export interface ChartOptions {
   onmark?: ((mark: ChartMark) => void) | undefined
   events?: ChartEvent[] | undefined
   onselect?: ((range: TimeRange) => void) | undefined
+  /** Called for a click, with the position of the nearest series and the time of its point. */
+  onpick?: ((series: number, ms: number) => void) | undefined
   onzoomout?: (() => void) | undefined
 }
 

@@ -1,6 +1,6 @@
 // Edits of LogQL queries by clicks: each returns the new text of the query.
 
-import { alternatives, escapedRegex, quoted, tokenize, unquoted, type Token } from './tokens'
+import { alternatives, closingAt, escapedRegex, quoted, tokenize, unquoted, type Token } from './tokens'
 
 export interface Filter {
   name: string
@@ -95,6 +95,23 @@ export function selectorOf(text: string): string {
   const open = tokens.findIndex((token) => token.text === '{')
   const close = tokens.findIndex((token, at) => at > open && token.text === '}')
   return open >= 0 && close > open ? text.slice(tokens[open]?.from, tokens[close]?.to) : ''
+}
+
+/** The lines that a metric query or a table reads first. */
+export function linesOf(text: string): string {
+  const tokens = tokenize(text)
+  const open = tokens.findIndex((token) => token.text === '{')
+  const parts: string[] = []
+  for (let at = open; at < tokens.length; at += 1) {
+    const [word, next] = [tokens[at]?.text ?? '', tokens[at + 1]?.text]
+    if (word === ')' || (word === '|' && (next === 'unwrap' || next === 'stats'))) break
+    const from = tokens[at - 1]?.to
+    if ('([{'.includes(word)) at = closingAt(tokens, at)
+    // The window may stand before the stages or after them.
+    if (word !== '[') parts.push(text.slice(from, tokens[at]?.to))
+    else if (tokens[at + 1]?.text === 'offset') at += 2
+  }
+  return withoutResultStages(parts.join('').trim()).replace(DROP_ERRORS, '')
 }
 
 /** Whether the text is words to search for instead of a query. */

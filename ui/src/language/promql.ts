@@ -2,7 +2,7 @@
 
 import { emptyModel, type Aggregation } from './builder/model'
 import { writePromql } from './builder/promql'
-import { tokenize } from './tokens'
+import { closingAt, splitAt, tokenize } from './tokens'
 
 export type MetricKind = 'counter' | 'gauge' | 'histogram' | 'summary' | 'unknown'
 
@@ -22,22 +22,29 @@ export const fittingAggregation = (kind: MetricKind): Aggregation =>
 export const queryFor = (metric: string, kind: MetricKind): string =>
   writePromql({ ...emptyModel('promql'), metric, aggregation: fittingAggregation(kind) })
 
-/** Adds a label to the grouping of the outermost sum, or takes it away. */
+const MERGING = new Set(['sum', 'avg', 'min', 'max', 'count', 'group', 'stddev', 'stdvar'])
+
+/** Adds a label to the grouping of each aggregation, so that both sides of a ratio have it. If all have it, it is taken away. */
 export function withGrouping(text: string, label: string): string {
-  const by = /\bby\s*\(([^)]*)\)/.exec(text)
-  if (by) {
-    const names = (by[1] ?? '')
-      .split(',')
-      .map((name) => name.trim())
-      .filter(Boolean)
-    const next = names.includes(label) ? names.filter((name) => name !== label) : [...names, label]
-    const grouping = next.length > 0 ? `by (${next.join(', ')})` : ''
-    return (text.slice(0, by.index) + grouping + text.slice(by.index + by[0].length)).replace(/(\w) +\(/, '$1 (')
-  }
-  const aggregation = /\b(sum|avg|min|max|count|group|stddev|stdvar)\s*\(/.exec(text)
-  if (!aggregation) return `sum by (${label}) (${text})`
-  const at = aggregation.index + (aggregation[1]?.length ?? 0)
-  return `${text.slice(0, at)} by (${label}) ${text.slice(at).trimStart()}`
+  const tokens = tokenize(text)
+  const groupings = tokens.flatMap(({ text: name, to }, at) => {
+    const next = tokens[at + 1]?.text
+    if (!MERGING.has(name) || (next !== '(' && next !== 'by')) return []
+    const by = next === 'by' ? at + 1 : closingAt(tokens, at + 1) + 1
+    if (tokens[by]?.text === 'without') return []
+    if (tokens[by]?.text !== 'by') return [{ from: to, to: tokens[at + 1]?.from, names: [], gap: ' ' }]
+    const close = tokens[closingAt(tokens, by + 1)]
+    const names = splitAt(text.slice(tokens[by + 1]?.to, close?.from), ',')
+    return [{ from: tokens[by - 1]?.to ?? 0, to: close?.to, names, gap: '' }]
+  })
+  if (groupings.length === 0) return `sum by (${label}) (${text})`
+  const removes = groupings.every(({ names }) => names.some((name) => name === label))
+  return groupings
+    .sort((a, b) => b.from - a.from)
+    .reduce((rest, { from, to = text.length, names, gap }) => {
+      const next = removes ? names.filter((name) => name !== label) : [...new Set([...names, label])]
+      return rest.slice(0, from) + (next.length > 0 ? ` by (${next.join(', ')})` : '') + gap + rest.slice(to)
+    }, text)
 }
 
 const GROUPINGS = new Set(['by', 'without', 'on', 'ignoring', 'group_left', 'group_right'])
@@ -84,6 +91,9 @@ export function firstSelector(text: string): string {
   const matchers = tokens.slice(open + 5, close).map((token) => (token.text === ',' ? ', ' : token.text))
   return matchers.length > 0 ? `${name}{${matchers.join('')}}` : name
 }
+
+/** The name before the first selector; empty if there is none. */
+export const firstMetric = (text: string): string => firstSelector(text).split('{')[0] ?? ''
 
 const LOG_PARSER = /^(json|logfmt|pattern|regexp|unpack)$/
 
@@ -136,20 +146,18 @@ const PEAK_POINTS_MAX = 40
 /** Seconds between the evaluations from which `peakQuery` takes the highest. */
 export const peakResolutionS = (stepS: number): number => Math.max(SCRAPE_S, Math.ceil(stepS / PEAK_POINTS_MAX))
 
-/** Makes a query give the highest value within each step. Its windows must be those of `peakResolutionS`: longer ones flatten peaks. */
-export function peakQuery(text: string, stepS: number): string {
+/** Makes a query give the extreme value within each step. Its windows must suit the resolution: longer ones flatten peaks. */
+export function peakQuery(text: string, stepS: number, kind = 'max', resolutionS = peakResolutionS(stepS)): string {
   // The line break ends a comment.
-  return `max_over_time((${text}\n)[${stepS}s:${peakResolutionS(stepS)}s])`
+  return `${kind}_over_time((${text}\n)[${stepS}s:${resolutionS}s])`
 }
 
 /** Unit of a query's values, as far as names of metrics tell it. */
 export function unitOf(text: string): string | undefined {
-  const groupings = /\b(by|without|on|ignoring|group_left|group_right)\s*\([^)]*\)|\{[^}]*\}/g
-  const names = tokenize(text.replace(groupings, '')).flatMap((token) => (token.type === 'word' ? [token.text] : []))
-  const metric =
-    names.find((name) => name.includes('_') && !/_over_time$|^(histogram|label|count|day)_/.test(name)) ?? ''
-  if (/\/(?!\*)/.test(text.replace(/"[^"]*"/g, ''))) return undefined
-  const isRate = /\b(rate|irate|deriv)\s*\(/.test(text) && !/histogram_quantile/.test(text)
+  const words = new Set(tokenize(text).map((token) => token.text))
+  if (words.has('/')) return undefined
+  const metric = firstMetric(text)
+  const isRate = ['rate', 'irate', 'deriv'].some((name) => words.has(name)) && !words.has('histogram_quantile')
   const plain = metric.replace(/_(total|bucket|sum|count)$/, '')
   if (/_count$/.test(metric) || (isRate && /_bucket$/.test(metric))) return isRate ? 'reqps' : undefined
   if (/_seconds$/.test(plain)) return isRate ? undefined : 's'

@@ -20,7 +20,7 @@ const TABLE: Names[] = [
   {
     logs: ['host', 'instance'],
     traces: ['resource.host.name', 'resource.service.instance.id'],
-    metrics: ['instance', 'host'],
+    metrics: ['instance', 'host', 'host_name'],
   },
 ]
 
@@ -32,7 +32,7 @@ interface Equality {
 }
 
 /** Fields that a query compares for equality. */
-function equalities(signal: SignalName, query: string): Equality[] {
+export function equalities(signal: SignalName, query: string): Equality[] {
   if (signal === 'logs') {
     return (parseLogQuery(query)?.matchers ?? []).flatMap(({ name, op, value }) =>
       op === '=' ? [{ name, value }] : [],
@@ -45,6 +45,12 @@ function equalities(signal: SignalName, query: string): Equality[] {
       ? [{ name: token.text, value: unquoted(value.text) }]
       : []
   })
+}
+
+/** The names that a field may have in another signal. Logs and metrics of one collector often share their labels. */
+export function counterparts(from: SignalName, name: string, to: SignalName): string[] {
+  const known = TABLE.find((row) => row[from].includes(name))?.[to] ?? []
+  return to === 'logs' ? [...new Set([name, ...known])] : known
 }
 
 /** Query of another signal for the same service, pod …; empty when the query names none. */

@@ -1,7 +1,6 @@
 // Edits of TraceQL queries by clicks.
 
-import { withoutJoins } from './joins'
-import { escapedRegex, tokenize } from './tokens'
+import { closingAt, escapedRegex, splitAt, tokenize } from './tokens'
 
 const KEYWORDS = new Set([
   'error',
@@ -33,25 +32,40 @@ export function withCondition(text: string, condition: string): string {
   const close = tokens.find((token) => token.text === '}')
   if (!open || !close) return source
   const inner = source.slice(open.to, close.from).trim()
-  const parts = inner === '' ? [] : inner.split(/\s*&&\s*/)
-  const rest = parts.filter((part) => part !== condition)
   // Alternatives need parentheses before something is added to them.
-  const kept = rest.length === 1 && rest[0]?.includes('||') ? [`(${rest[0]})`] : rest
-  const all = rest.length === parts.length ? [...kept, condition] : rest
+  const parts = splitAt(inner, '||').length > 1 ? [`(${inner})`] : splitAt(inner, '&&')
+  const rest = parts.filter((part) => part !== condition && part !== `(${condition})`)
+  const all = rest.length === parts.length ? [...rest, condition] : rest
   return `${source.slice(0, open.to)} ${all.join(' && ')}${all.length > 0 ? ' ' : ''}${source.slice(close.from)}`
 }
 
 /** The spans of a query whether they failed or not. */
-export const withoutStatus = (text: string): string =>
-  text
-    .replace(/\s*&&\s*status\s*!?=\s*(error|ok|unset)\b/g, '')
-    .replace(/\bstatus\s*!?=\s*(error|ok|unset)\s*(&&\s*|(?=\}))/g, '')
-
-/** The braces and what stands between them: the spans of a query without its pipeline. */
-export function spansetOf(text: string): string {
-  const pipe = tokenize(text).find((token) => token.text === '|')
-  return (pipe ? text.slice(0, pipe.from) : text).trim() || '{ }'
+export function withoutStatus(text: string): string {
+  const tokens = tokenize(text)
+  return tokens.reduceRight((rest, open, at) => {
+    if (open.text !== '{') return rest
+    const end = tokens[closingAt(tokens, at)]?.from ?? text.length
+    const parts = splitAt(text.slice(open.to, end), '&&')
+    const kept = parts.filter((part) => tokenize(part).length !== 3 || tokenize(part)[0]?.text !== 'status')
+    if (kept.length === parts.length) return rest
+    return [rest.slice(0, open.to), kept.join(' && '), rest.slice(end)].filter(Boolean).join(' ')
+  }, text)
 }
+
+/** The spans of a query without its pipeline. Of arithmetic over several queries, they are those of the first. */
+export function spansetOf(text: string): string {
+  const tokens = tokenize(text)
+  const pipe = tokens.findIndex((token) => token.text === '|')
+  const open = tokens.findLast((token, at) => at < pipe && token.text === '(' && closingAt(tokens, at) > pipe)
+  return text.slice(open?.to, tokens[pipe]?.from).trim() || '{ }'
+}
+
+/** Whether the text is a TraceQL metrics query, such as `{ status = error } | rate()`. */
+export const isSpanMetric = (text: string): boolean =>
+  tokenize(text).some(
+    ({ text: name }, at, all) =>
+      all[at - 1]?.text === '|' && (name === 'rate' || name.endsWith('_over_time')) && all[at + 1]?.text === '(',
+  )
 
 const NAME_FIELDS = ['resource.service.name', 'name']
 const EXCEPTION_FIELDS = ['type', 'message', 'stacktrace'].map((part) => `event.exception.${part}`)
@@ -83,7 +97,7 @@ export function serviceSelector(text: string): string {
   const tokens = tokenize(spansetOf(text))
   const texts = tokens.filter((token) => token.type !== 'query').map((token) => token.text)
   if (texts.filter((one) => one === '{').length > 1 || texts.some((one) => one === '||' || one === '!')) return ''
-  const [, service] =
-    /(?:resource|[\s{(&])\.service\.name\s*=\s*("(?:[^"\\]|\\.)*")/.exec(withoutJoins(spansetOf(text))) ?? []
+  const isService = (name = '') => name === 'resource.service.name' || name === '.service.name'
+  const service = texts.find((one, at) => isService(texts[at - 2]) && texts[at - 1] === '=' && one.startsWith('"'))
   return service ? `{service_name=${service}}` : ''
 }

@@ -2,6 +2,7 @@
 
 import { parseDuration, type TimeRange } from '../state/time'
 import type { Language } from './joins'
+import { withIntervals } from './promql'
 import { tokenize, type Token } from './tokens'
 
 /** Functions whose value grows with the length of their window. */
@@ -41,3 +42,14 @@ export const withFixedEnds = (query: string, { startMs, endMs }: TimeRange): str
     const name = tokens[at - 1]?.text === '@' && tokens[at + 2]?.text === ')' && tokens[at]?.text
     return (name === 'start' || name === 'end') && [String((name === 'start' ? startMs : endMs) / 1000), 3]
   })
+
+/** Time over which a new rule counts or averages. */
+export const RULE_WINDOW_S = 300
+
+/** A rule has no time range, so `$__rate_interval` and its like become a fixed window. */
+export const withFixedWindow = (text: string): string =>
+  withIntervals(
+    text.replace(/\[\$\{?__(rate_interval|interval|auto|range)\}?\]/g, '[5m]'),
+    RULE_WINDOW_S,
+    RULE_WINDOW_S,
+  )

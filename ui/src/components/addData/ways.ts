@@ -90,6 +90,28 @@ const files = (target: Target): Step[] => [
   },
 ]
 
+const exporters = (target: Target): Step[] => [
+  {
+    title: 'List the exporters',
+    text: 'Save this as agent.yaml, with a job for each Prometheus exporter or application that serves /metrics. The exporters of Redis (port 9121), PostgreSQL (9187), MySQL (9104) and nginx (9113) get a dashboard and alerts.',
+    code: lines(
+      'prometheus:',
+      '  global: {scrape_interval: 15s}',
+      '  scrape_configs:',
+      '    - job_name: redis',
+      '      static_configs: [{targets: ["127.0.0.1:9121"]}]',
+    ),
+  },
+  {
+    title: 'Scrape them with the agent',
+    text: 'With a file, the agent collects only what the file names. It can run beside the agent of the host, because this command gives it its own port and directory.',
+    code: continued(
+      `trefoil agent ${options('--server', target)} -config.file=agent.yaml`,
+      '--data exporters-data --set server.http_listen_port=9081',
+    ),
+  },
+]
+
 const docker = (target: Target): Step[] => [
   buildImage(target, 'Run this in a checkout of Trefoil, or use the image of your release in the next step.'),
   {
@@ -191,6 +213,7 @@ const collectors = (target: Target): Step[] => [
 export const WAYS: [Way, ...Way[]] = [
   { name: 'host', title: 'Host', steps: host },
   { name: 'files', title: 'Log files', steps: files },
+  { name: 'exporters', title: 'Exporters', steps: exporters },
   { name: 'docker', title: 'Docker', steps: docker },
   { name: 'kubernetes', title: 'Kubernetes', steps: kubernetes },
   { name: 'sdks', title: 'SDKs', steps: sdks },

@@ -27,6 +27,8 @@ export interface FieldEntry extends Entry {
   parser?: string | undefined
   /** Undefined where the type is not known. */
   isNumeric?: boolean
+  /** The function that makes a number of a value such as `52ms` or `3KB`. */
+  conversion?: string
 }
 
 /** The variables of a dashboard. */
@@ -81,7 +83,8 @@ async function logFieldEntries(selector: string, parser: string, signal: AbortSi
         detail: parser ?? origin,
         origin,
         parser,
-        isNumeric: type === 'int' || type === 'float',
+        isNumeric: ['int', 'float', 'duration', 'bytes'].includes(type),
+        ...((type === 'duration' || type === 'bytes') && { conversion: type }),
       }))
   )
 }

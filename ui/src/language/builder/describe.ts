@@ -1,16 +1,18 @@
 // Says in words what a query shows, and how a panel should show it.
 
-import { isSpanMetric } from '../alertQuery'
 import type { Language } from '../joins'
 import { isMetricQuery, isTableQuery, selectorOf } from '../logql'
-import { unitOf } from '../promql'
-import { alternatives, tokenize } from '../tokens'
-import { spansetOf } from '../traceql'
+import { firstMetric, unitOf } from '../promql'
+import { alternatives } from '../tokens'
+import { isSpanMetric, spansetOf } from '../traceql'
 import { familyOf } from './choices'
+import { LETTERS, readFormula, type Formula } from './formula'
 import {
+  canGroup,
   emptyModel,
   isQuantile,
   needsMeasured,
+  SERVICE,
   type Aggregation,
   type Filter,
   type Operator,
@@ -43,7 +45,6 @@ const STATISTIC_WORDS: Partial<Record<Aggregation, string>> = {
   min: 'minimum',
   max: 'maximum',
 }
-const SERVICE = /^(service_name|service|job|app|(resource)?\.service\.name)$/
 const LEVEL = /^(detected_level|level|severity_text)$/
 const DURATION = /^(duration|traceDuration|(span|trace):duration)$/
 const TITLE_CHARS_MAX = 120
@@ -54,6 +55,7 @@ export const operatorWords = ({ origin, operator }: Pick<Filter, 'origin' | 'ope
 /** `span.http.route` and `http_route` become `route`. */
 const fieldWords = (name: string) =>
   name
+    .replace(/^(?:duration|bytes)\((.*)\)$/, '$1')
     .replace(/^(span|resource)?\./, '')
     .replace(/[._"]+/g, ' ')
     .replace(/^(http( request| response)?|k8s|detected) (?=.)| name$/g, '')
@@ -125,7 +127,11 @@ function titleOf(model: QueryModel, [used, subject]: [Filter[], string]): string
     ...others.map((filter) => filterWords(filter, language)),
     groupBy.length > 0 && `by ${groupBy.map(fieldWords).join(' and ')}`,
   ]
-  const characters = [...title.filter(Boolean).join(' ').replace(/\s+/g, ' ')]
+  return shortened(title.filter(Boolean).join(' '))
+}
+
+function shortened(title: string): string {
+  const characters = [...title.replace(/\s+/g, ' ')]
   return characters.slice(0, TITLE_CHARS_MAX).join('') + (characters.length > TITLE_CHARS_MAX ? '…' : '')
 }
 
@@ -134,6 +140,7 @@ function unitFor(model: QueryModel, text: string, subject: string): string | und
   if (/requests per second$/.test(subject)) return 'reqps'
   // A table of traces has their durations in milliseconds.
   if (language === 'traceql') return aggregation === 'none' ? 'ms' : DURATION.test(measured) ? 's' : undefined
+  if (measured.endsWith(')')) return measured.startsWith('bytes') ? 'bytes' : 's'
   if (language === 'logql') return /_ms$/.test(measured) ? 'ms' : unitOf(measured)
   if (aggregation === 'count') return undefined
   if (aggregation === 'observationRate') return 'reqps'
@@ -154,15 +161,34 @@ function describeUnread(text: string, language: Language): Description {
     if (isMetricQuery(text)) return { ...plain, title: titled(selectorOf(text), 'log metrics') }
     return { ...plain, title: titled(selectorOf(text), 'logs'), panelType: 'logs' }
   }
-  const outsideLabels = text.replace(/\b(by|without|on|ignoring|group_\w+)\s*\([^)]*\)|\{[^}]*\}|\[[^\]]*\]/g, ' ')
-  const metric = tokenize(outsideLabels).find(
-    ({ type }, at, all) => type === 'word' && !all[at + 1]?.text.startsWith('('),
-  )
-  return { ...plain, title: titled('', metricWords(metric?.text ?? 'metrics')), unit: unitOf(text) }
+  return { ...plain, title: titled('', metricWords(firstMetric(text) || 'metrics')), unit: unitOf(text) }
+}
+
+function describeFormula({ operands, arithmetic }: Formula, language: Language): Description {
+  const all = operands.map((text) => describeQuery(text, language))
+  const [part = emptyModel(language), whole] = operands.map((text) => readQuery(text, language))
+  const unit = all.every((one) => one.unit === all[0]?.unit) ? all[0]?.unit : undefined
+  const described = (title: string, own: string | undefined): Description => {
+    const legend = canGroup(part) && part.groupBy.length === 0 ? title : all[0]?.legend
+    return { title, unit: own, panelType: 'timeseries', legend }
+  }
+  const isAlike = (['metric', 'aggregation', 'measured'] as const).every((key) => part[key] === whole?.[key])
+  if (arithmetic === 'A / B' && isAlike) {
+    const [used, subject] = subjectOf(part)
+    return described(
+      titleOf(part, [used, `share of ${subject.replace(/^number of | per second$/, '')}`]),
+      'percentunit',
+    )
+  }
+  const title = [...arithmetic].map((sign) => all[LETTERS.indexOf(sign)]?.title ?? sign).join('')
+  if (arithmetic === 'A / B') return described(shortened(title), unit && 'percentunit')
+  return described(shortened(title), /[*/]/.test(arithmetic) ? undefined : unit)
 }
 
 export function describeQuery(text: string, language: Language): Description {
   const model = readQuery(text, language)
+  const formula = model ? undefined : readFormula(text, language)
+  if (formula) return describeFormula(formula, language)
   if (!model) return describeUnread(text, language)
   const { aggregation, groupBy } = model
   const subject = subjectOf(model)

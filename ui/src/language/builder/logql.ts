@@ -124,7 +124,8 @@ export function readLogql(text: string): QueryModel | undefined {
   function numbers() {
     const lines = readLines(reader)
     reader.expect(/\|\s*unwrap\b/)
-    const measured = name()
+    const conversion = reader.take(/(?:duration|bytes)(?=\()/)
+    const measured = conversion ? `${conversion}(${reader.call('', name)})` : name()
     reader.take(/\|\s*__error__\s*=\s*""/)
     return { ...lines, measured, window: reader.window() }
   }

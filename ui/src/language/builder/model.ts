@@ -22,6 +22,9 @@ export interface Filter extends Field {
   values: string[]
 }
 
+/** Names of the fields that hold the service. */
+export const SERVICE = /^(service_name|service|job|app|(resource)?\.service\.name)$/
+
 export const QUANTILES = { p50: 0.5, p90: 0.9, p95: 0.95, p99: 0.99 } as const
 export type Quantile = keyof typeof QUANTILES
 export const STATISTICS = ['sum', 'avg', 'min', 'max'] as const
@@ -50,7 +53,7 @@ export interface QueryModel {
   /** Only LogQL: `json`, `logfmt`, or empty. */
   parser: string
   aggregation: Aggregation
-  /** The numeric field of logs or spans that a statistic or quantile is taken of. */
+  /** The numeric field of logs or spans that a statistic or quantile is taken of. In LogQL it may have a conversion: `bytes(size)`. */
   measured: string
   groupBy: string[]
   /** What stands in the brackets of a range, such as `5m`. */

@@ -1,34 +1,31 @@
 <!-- The value of an alert beside its threshold, with a small chart of the last hour. -->
 <script lang="ts">
-  import type { ActiveAlert } from '../../api/alerts'
+  import type { ActiveAlert, Rule } from '../../api/alerts'
   import { NEW_ERRORS } from '../../api/errors'
   import { fetchLogSeries } from '../../api/loki'
   import { fetchSeries } from '../../api/prometheus'
   import { query as ask } from '../../api/query.svelte'
-  import { isSpanMetric } from '../../language/alertQuery'
   import { route } from '../../state/route.svelte'
   import { HOUR_MS } from './lengths'
-  import { conditionOf, isOverLogs } from './rule'
-  import { COMPARISONS, valueFormat } from './value'
+  import { COMPARISONS, formatOfRule } from './value'
 
   interface Props {
-    query: string
+    rule: Rule
     alert: ActiveAlert
-    prefersPromql: boolean
     /** Whether the chart may read an hour of log lines or spans, which would delay the other queries of a busy page. */
     readsRows?: boolean
   }
-  let { query, alert, prefersPromql, readsRows = true }: Props = $props()
+  let { rule, alert, readsRows = true }: Props = $props()
 
   const STEP_MS = 60_000
   const [WIDTH, HEIGHT, MARGIN] = [96, 22, 2]
 
-  const condition = $derived(conditionOf(query))
-  const { operator, threshold } = $derived(condition)
-  const format = $derived(valueFormat(condition, prefersPromql))
-  const charted = $derived(isSpanMetric(condition.query) ? `traceql(${condition.query})` : condition.query)
-  const isLogs = $derived(isOverLogs(charted, prefersPromql))
-  const hasChart = $derived(readsRows || !(isLogs || charted.includes('traceql(')))
+  const operator = $derived(rule.condition?.comparison?.operator ?? '')
+  const threshold = $derived(rule.condition?.comparison?.threshold)
+  const format = $derived(formatOfRule(rule))
+  const charted = $derived(rule.condition?.values ?? '')
+  const isLogs = $derived(rule.condition?.language === 'logql')
+  const hasChart = $derived(charted !== '' && (readsRows || !rule.condition?.readsRows))
   const endMs = $derived(Math.floor(route.nowMs / STEP_MS) * STEP_MS)
   /** Hundreds of rules may fire at once, so only those in view are queried. */
   let wasSeen = $state(false)
@@ -70,7 +67,7 @@
 </script>
 
 <!-- The alert about a new error has no value that says anything. -->
-{#if !query.startsWith(NEW_ERRORS)}
+{#if !rule.query.startsWith(NEW_ERRORS)}
   <span class="row" {@attach watch}>
     {#if hasChart}
       <span class={alert.state === 'firing' ? 'level-error' : 'level-warn'}>

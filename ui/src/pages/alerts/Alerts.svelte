@@ -20,7 +20,7 @@
   import RuleCard from './RuleCard.svelte'
   import RuleEditor from './RuleEditor.svelte'
   import { rulesOf, unsilenced, withPostedAlerts, type FoundRule } from '../../api/alertRules'
-  import { isOverLogs, stateRank, titlesOf } from './rule'
+  import { stateRank, titlesOf } from './rule'
   import SilenceEditor from './SilenceEditor.svelte'
   import SilenceList from './SilenceList.svelte'
   import { SUGGESTIONS, type RuleDraft } from './suggestions'
@@ -148,10 +148,6 @@
       {#if groups.data}
         {#if rules.length > 0 || wanted}
           <p class="none">{wanted ? 'No rule matches the search.' : 'No alerts are firing.'}</p>
-          <!-- Rules for hosts are often the first ones, and say nothing of the application. -->
-          {#if !wanted && session.can('rules') && !rules.some(({ rule }) => isOverLogs(rule.query, true))}
-            <div class="first">{@render suggested(SUGGESTIONS.filter(({ searches }) => searches))}</div>
-          {/if}
         {:else if !session.can('rules')}<p class="none">There are no rules that you can see.</p>
         {:else}
           <div class="first">
@@ -167,6 +163,13 @@
         {/if}
       {/if}
     {/each}
+    <!-- Rules for hosts are often the first ones, and say nothing of the application. -->
+    {#if rules.length > 0 && !wanted && session.can('rules') && !rules.some(({ rule }) => rule.condition?.language === 'logql')}
+      <div class="first">
+        <p class="dim">No rule watches your logs yet. Start with this one:</p>
+        {@render suggested(SUGGESTIONS.filter(({ searches }) => searches))}
+      </div>
+    {/if}
   {/if}
 </div>
 {#if edited || (route.get('silence') && session.can('silences'))}

@@ -12,7 +12,8 @@
   import { parseDuration } from '../../state/time'
   import { secondsText } from '../../state/units'
   import { type FoundRule } from '../../api/alertRules'
-  import { conditionOf } from './rule'
+  import { splitRule } from '../../api/ruleCondition'
+  import { formatOfRule } from './value'
   import { labelsText } from '../../components/delivery/routing'
 
   interface Props {
@@ -27,22 +28,26 @@
 
   // The dialog is made anew for each rule.
   // svelte-ignore state_referenced_locally
-  const { definition, group } = found
-  const condition = conditionOf(definition.expr)
+  const { definition, group, rule } = found
+  const { comparison, language, firesWithoutData } = rule.condition ?? {}
   /** Far end of the slider for the threshold. */
-  const reach = 4 * (condition.threshold || 2.5)
-  let threshold = $state(condition.threshold)
+  const reach = 4 * (comparison?.threshold || 2.5)
+  let threshold = $state(comparison?.threshold)
   let forText = $state(definition.for ?? '')
   let keepText = $state(definition.keep_firing_for ?? '')
   let days = $state(7)
   let fault = $state('')
 
+  const rewritten = ask(() =>
+    comparison && typeof threshold === 'number' && threshold !== comparison.threshold
+      ? splitRule({ query: definition.expr, language }, { ...comparison, threshold }, firesWithoutData ?? undefined)
+      : undefined,
+  )
   const changed = $derived.by((): RuleDefinition => {
     const { for: _for, keep_firing_for: _keep, ...kept } = definition
-    const expr = threshold === undefined ? definition.expr : `${condition.query} ${condition.operator} ${threshold}`
     return {
       ...kept,
-      expr: threshold === condition.threshold ? definition.expr : expr,
+      expr: rewritten.data?.expr ?? definition.expr,
       ...(forText && { for: forText }),
       ...(keepText && { keep_firing_for: keepText }),
     }
@@ -50,7 +55,7 @@
   const isChanged = $derived(JSON.stringify(changed) !== JSON.stringify(definition))
 
   const outcomes = ask(async (signal) => {
-    const groups = [definition, changed].map((rule) => ({ ...group.definition, rules: [rule] }))
+    const groups = [definition, changed].map((one) => ({ ...group.definition, rules: [one] }))
     const length = days
     await new Promise((resolve) => setTimeout(resolve, PAUSE_MS))
     signal.throwIfAborted()
@@ -98,7 +103,8 @@
     <div class="grid">
       {#if threshold !== undefined}
         <label>
-          Threshold <input class="input" type="number" step="any" bind:value={threshold} required />
+          <span>Threshold <span class="dim">{formatOfRule(rule)(threshold ?? 0)}</span></span>
+          <input class="input" aria-label="Threshold" type="number" step="any" bind:value={threshold} required />
           <input
             type="range"
             aria-label="Drag the threshold"
@@ -146,7 +152,7 @@
         changeOf={(alert) => ({ text: isChanged ? changeText(alert) : '', isGone: isChanged && !sameAs(alert) })}
       />
     {/if}
-    {#if fault}<p class="level-error" role="alert">{fault}</p>{/if}
+    {#if fault || rewritten.error}<p class="level-error" role="alert">{fault || rewritten.error?.message}</p>{/if}
     <div class="row">
       {#if group.source === 'file'}<span class="dim">
           This rule comes from the file {group.file}. Edit it there.
@@ -155,7 +161,7 @@
       <button type="button" class="button quiet" onclick={() => close(false)}>Cancel</button>
       {#if group.source !== 'file' && session.can('rules', group.file)}<button
           class="button primary"
-          disabled={!isChanged}
+          disabled={!isChanged || rewritten.loading || rewritten.error !== undefined}
         >
           Save
         </button>{/if}

@@ -4,30 +4,30 @@
   import QueryBuilder from '../../components/builder/QueryBuilder.svelte'
   import { describeQuery } from '../../language/builder/describe'
   import { readQuery } from '../../language/builder/text'
-  import type { Language } from '../../language/joins'
-  import { builderQuery, ownChoice, readRule, ruleName, ruleValues } from './ruleQuery'
-  import { COMPARISONS } from './value'
+  import type { RuleExpression } from './expression.svelte'
+  import { ruleName } from './rule'
+  import { COMPARISONS, valueFormat } from './value'
 
   interface Props {
-    expression: string
-    prefersPromql: boolean
+    expression: RuleExpression
     /** A stored rule keeps its signal, which decides its group, and its texts. */
     isNew: boolean
     name: string
     summary: string
-    change: (values: string, language: Language) => void
   }
-  let { expression, prefersPromql, isNew, name = $bindable(), summary = $bindable(), change }: Props = $props()
+  let { expression, isNew, name = $bindable(), summary = $bindable() }: Props = $props()
 
-  const { text, language } = $derived(builderQuery(expression, prefersPromql))
+  const { text, language } = $derived(expression.source)
   // A summary is a template, in which two braces would begin an action.
   const title = $derived(isNew && text ? describeQuery(text, language).title.replace(/\{(?=\{)/g, '{ ') : '')
 
   const sentence = $derived.by(() => {
-    const form = readRule(expression, prefersPromql)
-    if (!title || !form.comparison) return title
-    const condition = `${title} is ${COMPARISONS[form.comparison.operator]} ${form.comparison.threshold}`
-    return ownChoice(form) ? `${condition}, or has no data` : condition
+    const { comparison, unit = '', firesWithoutData, firesByItself } = expression.parts ?? {}
+    if (!title || !comparison) return title
+    const { operator, threshold } = comparison
+    // The title says what is counted.
+    const limit = ['', '/s', 'lines', 'spans'].includes(unit) ? threshold : valueFormat(unit, threshold)(threshold)
+    return `${title} is ${COMPARISONS[operator]} ${limit}${firesWithoutData && !firesByItself ? ', or has no data' : ''}`
   })
 
   let proposed = { name: '', summary: '' }
@@ -46,5 +46,5 @@
   {language}
   choosesSignal={isNew && readQuery(text, language) !== undefined}
   needsSeries
-  change={(next, nextLanguage) => change(ruleValues(next, nextLanguage), nextLanguage)}
+  change={(next, nextLanguage) => expression.build(next, nextLanguage)}
 />

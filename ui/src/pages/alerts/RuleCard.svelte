@@ -9,7 +9,6 @@
   import Icon from '../../components/Icon.svelte'
   import Menu from '../../components/Menu.svelte'
   import Restriction from '../../components/Restriction.svelte'
-  import { isSpanMetric } from '../../language/alertQuery'
   import { notice } from '../../state/notice.svelte'
   import { go, href, route } from '../../state/route.svelte'
   import { agoText, dateTimeText } from '../../state/time'
@@ -22,17 +21,8 @@
   import SilenceMenu from './SilenceMenu.svelte'
   import { labelsText as pairsText } from '../../components/delivery/routing'
   import { judged, type JudgedAlert, type ListedRule } from '../../api/alertRules'
-  import {
-    acknowledgedBy,
-    commonLabels,
-    conditionOf,
-    heldBackBy,
-    isOverLogs,
-    isPaused,
-    matchersText,
-    withPause,
-  } from './rule'
-  import { valueFormat } from './value'
+  import { acknowledgedBy, commonLabels, heldBackBy, isPaused, matchersText, withPause } from './rule'
+  import { formatOfRule, unitOfRule } from './value'
 
   interface Props {
     found: ListedRule
@@ -57,11 +47,10 @@
 
   const { rule, definition, group, key } = $derived(found)
   const isOpen = $derived(route.get('alert') === key)
-  const prefersPromql = $derived(group?.source === 'prometheus')
   /** The expression for new errors has no stored samples that a chart could show. */
   const isAboutErrors = $derived(rule.query.startsWith(NEW_ERRORS))
-  const condition = $derived(conditionOf(rule.query))
-  const format = $derived(valueFormat(condition, prefersPromql))
+  const condition = $derived(rule.condition)
+  const format = $derived(formatOfRule(rule))
   /** Alerts that notify stand above those that they inhibit. */
   const rank = ({ alert, silence }: JudgedAlert) => (silence ? 2 : Number(heldBackBy(alert.labels, managed) !== ''))
   const alerts = $derived(judged(rule, silences).toSorted((a, b) => rank(a) - rank(b)))
@@ -101,10 +90,7 @@
     if (isAboutErrors) return href('errors', { id: alert?.labels.error_id, of: alert?.labels.service })
     const sinceMs = alert?.activeAt ? Date.parse(alert.activeAt) : Date.now()
     const times = { from: Math.round(sinceMs - HOUR_MS), to: Math.round(Math.min(Date.now(), sinceMs + HOUR_MS)) }
-    return href(isOverLogs(condition.query, prefersPromql) ? 'logs' : 'metrics', {
-      q: isSpanMetric(condition.query) ? `traceql(${condition.query})` : condition.query,
-      ...times,
-    })
+    return href(condition?.language === 'logql' ? 'logs' : 'metrics', { q: condition?.values ?? rule.query, ...times })
   }
 
   /** The notifications about alerts with these labels. */
@@ -163,7 +149,7 @@
           cannot be evaluated: {rule.lastError}
         </span>{/if}
     </button>
-    {#if main?.value}<AlertValue query={rule.query} alert={main} {prefersPromql} />{/if}
+    {#if main?.value}<AlertValue {rule} alert={main} />{/if}
     {#if group}<a class="button small" href={exploreUrl(alerts[0]?.alert)}>Explore</a>{/if}
     {#if isFiring && (canSilence || takers.every(Boolean))}
       <a class="button small" href={acknowledgeUrl(commonLabels(rule))}>
@@ -283,7 +269,7 @@
     {/if}
   {/if}
   {#if isOpen && group && definition}
-    {#if !isAboutErrors}<RuleChart query={rule.query} {prefersPromql} />{/if}
+    {#if condition && !isAboutErrors}<RuleChart {condition} unit={unitOfRule(rule)} />{/if}
     <pre>{rule.query}</pre>
     {#if group.owner}<div class="about">
         <p><span class="dim">Evaluated with the permissions of</span> {group.owner.name}</p>

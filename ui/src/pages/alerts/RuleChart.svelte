@@ -1,36 +1,36 @@
 <!-- The values of a rule with its threshold. -->
 <script lang="ts">
-  import { fetchLogSeries } from '../../api/loki'
-  import { expandRateInterval, fetchSeries } from '../../api/prometheus'
+  import type { Condition } from '../../api/alerts'
+  import { fetchGridFrame } from '../../api/gridSeries'
+  import { expandRateInterval } from '../../api/prometheus'
   import { previewHeaders } from '../../api/ruleFolders'
   import { seriesNames } from '../../api/series'
   import Chart from '../../components/Chart.svelte'
   import { isDashed, seriesColour } from '../../components/chartOptions'
   import CutNote from '../../components/CutNote.svelte'
-  import { isSpanMetric, withFixedWindow } from '../../language/alertQuery'
+  import { withFixedWindow } from '../../language/windows'
   import { query as ask } from '../../api/query.svelte'
+  import { gridOf } from '../../state/grid'
   import { route } from '../../state/route.svelte'
   import { niceStep } from '../../state/time'
   import { secondsText } from '../../state/units'
-  import { conditionOf, isOverLogs } from './rule'
   import { valueFormat } from './value'
 
   interface Props {
-    query: string
-    prefersPromql: boolean
+    condition: Condition
+    unit: string
     /** Limits the chart to the data that the user's rules read in this namespace. */
     namespace?: string | undefined
   }
-  let { query, prefersPromql, namespace }: Props = $props()
+  let { condition, unit, namespace }: Props = $props()
 
   const POINTS = 240
   const SERIES_MAX = 50
 
-  const condition = $derived(conditionOf(query))
+  const { values, language, comparison } = $derived(condition)
   const stepS = $derived(niceStep(route.range, POINTS))
-  const values = $derived(isSpanMetric(condition.query) ? `traceql(${condition.query})` : condition.query)
   const isLowerBound = $derived(
-    condition.operator.startsWith('<') || (condition.operator === '==' && condition.threshold === 0),
+    comparison?.operator.startsWith('<') || (comparison?.operator === '==' && comparison.threshold === 0),
   )
   // A rule sees every minute. With a longer step, each point is the value that came closest to firing.
   const text = $derived(stepS > 60 ? `${isLowerBound ? 'min' : 'max'}_over_time((${values}\n)[${stepS}s:1m])` : values)
@@ -40,12 +40,11 @@
   const names = $derived(seriesNames(answer.data?.series.map((one) => one.labels) ?? []))
 
   function fetchFrame(inNamespace: string | undefined, signal: AbortSignal) {
-    if (values.trim() === '') return undefined
     const options = { signal, headers: previewHeaders(inNamespace) }
-    if (isOverLogs(values, prefersPromql))
-      return fetchLogSeries(withFixedWindow(text), route.range, stepS * 1000, options).then((found) => found.frame)
-    const { range } = route
-    return expandRateInterval(text, range, undefined, signal).then((fixed) => fetchSeries(fixed, range, stepS, options))
+    const grid = gridOf(route.range, stepS, route.zone)
+    if (language === 'logql') return fetchGridFrame(language, withFixedWindow(text), grid, options)
+    const expanded = expandRateInterval(text, grid.range, undefined, signal)
+    return expanded.then((fixed) => fetchGridFrame('promql', fixed, grid, options))
   }
 </script>
 
@@ -61,8 +60,8 @@
         dashed: isDashed(at),
         values: one.values,
       }))}
-      format={valueFormat(condition, prefersPromql)}
-      thresholds={condition.threshold === undefined ? undefined : [{ value: condition.threshold, colour: '--error' }]}
+      format={valueFormat(unit, comparison?.threshold)}
+      thresholds={comparison ? [{ value: comparison.threshold, colour: '--error' }] : undefined}
     />
   {/if}
 </div>

@@ -1,6 +1,6 @@
 <!-- Makes a rule from a query, changes one or copies it. The chart shows when it would have fired. -->
 <script lang="ts">
-  import { untrack } from 'svelte'
+  import { tick, untrack } from 'svelte'
   import { changeRule, fetchRules, type GroupAddress, type RuleDefinition, WAIT_FOR_CAUSE } from '../../api/alerts'
   import { asApiError } from '../../api/client'
   import { isUnrestricted } from '../../api/grants'
@@ -13,21 +13,21 @@
   import Editor from '../../components/Editor.svelte'
   import Restriction from '../../components/Restriction.svelte'
   import RuleFolderChoice from '../../components/RuleFolderChoice.svelte'
-  import { alertQuery, withFixedWindow } from '../../language/alertQuery'
+  import { withFixedWindow } from '../../language/windows'
   import type { Language } from '../../language/complete'
   import { notice } from '../../state/notice.svelte'
   import RuleBuilder from './RuleBuilder.svelte'
   import { route } from '../../state/route.svelte'
   import RuleChart from './RuleChart.svelte'
   import { newestKey, type FoundRule } from '../../api/alertRules'
-  import { commonLabels, conditionOf, isOverLogs, pairsOf, pairsText } from './rule'
-  import { MEMORY_TEXT } from './missingData'
-  import { compared, kindOf, ownChoice, readRule } from './ruleQuery'
+  import { commonLabels, pairsOf, pairsText } from './rule'
+  import { RuleExpression } from './expression.svelte'
+  import RuleCondition from './RuleCondition.svelte'
   import { RECEIVER_LABEL } from '../../components/delivery/destination'
   import ReceiverChoice from '../../components/delivery/ReceiverChoice.svelte'
   import { DURATION } from '../../components/delivery/routing'
   import type { RuleDraft } from './suggestions'
-  import { COMPARISONS } from './value'
+  import { unitOfRule } from './value'
 
   interface Props {
     query: string
@@ -67,26 +67,12 @@
   // svelte-ignore state_referenced_locally
   const title = changes ? 'Edit rule' : original ? 'Copy of a rule' : 'New rule'
 
-  const firstText = untrack(() => {
-    if (!language) return query
-    const values = alertQuery(query, language)
-    return kindOf(values, language === 'promql')?.counts ? `${values} > 0` : values
+  const expression = untrack(() => {
+    const known = original?.rule.condition?.language ?? language
+    return new RuleExpression({ query, language: known, isFromPage: language !== undefined }, changes !== undefined)
   })
-
-  let text = $state(firstText)
-  let charted = $state(firstText)
-  // A copy has the language of its original until its query is written anew.
-  let wasCleared = $state(false)
-  $effect(() => {
-    if (text.trim() === '') wasCleared = true
-  })
-  const prefersPromql = $derived(
-    original ? original.group.source === 'prometheus' && !(copy && wasCleared) : language === 'promql',
-  )
-  const condition = $derived(conditionOf(text))
-  const form = $derived(readRule(text, prefersPromql))
-  let operator = $derived(condition.operator || '>')
-  let threshold = $derived<number | null | undefined>(condition.threshold)
+  const { text, parts } = $derived(expression)
+  const unit = $derived(unitOfRule({ condition: parts, annotations: before?.annotations }))
   // svelte-ignore state_referenced_locally
   let name = $state(before ? (before.alert ?? before.record ?? '') : (draft?.name ?? ''))
 
@@ -95,7 +81,7 @@
   const namespace = $derived(changes?.group.file ?? namespaceIn(place, 'web'))
   const source = $derived.by((): GroupAddress['source'] => {
     if (changes && changes.group.source !== 'file') return changes.group.source
-    return isOverLogs(text, prefersPromql) ? 'loki' : 'prometheus'
+    return parts?.language === 'logql' ? 'loki' : 'prometheus'
   })
   const groups = ask((signal) => (session.ruleFolders.length > 0 ? fetchRules(signal) : undefined))
   const neighbours = $derived((groups.data ?? []).filter((one) => one.source === source && one.file === namespace))
@@ -110,7 +96,7 @@
 
   // svelte-ignore state_referenced_locally
   let typedFor = $state(before ? (before.for ?? '') : draft && !draft.searches ? '5m' : undefined)
-  const forText = $derived(typedFor ?? form.kind?.pending ?? '5m')
+  const forText = $derived(typedFor ?? parts?.pendingPeriod ?? '5m')
   let keepText = $state(before?.keep_firing_for ?? '')
   let severity = $state(oldSeverity)
   let receiver = $state(oldReceiver)
@@ -123,7 +109,6 @@
   let labelsText = $state(pairsText(otherLabels))
   let annotationsText = $state(pairsText(otherAnnotations))
   let fault = $state('')
-  const hasCondition = $derived(/(>=|<=|==|!=|>|<)/.test(text.replace(/\{[^}]*\}/g, '')) || /absent/.test(text))
   const fixedLabels = $derived.by(() => {
     try {
       return commonLabels({ name, labels: written().labels ?? {} })
@@ -132,21 +117,6 @@
       return undefined
     }
   })
-
-  function compare(nextOperator: string, next: number | null | undefined, choice = ownChoice(form)): void {
-    operator = nextOperator
-    threshold = next
-    if (typeof next === 'number' && text.trim() !== '')
-      charted = text = compared(text, prefersPromql, { operator: nextOperator, threshold: next }, choice)
-  }
-
-  /** Takes over a query of the builder, and keeps the comparison and the choice for missing data. */
-  function build(values: string, nextLanguage: Language): void {
-    const [keptOperator, kept, choice] = [operator, threshold, ownChoice(form)]
-    language = nextLanguage
-    charted = text = values
-    compare(keptOperator, kept ?? (form.kind?.counts ? 0 : undefined), choice)
-  }
 
   /** The rule as the form describes it. */
   function written(): RuleDefinition {
@@ -176,11 +146,15 @@
 
   async function save(event: SubmitEvent): Promise<void> {
     event.preventDefault()
-    if (!/^[a-zA-Z_][\w:]*$/.test(name)) {
+    // The server accepts more names than the form proposes.
+    if (name !== original?.rule.name && !/^[a-zA-Z_:][\w:]*$/.test(name)) {
       fault = 'The name must be a word, such as CheckoutErrors.'
       return
     }
     try {
+      await expression.settled()
+      // The proposed summary follows the last change.
+      await tick()
       await receiverChoice?.store()
       const [address, rule] = [{ source, namespace, name: group }, written()]
       if (address.source !== 'loki') rule.expr = await expandRateInterval(text, route.range)
@@ -197,127 +171,95 @@
   }
 </script>
 
-<Dialog label={title} close={() => close()} isChanged={isTouched || text !== firstText} wide>
+<Dialog label={title} close={() => close()} isChanged={isTouched || expression.isChanged} wide>
   <form onsubmit={save} oninput={() => (isTouched = true)}>
     <h2>{title}</h2>
+    {#if !expression.isReady}<p class="dim" role="status">Reading the query…</p>{:else}{@render fields()}{/if}
+  </form>
+</Dialog>
+
+{#snippet fields()}
+  {#if !isRecorded}
+    <RuleBuilder {expression} isNew={!original} bind:name bind:summary />
+  {/if}
+  <div class="row">
+    <Editor
+      bind:value={() => text, (next) => expression.type(next)}
+      language="promql"
+      label="Query of the rule"
+      hint="A query with a condition, such as … > 5"
+      onrun={() => route.refresh()}
+    />
+  </div>
+  {#if expression.error && expression.error !== fault}<p class="level-error" role="status">{expression.error}</p>{/if}
+  {#if !isRecorded}<RuleCondition {expression} {unit} />{/if}
+  {#if !changes}<RuleFolderChoice bind:folder />{/if}
+  {#if policy}<Restriction selectors={policy.selectors} hidden={policy.hidden} />{/if}
+  {#if policy && place && !isSamePolicy(policy, place)}<p class="level-warn">
+      The group {group} keeps another access policy than yours. Name a new group to run the rule with your policy.
+    </p>{/if}
+  {#if parts}<RuleChart condition={parts} {unit} namespace={isLimited ? namespace : undefined} />{/if}
+  <div class="grid">
+    <label>Name <input class="input" placeholder="CheckoutErrors" bind:value={name} required /></label>
+    <label>Group <input class="input" bind:value={() => group, (next) => (typedGroup = next)} required /></label>
     {#if !isRecorded}
-      <RuleBuilder expression={text} {prefersPromql} isNew={!original} bind:name bind:summary change={build} />
-    {/if}
-    <div class="row">
-      <Editor
-        bind:value={text}
-        language="promql"
-        label="Query of the rule"
-        hint="A query with a condition, such as … > 5"
-        onrun={() => (charted = text)}
-      />
-      <button type="button" class="button" onclick={() => (charted = text)}>Chart</button>
-    </div>
-    {#if !isRecorded}
-      <div class="row wrap">
-        Fire when the {form.kind?.counts ? `number of ${form.kind.counts} in 5 minutes` : 'value'} is
-        <select class="input" aria-label="Comparison" bind:value={() => operator, (next) => compare(next, threshold)}>
-          {#each Object.entries(COMPARISONS) as [value, words] (value)}<option {value}>{words}</option>{/each}
-        </select>
-        <input
+      <label>
+        Pending period <input
           class="input"
-          type="number"
-          step="any"
-          aria-label="Threshold"
-          placeholder="threshold"
-          disabled={text.trim() === ''}
-          required={condition.threshold !== undefined}
-          bind:value={() => threshold, (next) => compare(operator, next)}
+          placeholder="none"
+          bind:value={() => forText, (next) => (typedFor = next)}
+          pattern={DURATION}
         />
-        {#if form.kind && form.comparison}
-          <label class="row missing">
-            Without data
-            <select
-              class="input"
-              bind:value={() => form.firesWithoutData, (next) => compare(operator, threshold, next)}
-            >
-              <option value={true}>fire</option>
-              <option value={false}>do not fire</option>
-            </select>
-          </label>
-        {/if}
-      </div>
-      {#if form.firesWithoutData && form.kind?.isGrouped}<p class="dim">
-          A series that falls silent fires for {MEMORY_TEXT}, and is then forgotten. If all are silent, the rule keeps
-          firing.
-        </p>{/if}
+      </label>
+      <label>
+        Keep firing for <input class="input" placeholder="none" bind:value={keepText} pattern={DURATION} />
+      </label>
+      <label>
+        Severity <select class="input" bind:value={severity}>
+          {#each new Set([...SEVERITIES, oldSeverity]) as one (one)}<option value={one}>
+              {one || 'none'}
+            </option>{/each}
+        </select>
+      </label>
     {/if}
-    {#if text && !hasCondition && !isRecorded}<p class="level-warn">
-        Without a threshold the rule fires as long as there is any value.
-      </p>{/if}
-    {#if !changes}<RuleFolderChoice bind:folder />{/if}
-    {#if policy}<Restriction selectors={policy.selectors} hidden={policy.hidden} />{/if}
-    {#if policy && place && !isSamePolicy(policy, place)}<p class="level-warn">
-        The group {group} keeps another access policy than yours. Name a new group to run the rule with your policy.
-      </p>{/if}
-    {#if charted}<RuleChart query={charted} {prefersPromql} namespace={isLimited ? namespace : undefined} />{/if}
+  </div>
+  {#if config && !isRecorded}
+    <ReceiverChoice {config} labels={fixedLabels} bind:receiver bind:this={receiverChoice} />
+  {/if}
+  {#if !isRecorded}
+    <label>Summary <input class="input" placeholder="Payments are failing" bind:value={summary} /></label>
     <div class="grid">
-      <label>Name <input class="input" placeholder="CheckoutErrors" bind:value={name} required /></label>
-      <label>Group <input class="input" bind:value={() => group, (next) => (typedGroup = next)} required /></label>
+      <label>Description <textarea class="input" rows="2" bind:value={description}></textarea></label>
+      <label>Runbook URL <input class="input" placeholder="https://…" bind:value={runbook} /></label>
+    </div>
+    <label class="row">
+      <input type="checkbox" bind:checked={waits} />
+      One notification per root cause: a service that fails because of another service notifies only if it keeps failing
+    </label>
+  {/if}
+  <details open={labelsText !== '' || annotationsText !== ''}>
+    <summary>Labels{isRecorded ? '' : ' and annotations'}</summary>
+    <div class="grid">
+      <label>
+        Labels, one per line
+        <textarea class="input mono" rows="3" placeholder="team: payments" bind:value={labelsText}></textarea>
+      </label>
       {#if !isRecorded}
         <label>
-          Pending period <input
-            class="input"
-            placeholder="none"
-            bind:value={() => forText, (next) => (typedFor = next)}
-            pattern={DURATION}
-          />
-        </label>
-        <label>
-          Keep firing for <input class="input" placeholder="none" bind:value={keepText} pattern={DURATION} />
-        </label>
-        <label>
-          Severity <select class="input" bind:value={severity}>
-            {#each new Set([...SEVERITIES, oldSeverity]) as one (one)}<option value={one}>
-                {one || 'none'}
-              </option>{/each}
-          </select>
+          Annotations, one per line
+          <textarea class="input mono" rows="3" placeholder="dashboard_url: https://…" bind:value={annotationsText}
+          ></textarea>
         </label>
       {/if}
     </div>
-    {#if config && !isRecorded}
-      <ReceiverChoice {config} labels={fixedLabels} bind:receiver bind:this={receiverChoice} />
-    {/if}
-    {#if !isRecorded}
-      <label>Summary <input class="input" placeholder="Payments are failing" bind:value={summary} /></label>
-      <div class="grid">
-        <label>Description <textarea class="input" rows="2" bind:value={description}></textarea></label>
-        <label>Runbook URL <input class="input" placeholder="https://…" bind:value={runbook} /></label>
-      </div>
-      <label class="row">
-        <input type="checkbox" bind:checked={waits} />
-        One notification per root cause: a service that fails because of another service notifies only if it keeps failing
-      </label>
-    {/if}
-    <details open={labelsText !== '' || annotationsText !== ''}>
-      <summary>Labels{isRecorded ? '' : ' and annotations'}</summary>
-      <div class="grid">
-        <label>
-          Labels, one per line
-          <textarea class="input mono" rows="3" placeholder="team: payments" bind:value={labelsText}></textarea>
-        </label>
-        {#if !isRecorded}
-          <label>
-            Annotations, one per line
-            <textarea class="input mono" rows="3" placeholder="dashboard_url: https://…" bind:value={annotationsText}
-            ></textarea>
-          </label>
-        {/if}
-      </div>
-    </details>
-    {#if fault}<p class="level-error" role="alert">{fault}</p>{/if}
-    <div class="row actions">
-      <span class="gap"></span>
-      <button type="button" class="button quiet" onclick={() => close()}>Cancel</button>
-      <button class="button primary" disabled={groups.loading}>Save</button>
-    </div>
-  </form>
-</Dialog>
+  </details>
+  {#if fault}<p class="level-error" role="alert">{fault}</p>{/if}
+  <div class="row actions">
+    <span class="gap"></span>
+    <button type="button" class="button quiet" onclick={() => close()}>Cancel</button>
+    <button class="button primary" disabled={groups.loading}>Save</button>
+  </div>
+{/snippet}
 
 <style>
   form {
@@ -335,9 +277,6 @@
     display: grid;
     align-content: start;
     gap: 2px;
-  }
-  .missing {
-    margin-left: auto;
   }
   .actions {
     position: sticky;

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { newRotation, readRotation, withoutRotation, withRotation } from './rotationForm'
 import { newRoute, readRoute, withChangedRoute, withNewRoute, withoutRoute } from './routeForm'
-import { conditionOf } from './rule'
 import { valueFormat } from './value'
 
 const CONFIG = `# Nights.
@@ -74,17 +73,13 @@ test('a new rotation has begun, also early on a Monday', () => {
 })
 
 test.each([
-  ['sum(rate(calls_total{code="a/b"}[5m])) / sum(rate(calls_total[5m])) > 0.05', 0.648, '64.8 %'],
-  ['sum(rate({app="a"} |= "error" [5m])) / sum(rate({app="a"}[5m])) > 0.05', 0.648, '64.8 %'],
-  ['rate(a_seconds_sum[5m]) / rate(a_seconds_count[5m]) > 0.5', 0.648, '648 ms'],
-  ['rate(retries_total[5m]) / rate(calls_total[5m]) > 2', 3, '3'],
-  ['node_load1 / cpus > 0.5', 0.648, '0.648'],
-  ['100 * (1 - free_bytes / size_bytes) > 90', 93.21, '93.2 %'],
-  ['histogram_quantile(0.9, sum by (le) (rate(a_seconds_bucket[5m]))) > 0.5', 0.648, '648 ms'],
-  ['sum(count_over_time({app="a"} |= "error" [5m])) > 0', 1, '1 line'],
-  ['sum(rate(calls_total[5m])) > 0.1', 0.5, '0.5/s'],
-  ['count(free_bytes) < 3', 2, '2'],
-  ['up == 0', 0, '0'],
-])('the value of %s is readable', (query, value, text) => {
-  expect(valueFormat(conditionOf(query), false)(value)).toBe(text)
+  ['percentunit', 0.05, 0.648, '64.8 %'],
+  ['percentunit', 2, 3, '3'],
+  ['percent', 90, 93.21, '93.2 %'],
+  ['s', 0.5, 0.648, '648 ms'],
+  ['lines', 0, 1, '1 line'],
+  ['/s', 0.1, 0.5, '0.5/s'],
+  ['', 0.5, 0.648, '0.648'],
+])('a value in %s with the threshold %d is readable', (unit, threshold, value, text) => {
+  expect(valueFormat(unit, threshold)(value)).toBe(text)
 })

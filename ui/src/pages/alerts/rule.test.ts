@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { ActiveAlert, Rule, Silence } from '../../api/alerts'
 import { judged, rulesOf } from '../../api/alertRules'
-import { commonLabels, isOverLogs, isPaused, matchersOf, matchersText, pairsOf, pairsText, withPause } from './rule'
+import { commonLabels, isPaused, matchersOf, matchersText, pairsOf, pairsText, ruleName, withPause } from './rule'
 
 test('matchers of silences as text', () => {
   const text = 'alertname="Disk\\"Full", host=~"db.*", env!="test", zone!~"a|b"'
@@ -71,14 +71,6 @@ test('a paused rule keeps its other notes', () => {
   expect(withPause(withPause(down, true), false)).toEqual(down)
 })
 
-test.each([
-  ['count_over_time({job="a"}[5m]) > 0', true, false],
-  ['quantile_over_time(0.5, {app="a"} | json | unwrap d [5m]) > 1', true, true],
-  ['rate({app="a"} != "ok" [5m]) > 1', true, true],
-  ['bytes_rate({app="a"}[5m]) > 1', true, true],
-  ['up{job=~"a|b"} != 1', false, false],
-  ['logql(rate({app="a"} |= "x" [5m])) > 1', false, false],
-  ['{ status = error } | rate() > 1', false, false],
-])('the origin of a query decides its language only if both are possible: %s', (query, usually, fromMetrics) => {
-  expect([isOverLogs(query), isOverLogs(query, true)]).toEqual([usually, fromMetrics])
+test('a title becomes a name', () => {
+  expect(ruleName('Number of error logs with “card”')).toBe('NumberOfErrorLogsWithCard')
 })

@@ -1,12 +1,9 @@
-// Reads of a rule what its chart and its links need.
+// The names, labels and states of rules and their alerts.
 
 import type { Rule, RuleDefinition, SilenceMatcher } from '../../api/alerts'
 import type { ListedRule } from '../../api/alertRules'
 import type { ManagedAlert } from '../../api/routing'
 import type { Labels } from '../../api/series'
-import { isSpanMetric } from '../../language/alertQuery'
-import { selectorOf } from '../../language/logql'
-import { tokenize } from '../../language/tokens'
 
 /** Annotation that pauses a rule. */
 const PAUSED = 'trefoil_paused'
@@ -68,47 +65,12 @@ export function pairsOf(text: string): Labels {
   )
 }
 
-export interface Condition {
-  /** Left side of the comparison: what is charted. */
-  query: string
-  operator: string
-  threshold: number | undefined
-}
-
-/** Splits `rate(…) > 5` at the comparison with a number at its end. */
-export function conditionOf(query: string): Condition {
-  const found = /^([^]*\S)\s*(>=|<=|==|!=|>|<)\s*(?:bool\s+)?(-?\d+(?:\.\d+)?(?:e[-+]?\d+)?)\s*$/i.exec(query)
-  if (!found) return { query, operator: '', threshold: undefined }
-  const [, left = '', operator = '', number] = found
-  // A comparison inside of parentheses is not the last one.
-  const depth = tokenize(left).reduce((sum, { text }) => sum + Number(text === '(') - Number(text === ')'), 0)
-  return depth === 0
-    ? { query: left, operator, threshold: Number(number) }
-    : { query, operator: '', threshold: undefined }
-}
-
-/** The query with this comparison in place of the one at its end. */
-export function withThreshold(text: string, operator: string, threshold: number): string {
-  const { query, threshold: before } = conditionOf(text)
-  const tokens = tokenize(query)
-  const left = query.slice(0, tokens.at(-1)?.to)
-  // These operators bind less tightly than a comparison.
-  const needsParentheses = before === undefined && tokens.some((token) => /^(or|and|unless)$/i.test(token.text))
-  return `${needsParentheses ? `(${left})` : left} ${operator} ${threshold}`
-}
-
-/** Whether the query reads log lines. `prefersPromql` decides for one that both languages allow: `rate({app="a"}[5m])`. */
-export function isOverLogs(query: string, prefersPromql = false): boolean {
-  const tokens = tokenize(query)
-  const isStage = (text: string, at: number) =>
-    text.startsWith('|') || (text.startsWith('!') && tokens[at - 1]?.text === '}' && tokens[at + 1]?.type === 'string')
-  if (tokens.some(({ text }, at) => isStage(text, at))) return !isSpanMetric(query)
-  if (prefersPromql)
-    return tokens.some(({ text }, at) => /^bytes_(rate|over_time)$/.test(text) && tokens[at + 1]?.text === '(')
-  const open = tokens.findIndex(({ text }) => text === '{')
-  const namesMetric = /^\{\s*"[^"]*"\s*[,}]|\b__name__\b/.test(selectorOf(query))
-  return tokens[open - 1]?.text === '(' && tokens.slice(open).some(({ text }) => text === '[') && !namesMetric
-}
+/** `Number of error logs` becomes `NumberOfErrorLogs`. */
+export const ruleName = (title: string): string =>
+  (title.match(/[a-z\d]+/gi) ?? [])
+    .map((word) => word.charAt(0).toUpperCase() + word.slice(1))
+    .join('')
+    .replace(/^\d+/, '')
 
 /** Matchers as in a selector: `alertname="DiskFull", host=~"db.*"`. */
 export const matchersText = (matchers: SilenceMatcher[]): string =>

@@ -1,10 +1,7 @@
 // The values of alerts in the unit that their query shows.
 
-import { unitOf } from '../../language/promql'
-import { tokenize } from '../../language/tokens'
-import { secondsText, shortCount, unitFormat } from '../../state/units'
-import { isOverLogs, type Condition } from './rule'
-import { readRule } from './ruleQuery'
+import type { Rule } from '../../api/alerts'
+import { shortCount, unitFormat } from '../../state/units'
 
 export const COMPARISONS: Record<string, string> = {
   '>': 'above',
@@ -15,39 +12,33 @@ export const COMPARISONS: Record<string, string> = {
   '!=': 'not equal to',
 }
 
-/** A threshold is typed per second, so a rate has that unit however small it is. */
-const perSecond = (value: number): string => `${shortCount(value)}/s`
-
-/** What a side of a division counts: the last word of its metric, or `rows` for log lines and spans. */
-const countedBy = (side: string): string =>
-  /_(total|count|bucket|bytes|sum)\b/
-    .exec(side.replace(/\{[^}]*\}|\bby\s*\([^)]*\)/g, ''))?.[1]
-    ?.replace('bucket', 'count') ?? (/\(\s*\{/.test(side) ? 'rows' : '')
-
-/** Formats the values of a rule. A query whose unit is not evident gets plain numbers. */
-export function valueFormat(
-  { query: compared, threshold }: Condition,
-  prefersPromql: boolean,
-): (value: number) => string {
-  const query = readRule(`${compared} > 0`, prefersPromql).values
-  const tokens = tokenize(query)
-  const operators = tokens.filter(({ text }) => /^[-+*/%^]$/.test(text))
-  const [slash, ...others] = operators
-  if (slash?.text === '/' && others.length === 0) {
-    const [above, below] = [query.slice(0, slash.from), query.slice(slash.to)]
-    if (/_seconds_sum\b/.test(above) && /_seconds_count\b/.test(below)) return secondsText
-    const isShare = countedBy(above) !== '' && countedBy(above) === countedBy(below) && Math.abs(threshold ?? 2) <= 1
-    return isShare ? unitFormat('percentunit') : shortCount
-  }
-  if (operators.length > 0) return /\b100\s*\*|\*\s*100\b/.test(query) ? unitFormat('percent') : shortCount
-  const calls = (name: string) => tokens.some(({ text }) => text === name)
-  if (calls('count') || calls('absent')) return shortCount
-  if (isOverLogs(query, prefersPromql)) {
-    if (calls('unwrap')) return shortCount
-    if (calls('count_over_time')) return (value) => `${shortCount(value)} ${value === 1 ? 'line' : 'lines'}`
-    return calls('rate') ? perSecond : shortCount
-  }
-  const unit = unitOf(query)
-  const isPlainRate = calls('rate') && !calls('histogram_quantile') && !/_seconds/.test(query)
-  return unit === undefined && isPlainRate ? perSecond : unitFormat(unit)
+const SCALES: Record<string, Record<string, number>> = {
+  s: { ms: 0.001, s: 1, min: 60, h: 3600 },
+  ms: { ms: 1, s: 1000 },
+  bytes: { MiB: 2 ** 20, GiB: 2 ** 30, KiB: 1024, B: 1 },
+  Bps: { 'MB/s': 1e6, 'kB/s': 1000, 'B/s': 1 },
+  percentunit: { '%': 0.01, ratio: 1 },
+  percent: { '%': 1 },
+  celsius: { '°C': 1 },
+  '/s': { 'per second': 1 },
 }
+
+/** The units in which a threshold can be typed, with their sizes in the unit of the values. The usual one comes first. */
+export const scalesOf = (unit: string): Record<string, number> => SCALES[unit] ?? { [unit]: 1 }
+
+/** The unit that the query shows, or else the one in which the rule's texts print its value. */
+export function unitOfRule({ condition, annotations = {} }: Pick<Rule, 'condition' | 'annotations'>): string {
+  const prints = (format: string) => Object.values(annotations).some((text) => text.includes(`$value | ${format}`))
+  return condition?.unit || (prints('humanizePercentage') ? 'percentunit' : prints('humanizeDuration') ? 's' : '')
+}
+
+export function valueFormat(unit: string, threshold = 0): (value: number) => string {
+  // A threshold is typed per second, so a rate has that unit however small it is.
+  if (unit === '/s') return (value) => `${shortCount(value)}/s`
+  if (unit === 'lines' || unit === 'spans')
+    return (value) => `${shortCount(value)} ${value === 1 ? unit.slice(0, -1) : unit}`
+  // A ratio that is compared with more than 1, such as retries per call, is no share.
+  return unit === 'percentunit' && Math.abs(threshold) > 1 ? shortCount : unitFormat(unit)
+}
+
+export const formatOfRule = (rule: Rule) => valueFormat(unitOfRule(rule), rule.condition?.comparison?.threshold)

@@ -1,11 +1,13 @@
 <!-- Panels of a section in their positions. While the dashboard is edited, they are moved and resized by their handles. -->
 <script lang="ts">
+  import { INTEGRATION_TAG } from '../../api/integrations'
   import type { DocumentEntry } from '../../api/documents'
   import type { ChartEvent } from '../../components/chartOptions'
   import Dialog from '../../components/Dialog.svelte'
+  import { route } from '../../state/route.svelte'
   import type { TimeRange } from '../../state/time'
   import { copyPanel, movePanelTo, replacePanel } from './edits'
-  import { placed, type GridPlace, type PlacedPanel } from './layout'
+  import { placed, widened, withHeights, type GridPlace, type PanelNeeds, type PlacedPanel } from './layout'
   import { sectionsOf, type Dashboard, type Panel, type Section } from './model'
   import PanelBox from './PanelBox.svelte'
   import type { Values } from './variables'
@@ -43,6 +45,21 @@
   let fullKey = $state<string>()
 
   const all = $derived(placed(section.panels, values, sectionKey))
+  const needs = $state<Record<string, PanelNeeds>>({})
+  const isBuiltIn = $derived(!edit && dashboard.tags?.includes(INTEGRATION_TAG))
+  /** They stay mounted, so that a refresh can bring them back. If all are empty, the range or the variables are the reason. */
+  const folded = $derived.by(() => {
+    const absent = isBuiltIn ? all.filter(({ key }) => needs[key]?.absence) : []
+    return absent.length < all.length ? absent : []
+  })
+  const places = $derived.by(() => {
+    const shown = folded.length > 0 ? widened(all.filter((one) => !folded.includes(one))) : all
+    const heightOf = ({ key, place: { h } }: PlacedPanel) => {
+      const needed = needs[key]?.height ?? h
+      return route.isPrint && needed > h ? needed : isBuiltIn ? Math.min(h, needed) : h
+    }
+    return new Map(withHeights(shown, heightOf).map(({ key, place }) => [key, place]))
+  })
   const full = $derived(all.find(({ key }) => key === fullKey))
   const targets = $derived(edit ? sectionsOf(dashboard).filter((one) => one.key !== section.key) : [])
 
@@ -88,7 +105,7 @@
   }
 
   const shownPlace = (one: PlacedPanel): GridPlace => {
-    if (drag?.panel !== one.panel || !drag) return one.place
+    if (drag?.panel !== one.panel || !drag) return places.get(one.key) ?? one.place
     const { next, place } = drag
     return {
       x: Math.max(0, one.place.x + next.x - place.x),
@@ -104,6 +121,8 @@
     {@const place = shownPlace(one)}
     <div
       class="place"
+      class:tile={one.panel.type === 'stat' && place.h <= 3}
+      hidden={folded.includes(one)}
       class:dragged={drag?.panel === one.panel}
       style:grid-column="{place.x + 1} / span {place.w}"
       style:--height="{place.h * CELL_PX}px"
@@ -116,6 +135,7 @@
         {range}
         {dashboards}
         {events}
+        report={(found) => (needs[one.key] = found)}
         actions={[{ title: 'Full view', run: () => (fullKey = one.key) }, ...actionsOf(one.panel)]}
       />
       {#if edit}
@@ -144,6 +164,14 @@
       This row is empty. Use the menu of a panel to move it here.
     </p>{/if}
 </div>
+{#if folded.length > 0}
+  <details open={route.isPrint}>
+    <summary class="dim">Panels without data: {folded.map(({ panel }) => panel.title).join(', ')}</summary>
+    {#each folded as { key, panel } (key)}<p>
+        <b>{panel.title}</b> <span class="dim">{needs[key]?.absence}</span>
+      </p>{/each}
+  </details>
+{/if}
 {#if full}
   {@const close = () => (fullKey = undefined)}
   <Dialog label="Full view" {close} full>
@@ -154,6 +182,9 @@
 {/if}
 
 <style>
+  details {
+    margin-top: 12px;
+  }
   .full {
     height: 88vh;
   }
@@ -199,10 +230,14 @@
   @media (max-width: 720px) {
     .grid {
       display: flex;
-      flex-direction: column;
+      flex-wrap: wrap;
     }
     .place {
+      flex: 1 0 100%;
       height: min(var(--height), 400px);
+    }
+    .tile {
+      flex-basis: 40%;
     }
   }
 </style>

@@ -5,9 +5,11 @@
   import { query as ask } from '../../api/query.svelte'
   import { listDocuments, readDocument, writeDocument } from '../../api/documents'
   import { server } from '../../api/info.svelte'
-  import { isOfIntegration } from '../../api/integrations'
+  import { fetchIntegrations, isOfIntegration } from '../../api/integrations'
   import { session } from '../../api/session.svelte'
+  import ActionMenu from '../../components/ActionMenu.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
+  import FiringAlerts from '../../components/FiringAlerts.svelte'
   import Icon from '../../components/Icon.svelte'
   import AlertOffers from '../../components/integrations/AlertOffers.svelte'
   import Menu from '../../components/Menu.svelte'
@@ -17,6 +19,7 @@
   import { go, hrefHere, route } from '../../state/route.svelte'
   import { dateTimeText, parseRefresh } from '../../state/time'
   import { BROWSER_ZONE, zoneOf } from '../../state/zone'
+  import { withAlertThresholds } from './alertThresholds'
   import DashboardGrid from './DashboardGrid.svelte'
   import DashboardLinks from './DashboardLinks.svelte'
   import DashboardSettings from './DashboardSettings.svelte'
@@ -38,6 +41,7 @@
   } from './model'
   import PanelEditor from './PanelEditor.svelte'
   import { announce, whenComplete } from './print'
+  import RestoreOffer from './RestoreOffer.svelte'
   import SectionHeading from './SectionHeading.svelte'
   import VariableEditor from './VariableEditor.svelte'
   import VariablePicker from './VariablePicker.svelte'
@@ -66,7 +70,13 @@
 
   const stored = ask((signal) => readDocument<object>('board', name, signal))
   const saved = $derived(stored.data && dashboardOf(stored.data.content))
-  const dashboard = $derived(history.present ?? saved)
+  /** Dashboards from files of the server have no version, and nobody can change them here. */
+  const isReadOnly = $derived(stored.data !== undefined && stored.data.version === '')
+  const isAutomatic = $derived(isOfIntegration({ name, readOnly: isReadOnly }))
+  const hasAlerts = $derived(isAutomatic && server.has('alerts'))
+  const integrations = ask((signal) => (hasAlerts ? fetchIntegrations(signal) : undefined))
+  const alerts = $derived(integrations.data?.find((one) => one.dashboard === name)?.alerts ?? [])
+  const dashboard = $derived(history.present ?? (saved && withAlertThresholds(saved, alerts)))
   const isMissing = $derived(stored.error?.status === 404)
   const isLinked = $derived(dashboard !== undefined && hasLinks(dashboard))
   const dashboards = ask((signal) => (isLinked || isMissing ? listDocuments('board', signal) : undefined))
@@ -98,10 +108,6 @@
       ? fetchEvents(dashboard, hidden, values, variables.data.range, signal)
       : undefined,
   )
-
-  /** Dashboards from files of the server have no version, and nobody can change them here. */
-  const isReadOnly = $derived(stored.data !== undefined && stored.data.version === '')
-  const isAutomatic = $derived(isOfIntegration({ name, readOnly: isReadOnly }))
 
   $effect(() => {
     if (stored.data && !untrack(() => history.present)) version = stored.data.version
@@ -185,7 +191,7 @@
     }),
   )
   const isClosed = ({ section, key }: ShownSection) =>
-    section.row !== undefined && section.collapsed !== toggled.has(key)
+    !route.isPrint && section.row !== undefined && section.collapsed !== toggled.has(key)
 
   const change = (next: Dashboard) => history.change(next, saved)
 
@@ -329,24 +335,21 @@
       <button class="button primary" onclick={() => save(version)}>Save</button>
     {:else if dashboard}
       <DashboardLinks {dashboard} dashboards={dashboards.data ?? []} {values} />
-      {#if isAutomatic && server.has('alerts')}<AlertOffers dashboard={name} />{/if}
-      <button class="button quiet" onclick={print}>Print or PDF</button>
-      <button class="button quiet" title="Hides the navigation" onclick={() => go({ kiosk: true })}>Kiosk</button>
-      {#if !isReadOnly}<button class="button quiet" onclick={() => (dialog = 'versions')}>Versions</button>{/if}
-      <button
-        class="button quiet icon"
-        aria-label="Download as JSON for Grafana"
-        title="Download as JSON for Grafana"
-        onclick={() => downloadJson(stored.data?.content ?? dashboard)}
-      >
-        <Icon name="download" />
-      </button>
+      {#if hasAlerts}<AlertOffers dashboard={name} changed={() => integrations.again()} />{/if}
       {#if canEdit && !isReadOnly}<button class="button" onclick={() => go({ edit: true }, { replace: true })}>
           Edit
         </button>
       {:else if session.can('boards')}<button class="button" onclick={() => saveCopy(dashboard)}>
           {isAutomatic ? 'Edit a copy' : 'Save a copy'}
         </button>{/if}
+      <ActionMenu
+        actions={[
+          { title: 'Print or PDF', run: print },
+          { title: 'Kiosk', hint: 'Hides the navigation', run: () => go({ kiosk: true }) },
+          !isReadOnly && { title: 'Versions', run: () => (dialog = 'versions') },
+          { title: 'Download as JSON for Grafana', run: () => downloadJson(stored.data?.content ?? dashboard) },
+        ]}
+      />
     {/if}
     {#if hasConflict && dashboard}
       <p class="row wrap conflict" role="alert">
@@ -359,6 +362,10 @@
   </div>
   <Waiting query={variables} />
   {#if stored.error}<ErrorBox error={stored.error} retry={() => stored.again()} />{/if}
+  {#if isMissing}<RestoreOffer {name} restored={() => stored.again()} />{/if}
+  {#if alerts.some(({ state }) => state !== 'offered')}
+    <div class="health"><FiringAlerts names={alerts.map((alert) => alert.name)} /></div>
+  {/if}
   {#if variables.data && dashboard}
     {#each sections as shown (shown.key)}
       {@const closed = isClosed(shown)}
@@ -421,6 +428,9 @@
 {/if}
 
 <style>
+  .health > :global(*) {
+    margin-bottom: 8px;
+  }
   .dashboard {
     height: 100%;
     overflow: auto;

@@ -18,6 +18,7 @@
   import { dashboardOf, type Dashboard } from './model'
   import { importNotes } from './notes'
   import { PANEL_KINDS } from './panels/kinds'
+  import RestoreOffer from './RestoreOffer.svelte'
   import { STARTER } from './starter'
 
   const opened = $derived(route.get('dashboard'))
@@ -37,6 +38,7 @@
   let pasted = $state('')
   let isImporting = $state(false)
   let fault = $state('')
+  let deleted = $state('')
   let imported = $state.raw<{ name: string; title: string; dashboard: Dashboard }[]>([])
   /** Whether the user has no dashboard yet. Those of integrations come by themselves. */
   const isBeginning = $derived(canCreate && imported.length === 0 && dashboards.data?.every(isOfIntegration))
@@ -104,6 +106,7 @@
         ...dashboard,
         title,
         uid: undefined,
+        metadata: undefined,
         tags: dashboard.tags?.filter((tag) => tag !== INTEGRATION_TAG),
       })
       notice.show(`You are editing the copy “${title}”. The original stays unchanged.`)
@@ -119,6 +122,7 @@
     if (!confirm(`Delete the dashboard “${title}”?`)) return
     try {
       await deleteDocument('board', name)
+      deleted = name
       dashboards.again()
     } catch (error) {
       notice.show(asApiError(error).message)
@@ -162,6 +166,7 @@
       {/if}
     </div>
     {#if fault}<p class="fault" role="alert">{fault}</p>{/if}
+    {#if deleted}<RestoreOffer name={deleted} restored={() => go({ dashboard: deleted })} />{/if}
     {#if linkedUid && dashboards.data && !linked}
       <p class="fault" role="alert">No dashboard that you can see has the uid “{linkedUid}”.</p>
     {/if}

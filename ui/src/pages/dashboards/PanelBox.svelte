@@ -1,31 +1,38 @@
 <!-- A panel with its title. The title opens its query in the page of its signal. -->
 <script lang="ts">
+  import { untrack } from 'svelte'
   import { fetchTraceMarks } from '../../api/exemplars'
   import { INTEGRATION_TAG } from '../../api/integrations'
   import { query as ask } from '../../api/query.svelte'
   import type { DocumentEntry } from '../../api/documents'
-  import AlertWhen from '../../components/AlertWhen.svelte'
   import type { ChartEvent } from '../../components/chartOptions'
   import Icon from '../../components/Icon.svelte'
-  import Menu from '../../components/Menu.svelte'
   import { withIntervals } from '../../language/promql'
   import { fileName, tableFile, type TableFormat } from '../../state/files'
   import { incomplete } from '../../state/incomplete.svelte'
   import { download } from '../../state/notice.svelte'
   import { href, route } from '../../state/route.svelte'
   import type { TimeRange } from '../../state/time'
+  import { secondsText } from '../../state/units'
   import { fetchBlindHints } from './blindHints'
-  import { isTooEarly, whyEmpty } from './emptiness'
+  import { isTooEarly, METRICS_EXIST, whyEmpty } from './emptiness'
   import { panelTable } from './exports'
   import { savePicture } from './print'
+  import type { PanelNeeds } from './layout'
   import { shownLinks } from './links'
   import { targetText, type Dashboard, type Panel } from './model'
   import { modernized, SINGLE_VALUES } from './older'
-  import { fetchPanel, queryOf } from './panelData'
+  import { fetchPanel, queryOf, withRefIds } from './panelData'
+  import PanelInspector from './PanelInspector.svelte'
+  import PanelMenu from './PanelMenu.svelte'
   import { pointsAcross, relativeText } from './panelTimes'
   import { PANEL_KINDS, type PanelProps } from './panels/kinds'
   import { valueOfNothing } from './panels/values'
-  import { interpolate, LANGUAGES, type Values } from './variables'
+  import type { PanelSeries } from './related'
+  import RelatedLinks from './RelatedLinks.svelte'
+  import type { ShownColumn } from './settings'
+  import { interpolate, type Values } from './variables'
+  import { worstOf } from './worstValues'
 
   interface Props {
     dashboard: Dashboard
@@ -39,6 +46,7 @@
     actions?: { title: string; run: () => void }[]
     /** Given while the panel fills the window. */
     closeFull?: () => void
+    report?: (needs: PanelNeeds) => void
   }
   let {
     dashboard,
@@ -49,14 +57,23 @@
     events,
     actions = [],
     closeFull,
+    report,
   }: Props = $props()
 
   /** Lower panels have room only for a mark with the hint as its tooltip. */
   const HINT_ROWS_MIN = 4
+  /** A value sums up the time before it, so its logs and traces are looked for at least so far back. */
+  const RELATED_MS_MIN = 300_000
+  /** A row of the grid with its gap, and the room that the title and the gap take from a table. */
+  const [GRID_ROW_PX, AROUND_TABLE_PX] = [38, 38]
 
   let isSeen = $state(false)
   let box = $state<HTMLElement>()
+  /** A folded panel keeps its last width, and with it its query. */
   let widthPx = $state(0)
+  let tablePx = $state(0)
+  let isInspected = $state(false)
+  let related = $state.raw<{ series: PanelSeries[]; first: number; range: TimeRange }>()
   const isWanted = $derived((isSeen || route.isPrint) && widthPx > 0)
   const panel = $derived(modernized(stored))
   const kind = $derived(PANEL_KINDS.get(panel.type))
@@ -70,10 +87,12 @@
   const range = $derived(answer.data?.range ?? dashboardRange)
   const stepS = $derived(answer.data?.stepS ?? 60)
   const queries = $derived(
-    (panel.targets ?? []).filter(targetText).map((target) => {
-      const { signal, text } = queryOf(dashboard, panel, target, values)
-      return { text, signal, isHidden: target.hide, url: href(signal, { q: text }) }
-    }),
+    withRefIds(panel.targets ?? [])
+      .filter(targetText)
+      .map((target) => {
+        const { signal, text } = queryOf(dashboard, panel, target, values)
+        return { text, signal, refId: target.refId, isHidden: target.hide, url: href(signal, { q: text }) }
+      }),
   )
   const alerted = $derived(queries.find(({ isHidden }) => !isHidden))
   const hasValues = $derived(frames.some((frame) => frame.columns.some((column) => column.values.length > 0)))
@@ -98,10 +117,8 @@
     const asked = queries.filter((query) => query.signal === 'metrics' && !query.isHidden).map((query) => query.text)
     return isEmpty && asked.length > 0 ? whyEmpty(asked, range) : undefined
   })
-  const emptyText = $derived.by(() => {
-    const own = panel.fieldConfig?.defaults?.noValue || 'No data'
-    return dashboard.tags?.includes(INTEGRATION_TAG) && isTooEarly(own, reason.data ?? '') ? 'Waiting for samples' : own
-  })
+  const noValue = $derived(panel.fieldConfig?.defaults?.noValue || 'No data')
+  const isEarly = $derived(dashboard.tags?.includes(INTEGRATION_TAG) && isTooEarly(noValue, reason.data ?? ''))
   const hints = ask((signal) =>
     answer.data?.silent.length
       ? fetchBlindHints(answer.data.silent, Math.min(range.endMs, Date.now()), signal)
@@ -129,6 +146,38 @@
     return shownLinks(column.settings.links, { dashboards, values, frame, column, row, text: shown })
   }
 
+  const worst = $derived(hasValues && !answer.data?.notes.length ? worstOf(panel, range, stepS) : undefined)
+
+  $effect(() => {
+    // A present value whose samples have stopped is news, and must stay in view.
+    const hasStopped = panel.trefoilValue === 'current' && reason.data?.startsWith(METRICS_EXIST)
+    const absence = isEmpty && reason.data && !isEarly && !hasStopped && !hint && !answer.error ? noValue : ''
+    const height = tablePx > 0 && !isEmpty ? Math.ceil((tablePx + AROUND_TABLE_PX) / GRID_ROW_PX) : undefined
+    untrack(() => report?.({ absence, height }))
+  })
+  // A double click zooms out, and begins with a click.
+  $effect(() => {
+    void route.params
+    related = undefined
+  })
+
+  function showRelated(picked?: ShownColumn, ms?: number): void {
+    if (!alerted) return
+    const found = frames.flatMap(({ refId, columns }) => {
+      const query = queries.find((one) => one.refId === refId) ?? alerted
+      return columns.filter(({ type }) => type === 'number').map((column) => ({ ...column, name: column.title, query }))
+    })
+    const reachMs = Math.max(RELATED_MS_MIN, stepS * 1000)
+    related = {
+      series: found.length > 0 ? found : [{ name: title, labels: {}, query: alerted }],
+      first: Math.max(
+        0,
+        found.findIndex((one) => one.values === picked?.values),
+      ),
+      range: ms === undefined ? range : { startMs: ms - reachMs, endMs: ms + stepS * 1000 },
+    }
+  }
+
   function save(format: TableFormat): void {
     const type = format === 'csv' ? 'text/csv' : 'application/json'
     download(
@@ -137,6 +186,14 @@
       type,
     )
   }
+
+  const formats = $derived<TableFormat[]>(hasValues || lines.length > 0 ? ['csv', 'json'] : [])
+  const allActions = $derived([
+    ...actions,
+    ...(alerted ? [{ title: 'Logs and traces', run: showRelated }] : []),
+    ...formats.map((format) => ({ title: `Save as ${format.toUpperCase()}`, run: () => save(format) })),
+    { title: 'Save as PNG', run: () => box && savePicture(box, fileName(title || panel.type, range.endMs, 'png')) },
+  ])
 
   function watch(element: HTMLElement): () => void {
     const observer = new IntersectionObserver(
@@ -159,7 +216,7 @@
   aria-label={title || panel.type}
   aria-busy={answer.loading}
   bind:this={box}
-  bind:clientWidth={widthPx}
+  bind:clientWidth={null, (px) => (widthPx = px || widthPx)}
   {@attach watch}
 >
   {#if title || queries.length > 0 || actions.length > 0 || closeFull}
@@ -173,60 +230,27 @@
         </a>
       {:else if title}<h3 class="cut" title={description}>{title}</h3>{/if}
       {#if times}<span class="dim times cut">{times}</span>{/if}
+      {#if worst}
+        <span
+          class="dim worst cut"
+          title="Each point is the {worst.kind} of values {secondsText(
+            worst.resolutionS,
+          )} apart. The last point is the value at the end of the range."
+        >
+          {worst.kind} per {secondsText(stepS)}
+        </span>
+      {/if}
       {#if answer.error}<span class="level-error" title={answer.error.message}>!</span>{/if}
       {#if answer.data?.notes.length}<span class="level-warn" title={answer.data.notes.join('\n')}>!</span>{/if}
       {#if hint}<span class="level-warn" title={hint}>!</span>{/if}
       <span class="gap"></span>
+      {#if closeFull && asks}
+        <button class="button small close" aria-pressed={isInspected} onclick={() => (isInspected = !isInspected)}>
+          Data and query
+        </button>
+      {/if}
       <span class="more">
-        <Menu label="More: {title || panel.type}" align="right" quiet small>
-          {#snippet button()}<Icon name="more" size={14} />{/snippet}
-          {#snippet children(close)}
-            <div class="menu">
-              {#each links as link (link)}<a
-                  href={link.url}
-                  target={link.isOutside ? '_blank' : undefined}
-                  rel="noopener"
-                >
-                  {link.title}
-                </a>{/each}
-              {#each queries as query, at (at)}<a class="mono cut" href={query.url}>{query.text}</a>{/each}
-              {#each actions as action (action.title)}
-                <button
-                  class="button quiet"
-                  onclick={() => {
-                    close()
-                    action.run()
-                  }}
-                >
-                  {action.title}
-                </button>
-              {/each}
-              {#if alerted}<AlertWhen query={alerted.text} language={LANGUAGES[alerted.signal]} isSmall={false} />{/if}
-              {#if hasValues || lines.length > 0}
-                {#each [['csv', 'Save as CSV'], ['json', 'Save as JSON']] as const as [format, name] (format)}
-                  <button
-                    class="button quiet"
-                    onclick={() => {
-                      close()
-                      save(format)
-                    }}
-                  >
-                    {name}
-                  </button>
-                {/each}
-              {/if}
-              <button
-                class="button quiet"
-                onclick={async () => {
-                  close()
-                  if (box) await savePicture(box, fileName(title || panel.type, range.endMs, 'png'))
-                }}
-              >
-                Save as PNG
-              </button>
-            </div>
-          {/snippet}
-        </Menu>
+        <PanelMenu title={title || panel.type} {links} {queries} {alerted} actions={allActions} />
       </span>
       {#if closeFull}
         <button class="button quiet icon close" aria-label="Close" title="Close  Esc" onclick={closeFull}>
@@ -236,7 +260,8 @@
     </header>
   {/if}
   <div class="body" class:waiting={answer.isAwaited && frames.length > 0}>
-    {#if !kind}
+    {#if isInspected}<PanelInspector {queries} {stepS} table={panelTable(panel, frames, lines)} />
+    {:else if !kind}
       <div class="unknown">
         <p>
           Panels of the type <strong>{panel.type}</strong> are not supported. {queries.length > 0
@@ -249,7 +274,7 @@
       <p class="fault">{answer.error.message}</p>
     {:else if isEmpty}
       <p class="none dim" title={hint || reason.data}>
-        <span>{emptyText}</span><small class:level-warn={hint}>
+        <span>{isEarly ? 'Waiting for samples' : noValue}</span><small class:level-warn={hint}>
           {hint || answer.data?.notes.join(' ') || reason.data}
         </small>
       </p>
@@ -266,6 +291,8 @@
           {events}
           marks={marks.data ?? []}
           {linksOf}
+          pick={showRelated}
+          measured={(px) => (tablePx = px)}
           isFull={closeFull !== undefined}
         />
         {#snippet failed(error, reset)}
@@ -283,6 +310,7 @@
     >
       {hint}
     </p>{/if}
+  {#if related}<RelatedLinks {...related} close={() => (related = undefined)} />{/if}
 </section>
 
 <style>
@@ -331,6 +359,10 @@
     font-size: 12px;
     font-weight: 600;
   }
+  .worst {
+    flex-shrink: 100;
+    font-size: 11px;
+  }
   .times {
     flex: none;
     font-size: 11px;
@@ -344,6 +376,11 @@
   section:hover .more,
   .more:focus-within {
     opacity: 1;
+  }
+  @media (hover: none) {
+    .more {
+      opacity: 1;
+    }
   }
   .full {
     border: 0;
@@ -365,13 +402,6 @@
   }
   .waiting {
     opacity: 0.6;
-  }
-  .menu {
-    display: grid;
-    width: min(420px, 80vw);
-  }
-  .menu a:not(.button) {
-    padding: 2px 6px;
   }
   .unknown {
     display: grid;

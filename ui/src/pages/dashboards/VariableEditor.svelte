@@ -1,7 +1,12 @@
 <!-- Variables of a dashboard: their order, kinds and queries. Each change can be undone in the dashboard. -->
 <script lang="ts">
+  import { fetchLabelNames } from '../../api/loki'
+  import { fetchMetricLabels } from '../../api/prometheus'
+  import Picker from '../../components/builder/Picker.svelte'
   import Dialog from '../../components/Dialog.svelte'
   import Icon from '../../components/Icon.svelte'
+  import Menu from '../../components/Menu.svelte'
+  import { route } from '../../state/route.svelte'
   import { renameVariable } from './edits'
   import { variablesOf, type Dashboard, type Variable } from './model'
   import { sourceTypeOf } from './variables'
@@ -46,12 +51,25 @@
     else update({ name: to })
   }
 
-  function add(): void {
-    const taken = new Set(all.map((one) => one.name))
-    let number = all.length + 1
-    while (taken.has(`variable${number}`)) number += 1
-    store([...all, { name: `variable${number}`, type: 'query', query: '', datasource: { type: 'prometheus' } }])
+  function add(wanted: string, more: Partial<Variable> = {}): void {
+    let name = wanted
+    for (let number = 2; all.some((one) => one.name === name); number += 1) name = `${wanted}_${number}`
+    store([...all, { name, type: 'query', query: '', datasource: { type: 'prometheus' }, ...more }])
     opened = all.length - 1
+  }
+
+  async function loadLabels(signal: AbortSignal) {
+    const [metrics = [], logs = []] = await Promise.all(
+      [fetchMetricLabels, fetchLabelNames].map((fetchNames) => fetchNames(route.range, undefined, signal)),
+    )
+    const entries = (names: string[], detail: string, type: string) =>
+      names.filter((name) => !name.startsWith('__')).map((name) => ({ value: name, label: name, detail, type }))
+    return [...entries(logs, 'logs', 'loki'), ...entries(metrics, 'metrics', 'prometheus')]
+  }
+
+  function addLabel({ value, type }: { value: string; type: string }): void {
+    const query = `label_values(${value})`
+    add(value.replace(/\W/g, '_'), { query, datasource: { type }, multi: true, includeAll: true, sort: 1 })
   }
 
   function move(distance: -1 | 1): void {
@@ -75,7 +93,22 @@
       {#each all as one, at (at)}
         <button class="button quiet" aria-pressed={opened === at} onclick={() => (opened = at)}>{one.name}</button>
       {/each}
-      <button class="button" onclick={add}><Icon name="plus" size={12} />Variable</button>
+      <Menu label="" floating>
+        {#snippet button()}<Icon name="plus" size={12} />From a label{/snippet}
+        {#snippet children(closeMenu)}
+          <Picker
+            label="Find a label"
+            load={loadLabels}
+            choose={(label) => {
+              addLabel(label)
+              closeMenu()
+            }}
+          />
+        {/snippet}
+      </Menu>
+      <button class="button" onclick={() => add(`variable${all.length + 1}`)}>
+        <Icon name="plus" size={12} />Variable
+      </button>
     </nav>
     {#if variable}
       <div class="form">
@@ -226,5 +259,13 @@
   }
   .end {
     padding: 12px 20px;
+  }
+  nav :global(.menu > .button) {
+    flex: 1;
+  }
+  @media (max-width: 720px) {
+    .view {
+      grid-template-columns: minmax(0, 1fr);
+    }
   }
 </style>

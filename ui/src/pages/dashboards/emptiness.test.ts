@@ -1,16 +1,17 @@
 import { expect, test, vi } from 'vitest'
 
+const selector = (value: string) => ({ matchers: [{ name: '__name__', type: '=', value }] })
+const TREES: Record<string, object> = {
+  'up{job="x"}': selector('up'),
+  'go_goroutines + up': { lhs: selector('go_goroutines'), rhs: selector('up') },
+  'job:rate:sum5m': selector('job:rate:sum5m'),
+}
+
 vi.mock('../../api/prometheus', () => ({
   fetchMetricLabelValues: () => Promise.resolve(['up', 'node_cpu_seconds_total']),
+  parseMetricQuery: (query: string) => Promise.resolve(TREES[query]),
 }))
-const { isTooEarly, metricsIn, whyEmpty } = await import('./emptiness')
-
-test('metrics of a query are found', () => {
-  const query =
-    'sum by (job, mode) (rate(node_cpu_seconds_total{mode!="idle"}[5m])) / on (job) group_left (x) count by (job) (up == bool 1) or job:rate:sum5m offset 1d'
-  expect(metricsIn(query)).toEqual(['node_cpu_seconds_total', 'up', 'job:rate:sum5m'])
-  expect(metricsIn('histogram_quantile(0.99, sum(rate(a_bucket[5m])) by (le)) * 1e3')).toEqual(['a_bucket'])
-})
+const { isTooEarly, whyEmpty } = await import('./emptiness')
 
 test('the reason names what is missing', async () => {
   const range = { startMs: 0, endMs: 1 }

@@ -1,21 +1,15 @@
 // Why a panel has no data, in words.
 
-import { fetchMetricLabelValues } from '../../api/prometheus'
+import { fetchMetricLabelValues, parseMetricQuery } from '../../api/prometheus'
+import type { PromNode } from '../../language/explainPromql'
+import { withFixedWindow } from '../../language/windows'
 import type { TimeRange } from '../../state/time'
 
-const KEYWORDS = new Set(
-  'and or unless bool offset by without on ignoring group_left group_right inf nan start end'.split(' '),
-)
+const nodesOf = (node: PromNode | null | undefined): PromNode[] =>
+  node ? [node, ...[node.lhs, node.rhs, node.param, node.expr, ...(node.args ?? [])].flatMap(nodesOf)] : []
 
-/** Names of the metrics that a PromQL query reads. */
-export function metricsIn(query: string): string[] {
-  const plain = query
-    .replace(/"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'/g, '""')
-    .replace(/\{[^}]*\}|\[[^\]]*\]/g, ' ')
-    .replace(/\b(?:by|without|on|ignoring|group_left|group_right)\s*\([^)]*\)/g, ' ')
-  const names = [...plain.matchAll(/(?<![\w:.])([a-zA-Z_:][\w:]*)(?![\w:]*\s*\()/g)].map(([, name = '']) => name)
-  return [...new Set(names.filter((name) => !KEYWORDS.has(name.toLowerCase())))]
-}
+const metricOf = ({ matchers }: PromNode) =>
+  matchers?.find(({ name, type }) => name === '__name__' && type === '=')?.value
 
 let known: { key: string; names: Promise<Set<string>> } | undefined
 
@@ -30,7 +24,7 @@ function knownMetrics(range: TimeRange): Promise<Set<string>> {
 }
 
 /** Start of the sentence for a panel whose metrics are all there. */
-const METRICS_EXIST = 'The metrics exist'
+export const METRICS_EXIST = 'The metrics exist'
 const RATE_HINT = ' A rate needs two samples.'
 
 /**
@@ -43,12 +37,13 @@ export const isTooEarly = (text: string, reason: string): boolean =>
 
 /** One sentence for a panel whose PromQL queries found nothing. */
 export async function whyEmpty(queries: string[], range: TimeRange): Promise<string> {
-  const names = [...new Set(queries.flatMap(metricsIn))]
+  const nodes = (await Promise.all(queries.map((query) => parseMetricQuery(withFixedWindow(query))))).flatMap(nodesOf)
+  const names = [...new Set(nodes.flatMap((node) => metricOf(node) ?? []))]
   const stored = await knownMetrics(range)
   const missing = names.filter((name) => !stored.has(name))
   const [first] = missing
   if (first === undefined) {
-    const hasRate = queries.some((query) => /\b(i?rate|increase)\s*\(/.test(query))
+    const hasRate = nodes.some(({ func }) => ['rate', 'irate', 'increase'].includes(func?.name ?? ''))
     return `${METRICS_EXIST}, but no series matches the query’s labels, conditions and window.${hasRate ? RATE_HINT : ''}`
   }
   const others = missing.length > 1 ? ` and ${missing.length - 1} more` : ''

@@ -53,6 +53,29 @@ export function placed(panels: Panel[], values: Values, sectionKey: string): Pla
   return withoutGaps(result)
 }
 
+/** What a panel has found out about the room that it needs. */
+export interface PanelNeeds {
+  /** Why the panel does not apply; empty if it does. */
+  absence: string
+  /** Grid rows in which all of a table fits. */
+  height: number | undefined
+}
+
+/** Gives tables the height of their content, and moves the panels below them. */
+export const withHeights = (panels: PlacedPanel[], heightOf: (panel: PlacedPanel) => number): PlacedPanel[] =>
+  withoutGaps(panels.map((one) => ({ ...one, place: { ...one.place, h: heightOf(one) } })))
+
+/** Lets the panels of each row share its whole width. */
+export function widened(panels: PlacedPanel[]): PlacedPanel[] {
+  return panels.map((one) => {
+    const row = panels.map(({ place }) => place).filter(({ y }) => y === one.place.y)
+    const widthBefore = (end: number) => row.reduce((sum, { x, w }) => sum + (x < end ? w : 0), 0)
+    const edge = (end: number) => Math.round((widthBefore(end) / widthBefore(COLUMNS)) * COLUMNS)
+    const x = edge(one.place.x)
+    return { ...one, place: { ...one.place, x, w: edge(one.place.x + 1) - x } }
+  })
+}
+
 const overlap = (a: GridPlace, b: GridPlace): boolean =>
   a.x < b.x + b.w && b.x < a.x + a.w && a.y < b.y + b.h && b.y < a.y + a.h
 

@@ -71,7 +71,7 @@ export interface FieldSettings {
   max?: number | null
   displayName?: string | undefined
   noValue?: string
-  thresholds?: { mode?: string; steps?: Threshold[] }
+  thresholds?: { mode?: string; steps?: Threshold[]; trefoilAlert?: string }
   mappings?: Mapping[]
   color?: { mode?: string; fixedColor?: string; seriesBy?: string }
   links?: Link[]
@@ -143,6 +143,8 @@ export interface Panel {
   timeFrom?: string | null
   timeShift?: string | null
   hideTimeOverride?: boolean
+  /** What built-in panels show: the extreme value of each step, or the present one with the shortest window. */
+  trefoilValue?: 'min' | 'max' | 'current' | null
   libraryPanel?: { uid?: string; name?: string }
   /** Settings of the older panels `graph`, `singlestat` and `text`. */
   format?: string
@@ -241,6 +243,8 @@ export interface Dashboard {
   tags?: string[]
   /** Uid of the folder that has the dashboard. */
   folder?: string | undefined
+  /** Labels that were set below `/apis`. */
+  metadata?: { labels: object }
   time?: { from?: string; to?: string }
   refresh?: string | false
   timezone?: string
@@ -297,9 +301,15 @@ export function dashboardOf(content: unknown): Dashboard {
     throw new Error('This JSON is not a Grafana dashboard: it has no panels.')
   const dashboard: Dashboard = isNew ? fromSchemaV2(inner) : withLibraryPanels(inner)
   // Dashboards as objects have their names and folders beside them.
-  const { name, annotations } = (outer.metadata ?? {}) as { name?: string; annotations?: Record<string, string> }
+  const { name, annotations, labels } = (outer.metadata ?? {}) as {
+    name?: string
+    annotations?: Record<string, string>
+    labels?: object
+  }
   const folder = annotations?.['grafana.app/folder']
-  return outer.spec ? { ...dashboard, ...(name && { uid: name }), ...(folder && { folder }) } : dashboard
+  return outer.spec
+    ? { ...dashboard, ...(name && { uid: name }), ...(folder && { folder }), ...(labels && { metadata: { labels } }) }
+    : dashboard
 }
 
 /** Returns the threshold steps if they are a list. grafanalib writes an empty string where there are none. */

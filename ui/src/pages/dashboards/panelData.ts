@@ -1,6 +1,6 @@
 // Runs the queries of a panel and brings the answers into tables.
 
-import type { Line } from '../../api/loki'
+import { ApiError } from '../../api/client'
 import { withIntervals, withLogFilters, withMatcher } from '../../language/promql'
 import type { TimeRange } from '../../state/time'
 import { route } from '../../state/route.svelte'
@@ -10,7 +10,7 @@ import { comparisonNotes } from './comparison'
 import { modernized } from './older'
 import { panelsOf, targetText, type Dashboard, type Panel, type Target } from './model'
 import { defaultStep, intervalSeconds, panelRange, stepOf } from './panelTimes'
-import { answerOf, type Answer, type Question } from './queries'
+import { answerOf, type Answer, type PanelLine, type Question } from './queries'
 import { withSettings, type ShownFrame } from './settings'
 import { transformed } from './transform'
 import {
@@ -22,10 +22,11 @@ import {
   type SignalKind,
   type Values,
 } from './variables'
+import { worstOf } from './worstValues'
 
 export interface PanelData {
   frames: ShownFrame[]
-  lines: Line[]
+  lines: PanelLine[]
   stepS: number
   /** The times that the panel shows, which may differ from those of the dashboard. */
   range: TimeRange
@@ -50,7 +51,7 @@ export function queryOf(dashboard: Dashboard, panel: Panel, target: Target, valu
 }
 
 /** Names targets A, B, C … where the document leaves it to its reader. */
-function withRefIds(targets: Target[]): Target[] {
+export function withRefIds(targets: Target[]): Target[] {
   const free = Array.from('ABCDEFGHIJKLMNOPQRSTUVWXYZ').filter((id) => !targets.some((target) => target.refId === id))
   return targets.map((target) => (target.refId ? target : { ...target, refId: free.shift() ?? 'Z' }))
 }
@@ -60,6 +61,18 @@ function sourceOf(dashboard: Dashboard, panel: Panel): Panel | undefined {
   const uid = typeof panel.datasource === 'object' ? panel.datasource?.uid : panel.datasource
   const id = uid === '-- Dashboard --' ? panel.targets?.[0]?.panelId : undefined
   return id === undefined ? undefined : panelsOf(dashboard).find((one) => one.id === id && one !== panel)
+}
+
+/** Worst values take many more evaluations. If a limit rejects them, the plain query may still fit. */
+async function answerWithinLimits(question: Question, signal: AbortSignal): Promise<Answer> {
+  try {
+    return await answerOf(question, signal)
+  } catch (error) {
+    const { panel, range, stepS } = question
+    if (!(error instanceof ApiError) || error.status === 0 || !worstOf(panel, range, stepS)) throw error
+    const plain = await answerOf({ ...question, panel: { ...panel, trefoilValue: null } }, signal)
+    return { ...plain, note: `The chart may skip peaks and outages, because their query failed: ${error.message}` }
+  }
 }
 
 async function ask(
@@ -88,7 +101,7 @@ async function ask(
         scrapeS: intervalSeconds(target.interval, values),
         isNumbered: tables > 1,
       }
-      const answer = await answerOf(question, signal)
+      const answer = await answerWithinLimits(question, signal)
       const { text, stepS } = answer.evaluated ?? question
       const silent: SilentQuery = {
         language: question.signal === 'logs' ? 'logql' : 'promql',
@@ -125,6 +138,8 @@ export async function fetchPanel(
   )
   const notes = new Set(answers.flatMap(({ note }) => note ?? []))
   if (skipped.length > 0) notes.add(`Transformations that were not applied: ${skipped.join(', ')}`)
+  if (frames.length === 0 && answers.some((answer) => answer.frames.length > 0))
+    notes.add('The queries have data, but the transformations leave none. A field that they name may be missing.')
   for (const note of comparisonNotes({ ...panel, transformations })) notes.add(note)
   if (queried.targets?.some((target) => !target.hide && sourceTypeOf(dashboard, target.datasource) === '__expr__'))
     notes.add('Expressions over other queries are not supported.')

@@ -67,6 +67,8 @@ export function stepOf(
   values: Values,
   points = POINTS_MIN,
 ): { stepS: number; isStepNamed: boolean } {
+  if (panel.trefoilValue === 'current' && target.instant && !target.range)
+    return { stepS: SCRAPE_S, isStepNamed: false }
   const rangeS = (range.endMs - range.startMs) / 1000
   // The `step` of a Prometheus query is a leftover of old versions, which Grafana does not read either.
   const ownS = signal !== 'metrics' && typeof target.step === 'string' ? intervalSeconds(target.step, values) : 0

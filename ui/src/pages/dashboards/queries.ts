@@ -1,6 +1,7 @@
 // Runs one query of a panel, and makes tables of its answer.
 
-import { fetchOnGrid } from '../../api/gridSeries'
+import { feasibleGrid, fetchOnGrid } from '../../api/gridSeries'
+import { withIds } from '../../api/lineId'
 import { fetchLogTable, type LogTable } from '../../api/logTable'
 import { fetchLines, fetchLogValues, type Line } from '../../api/loki'
 import { fetchValues, type InstantValue, type Windows } from '../../api/prometheus'
@@ -8,12 +9,14 @@ import { labelsText, numberOf, withCounts, type Labels, type MatrixEntry } from 
 import { fetchSpanValues, searchTraces } from '../../api/tempo'
 import { isMetricQuery, isTableQuery } from '../../language/logql'
 import { withIntervals, withRange } from '../../language/promql'
+import { isSpanMetric } from '../../language/traceql'
 import { gridOf, type Grid } from '../../state/grid'
 import type { TimeRange } from '../../state/time'
 import type { Zone } from '../../state/zone'
 import { columnOf, type Cell, type DataFrame } from './frames'
 import type { Panel, Target } from './model'
 import { LANGUAGES, type SignalKind } from './variables'
+import { fetchWorst, worstOf } from './worstValues'
 
 export interface Question {
   signal: SignalKind
@@ -34,9 +37,14 @@ export interface Question {
   isNumbered: boolean
 }
 
+export interface PanelLine extends Line {
+  /** The query that gave the line, and to which its id belongs. */
+  query: string
+}
+
 export interface Answer {
   frames: DataFrame[]
-  lines: Line[]
+  lines: PanelLine[]
   /** Says how the answer is incomplete or simplified. */
   note?: string | undefined
   /** The query as it was evaluated and the step of its points; only for series. */
@@ -58,6 +66,8 @@ const ZERO_BOUND_MAX = 1e-30
 
 const HISTOGRAM_NOTE =
   'The result has native histograms, so the panel shows their number of observations. Use histogram_quantile or histogram_avg for their values.'
+
+const UTC_NOTE = 'The steps of this query follow UTC. With at most 100 steps, they follow the chosen time zone.'
 
 const limitNote = (count: number, limit: number, things: string): string | undefined =>
   count < limit
@@ -237,6 +247,8 @@ function fetchPoints(
   onwindows?: (windows: Windows) => void,
 ): Promise<MatrixEntry[]> {
   const { range, stepS, zone, scrapeS, panel, isStepNamed } = question
+  const worst = question.signal === 'metrics' && worstOf(panel, range, stepS)
+  if (worst) return fetchWorst(question.text, gridOf(range, stepS, zone), worst, signal)
   const options = { signal, scrapeS, isStepNamed, hasWholeEnd: readsLastValues(panel), onwindows }
   return fetchOnGrid(LANGUAGES[question.signal], template, gridOf(range, stepS, zone), options)
 }
@@ -284,10 +296,12 @@ async function askMetrics(
 async function askSpans(question: Question, template: string, signal: AbortSignal): Promise<Answer> {
   const { range, target, text: query } = question
   const answer = (series: Series[]) => ({ frames: series.map((one) => seriesFrame(one, question)), lines: [] })
-  if (/\|\s*(\w+_over_time|rate)\s*\(/.test(query)) {
+  if (isSpanMetric(query)) {
     if (target.metricsQueryType === 'instant' || target.instant)
       return answer(instantSeries(await fetchSpanValues(query, range, { signal }), range))
-    return answer(seriesOf(await fetchPoints(question, template, signal)))
+    const grid = gridOf(range, question.stepS, question.zone)
+    const note = feasibleGrid('traceql', grid) === grid ? undefined : UTC_NOTE
+    return { ...answer(seriesOf(await fetchPoints(question, template, signal))), note }
   }
   const limit = target.limit || TRACES
   const traces = await searchTraces(query || '{ }', range, limit, { signal })
@@ -314,7 +328,8 @@ export async function answerOf(asked: Question, signal: AbortSignal): Promise<An
   }
   if (question.signal === 'logs' && !isMetricQuery(query)) {
     const limit = Math.min(target.maxLines || LINES, LINES_MAX)
-    const { lines } = await fetchLines(query, range, { limit, signal, forward: target.direction === 'forward' })
+    const page = await fetchLines(query, range, { limit, signal, forward: target.direction === 'forward' })
+    const lines = withIds(page.lines).map((line) => ({ ...line, query }))
     // A list of lines calculates nothing, and nobody expects it to be complete.
     const note = asked.panel.type === 'logs' ? undefined : limitNote(lines.length, limit, 'lines')
     return { frames: lines.length > 0 ? [linesFrame(lines, target.refId ?? 'A')] : [], lines, note }

@@ -1,7 +1,9 @@
 // Panels that suit their queries: title, type, unit and legend.
 
 import { describeQuery } from '../../language/builder/describe'
+import { readQuery } from '../../language/builder/text'
 import type { Language } from '../../language/joins'
+import { isTotal } from '../../language/windows'
 import { NEW_PANEL_TITLE, newPanel } from './edits'
 import type { Dashboard, Panel, Target } from './model'
 
@@ -55,3 +57,7 @@ export function followQuery(panel: Panel, target: Target, before: PanelQueryText
   if (defaults?.unit === old.unit && next.unit !== old.unit)
     panel.fieldConfig = { ...panel.fieldConfig, defaults: { ...defaults, unit: next.unit } }
 }
+
+/** Whether a query counts in each step, so that the number for the whole range is the sum of its points. */
+export const countsPerStep = ({ text, language }: PanelQueryText): boolean =>
+  isTotal(text, language) && readQuery(text, language) !== undefined

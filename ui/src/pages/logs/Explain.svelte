@@ -3,7 +3,7 @@
   import { explainLogQuery } from '../../api/loki'
   import Dialog from '../../components/Dialog.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
-  import { withFixedWindow } from '../../language/alertQuery'
+  import { withFixedWindow } from '../../language/windows'
   import { query as ask } from '../../api/query.svelte'
   import { route } from '../../state/route.svelte'
   import { bytesText, fullCount } from '../../state/units'

@@ -15,12 +15,14 @@
 
   interface Props {
     line: Line
+    /** URL of the line, if it is not on this page. */
+    link?: string
     close: () => void
     showContext: () => void
     keep: (field: FieldName, value: string, keep: boolean) => void
     toggleColumn: (name: string) => void
   }
-  let { line, close, showContext, keep, toggleColumn }: Props = $props()
+  let { line, link, close, showContext, keep, toggleColumn }: Props = $props()
 
   const text = $derived(prettyText(line.text))
   const exception = $derived(exceptionOfLine(line))
@@ -69,7 +71,7 @@
     </button>
     <button
       class="button"
-      onclick={() => copyText(permanentAddress({ open: line.id }), 'Link to this line copied.')}
+      onclick={() => copyText(link ?? permanentAddress({ open: line.id }), 'Link to this line copied.')}
       title="Copies a link to this line  y"
     >
       <Icon name="link" size={14} />Link

@@ -13,15 +13,15 @@
     wrap: boolean
     columns: string[]
     searched: string[]
-    opened: Line | undefined
+    opened?: Line | undefined
     cursor: Line | undefined
     /** The line whose context the list shows. */
     marked?: Line | undefined
     /** Lines that were chosen to be copied. */
-    selected: Set<Line>
+    selected?: Set<Line>
     pick: (line: Line, extend: boolean) => void
     sort: (column: string) => void
-    onend: () => void
+    onend?: () => void
     onscrolled?: (atTop: boolean) => void
   }
   let { lines, wrap, columns, searched, opened, cursor, marked, selected, pick, sort, onend, onscrolled }: Props =
@@ -101,7 +101,9 @@
     <div class="head">
       <span></span><span>Time</span>
       {#each shownColumns as column, position (position)}
-        <button onclick={() => sort(column)} title="Sort all lines by {column}">{column}</button>
+        <button onclick={() => sort(column)} title="Sort all lines by {column}" aria-label="Sort by {column}">
+          {column}
+        </button>
       {/each}
       <span>Line</span>
     </div>
@@ -126,7 +128,7 @@
             class:marked={line === marked}
             aria-current={line === marked || undefined}
             class:at={line === cursor}
-            class:selected={selected.has(line)}
+            class:selected={selected?.has(line)}
             role="row"
             tabindex="-1"
             aria-rowindex={index + 1}

@@ -10,7 +10,7 @@
   import { gridOf } from '../../state/grid'
   import { route } from '../../state/route.svelte'
   import { niceStep } from '../../state/time'
-  import { shortCount } from '../../state/units'
+  import { unitFormat } from '../../state/units'
   import ResultHeading from './ResultHeading.svelte'
 
   let { query }: { query: string } = $props()
@@ -19,12 +19,13 @@
 
   const grid = $derived(gridOf(route.range, niceStep(route.range, POINTS), route.zone))
   const answer = ask((signal) => fetchGridFrame('logql', query, grid, { signal, urgent: true }))
+  const { title, unit } = $derived(describeQuery(query, 'logql'))
   const series = $derived.by(() => {
     const all = answer.data?.series ?? []
     const names = seriesNames(all.map((one) => one.labels))
     return all.map((one, at) => ({
       ...one,
-      name: names[at] === '{}' ? describeQuery(query, 'logql').title : (names[at] ?? ''),
+      name: names[at] === '{}' ? title : (names[at] ?? ''),
     }))
   })
 </script>
@@ -33,7 +34,12 @@
   <ResultHeading {query} />
   <Waiting query={answer} />
   {#if answer.error}<ErrorBox error={answer.error} retry={() => answer.again()} />{/if}
-  {#if answer.data}<SeriesView label="Values over time" times={answer.data.times} {series} format={shortCount} />{/if}
+  {#if answer.data}<SeriesView
+      label="Values over time"
+      times={answer.data.times}
+      {series}
+      format={unitFormat(unit)}
+    />{/if}
 </div>
 
 <style>

@@ -4,7 +4,7 @@
   import AddToDashboard from '../../components/AddToDashboard.svelte'
   import AlertWhen from '../../components/AlertWhen.svelte'
   import PinButton from '../../components/PinButton.svelte'
-  import { withFixedWindow } from '../../language/alertQuery'
+  import { withFixedWindow } from '../../language/windows'
   import { describeQuery } from '../../language/builder/describe'
 
   let { query, children }: { query: string; children?: Snippet } = $props()

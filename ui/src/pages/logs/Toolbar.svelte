@@ -2,10 +2,10 @@
 <script lang="ts">
   import { asApiError } from '../../api/client'
   import type { Line } from '../../api/loki'
+  import ActionMenu from '../../components/ActionMenu.svelte'
   import AddToDashboard from '../../components/AddToDashboard.svelte'
   import AlertWhen from '../../components/AlertWhen.svelte'
   import Icon from '../../components/Icon.svelte'
-  import Menu from '../../components/Menu.svelte'
   import PinButton from '../../components/PinButton.svelte'
   import { selectorOf } from '../../language/logql'
   import { addShortcuts } from '../../state/keys.svelte'
@@ -52,7 +52,7 @@
     resume,
   }: Props = $props()
 
-  const FORMATS: Record<Format, string> = { txt: 'Text', json: 'JSON lines', csv: 'Table (CSV)' }
+  const FORMATS: Record<Format, string> = { txt: 'text', json: 'JSON lines', csv: 'CSV' }
   const DOWNLOAD_MAX = 500_000
 
   let box = $state<HTMLInputElement>()
@@ -88,6 +88,21 @@
       controller.abort()
     }
   }
+
+  const actions = $derived([
+    view !== 'differs' && { title: 'Compare', hint: 'Compares two selections  d', run: () => toggleView('differs') },
+    { title: 'Wrap', hint: 'Wrap long lines  w', isOn: wrap, run: () => go({ wrap: !wrap }, { replace: true }) },
+    { title: 'Oldest first', isOn: isOldestFirst, run: () => go({ order: isOldestFirst ? null : 'oldest' }) },
+    {
+      title: 'Fetch debug data',
+      hint: 'Debug logs and unsampled spans of the last ten minutes, from the disks of agents',
+      run: async () => (await loadPart(() => import('../../api/fetchDetail')))?.fetchDetail(selectorOf(query)),
+    },
+    ...Object.entries(FORMATS).map(([format, name]) => ({
+      title: `Download as ${name}`,
+      run: () => save(format as Format),
+    })),
+  ])
 
   function onkeydown(event: KeyboardEvent): void {
     if (event.key === 'Enter') find(cursorAt, event.shiftKey ? -1 : 1)
@@ -143,61 +158,20 @@
   </button>
   <button
     class="button quiet small"
-    aria-pressed={wrap}
-    onclick={() => go({ wrap: !wrap }, { replace: true })}
-    title="Wrap long lines  w"
-  >
-    Wrap
-  </button>
-  <button
-    class="button quiet small wide"
-    aria-pressed={isOldestFirst}
-    onclick={() => go({ order: isOldestFirst ? null : 'oldest' })}
-  >
-    Oldest first
-  </button>
-  <button
-    class="button quiet small"
     aria-pressed={view === 'patterns'}
     onclick={() => toggleView('patterns')}
     title="Group log lines by pattern  p"
   >
     Patterns
   </button>
-  <button
-    class="button quiet small"
-    aria-pressed={view === 'differs'}
-    onclick={() => toggleView('differs')}
-    title="Compares two selections  d"
-  >
-    Compare
-  </button>
-  <button
-    class="button quiet small wide"
-    onclick={async () => (await loadPart(() => import('../../api/fetchDetail')))?.fetchDetail(selectorOf(query))}
-    title="Debug logs and unsampled spans of the last ten minutes, from the disks of agents"
-  >
-    Fetch debug data
-  </button>
-  <AddToDashboard queries={[query]} language="logql" />
+  {#if view === 'differs'}
+    <button class="button quiet small" aria-pressed="true" onclick={() => toggleView('differs')}>Compare</button>
+  {/if}
   <AlertWhen {query} language="logql" />
-  <PinButton selection={{ logs: [query] }} />
-  <Menu label="Download" align="right" quiet small>
-    {#snippet button()}<Icon name="download" size={14} />{/snippet}
-    {#snippet children(close)}
-      {#each Object.entries(FORMATS) as [format, title] (format)}
-        <button
-          class="button quiet choice"
-          onclick={() => {
-            close()
-            void save(format as Format)
-          }}
-        >
-          {title}
-        </button>
-      {/each}
-    {/snippet}
-  </Menu>
+  <ActionMenu {actions} small>
+    <AddToDashboard queries={[query]} language="logql" />
+    <PinButton selection={{ logs: [query] }} />
+  </ActionMenu>
 </div>
 
 <style>
@@ -229,10 +203,6 @@
     border-color: var(--line);
     font-size: 12px;
   }
-  .choice {
-    display: flex;
-    width: 100%;
-  }
   .live::before {
     content: '';
     display: inline-block;
@@ -242,15 +212,12 @@
     border-radius: 50%;
     background: var(--leaf);
   }
-  @media (max-width: 1100px) {
-    .wide {
-      display: none;
-    }
-  }
   @media (max-width: 720px) {
-    .toolbar {
-      flex-wrap: nowrap;
-      overflow-x: auto;
+    .sum {
+      flex: 100 1 0;
+      font-size: 11px;
+      line-height: 13px;
+      white-space: normal;
     }
     .find {
       display: none;

@@ -18,10 +18,10 @@
   import NoData from '../../components/NoData.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import { traceqlSteps } from '../../language/explainTraceql'
-  import { isSpanMetric } from '../../language/alertQuery'
   import { withListedCondition } from '../../language/builder/traceql'
   import { isWords } from '../../language/logql'
   import {
+    isSpanMetric,
     serviceSelector,
     spanExceptionProbe,
     spansetOf,

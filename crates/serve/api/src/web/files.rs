@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-ef73dbee53af";
+pub const VERSION: &str = "v-08ea19a8922e";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
@@ -29,6 +29,7 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("ExplainSteps.js", include_bytes!("files/ExplainSteps.js")),
     ("FieldDifferences.js", include_bytes!("files/FieldDifferences.js")),
     ("FieldTable.js", include_bytes!("files/FieldTable.js")),
+    ("FiringAlerts.js", include_bytes!("files/FiringAlerts.js")),
     ("FormDialog.js", include_bytes!("files/FormDialog.js")),
     ("Heatmap.js", include_bytes!("files/Heatmap.js")),
     ("Home.js", include_bytes!("files/Home.js")),
@@ -37,6 +38,7 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("IngestRuleForm.js", include_bytes!("files/IngestRuleForm.js")),
     ("Kubernetes.js", include_bytes!("files/Kubernetes.js")),
     ("LineDetail.js", include_bytes!("files/LineDetail.js")),
+    ("LogList.js", include_bytes!("files/LogList.js")),
     ("Logs.js", include_bytes!("files/Logs.js")),
     ("MatcherRows.js", include_bytes!("files/MatcherRows.js")),
     ("MetricResult.js", include_bytes!("files/MetricResult.js")),
@@ -78,10 +80,10 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("Traces.js", include_bytes!("files/Traces.js")),
     ("Usage.js", include_bytes!("files/Usage.js")),
     ("UserMenu.js", include_bytes!("files/UserMenu.js")),
+    ("ValueCounts.js", include_bytes!("files/ValueCounts.js")),
     ("VirtualList.js", include_bytes!("files/VirtualList.js")),
     ("Waiting.js", include_bytes!("files/Waiting.js")),
     ("account.js", include_bytes!("files/account.js")),
-    ("alertQuery.js", include_bytes!("files/alertQuery.js")),
     ("alerts.js", include_bytes!("files/alerts.js")),
     ("app.js", include_bytes!("files/app.js")),
     ("browser.js", include_bytes!("files/browser.js")),
@@ -105,8 +107,6 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("icon.svg", include_bytes!("files/icon.svg")),
     ("index.html", include_bytes!("files/index.html")),
     ("integrations.js", include_bytes!("files/integrations.js")),
-    ("joins.js", include_bytes!("files/joins.js")),
-    ("jsonText.js", include_bytes!("files/jsonText.js")),
     ("licences.txt", include_bytes!("files/licences.txt")),
     ("lineFields.js", include_bytes!("files/lineFields.js")),
     ("lineId.js", include_bytes!("files/lineId.js")),
@@ -131,8 +131,8 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("style.css", include_bytes!("files/style.css")),
     ("tempo.js", include_bytes!("files/tempo.js")),
     ("tempoTags.js", include_bytes!("files/tempoTags.js")),
-    ("text.js", include_bytes!("files/text.js")),
     ("traceLink.js", include_bytes!("files/traceLink.js")),
     ("units.js", include_bytes!("files/units.js")),
+    ("windows.js", include_bytes!("files/windows.js")),
     ("words.js", include_bytes!("files/words.js")),
 ];

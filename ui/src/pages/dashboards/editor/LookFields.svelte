@@ -1,9 +1,11 @@
 <!-- How a panel is drawn: its kind, unit, scale, lines and legend. -->
 <script lang="ts">
   import { calculationTitle, COMMON_CALCULATIONS } from '../calculations'
-  import { variablesOf, type Dashboard, type FieldSettings, type Panel } from '../model'
+  import { targetText, variablesOf, type Dashboard, type FieldSettings, type Panel } from '../model'
   import { PANEL_KINDS } from '../panels/kinds'
+  import { countsPerStep } from '../queryPanel'
   import { UNIT_NAMES } from '../unitNames'
+  import { LANGUAGES, signalOf } from '../variables'
 
   let { panel = $bindable(), dashboard }: { panel: Panel; dashboard: Dashboard } = $props()
 
@@ -32,6 +34,15 @@
   const setLegend = (changes: Legend) => setOption('legend', { ...legend, ...changes })
   const numberOf = (text: string) => (text.trim() === '' || Number.isNaN(Number(text)) ? null : Number(text))
 
+  function setType(type: string): void {
+    panel.type = type
+    const isCount = panel.targets?.every((target) => {
+      const language = LANGUAGES[signalOf(dashboard, target.datasource, panel.datasource)]
+      return countsPerStep({ text: targetText(target), language })
+    })
+    if (isSingle && isCount && !panel.options?.reduceOptions) setOption('reduceOptions', { calcs: ['sum'] })
+  }
+
   const toggleCalculation = (name: string) => {
     const calcs = legend.calcs ?? []
     setLegend({ calcs: calcs.includes(name) ? calcs.filter((one) => one !== name) : [...calcs, name] })
@@ -40,7 +51,7 @@
 
 <div class="look">
   <label>
-    Type <select class="input" bind:value={panel.type}>
+    Type <select class="input" bind:value={() => panel.type, setType}>
       {#each PANEL_KINDS as [type, { title }] (type)}
         {#if title}<option value={type}>{title}</option>{/if}
       {/each}

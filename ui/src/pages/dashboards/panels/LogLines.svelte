@@ -1,45 +1,90 @@
+<!-- The list of the page Logs. A line opens with its fields; its context and its filters lead to that page. -->
 <script lang="ts">
-  import type { Line } from '../../../api/loki'
-  import { route } from '../../../state/route.svelte'
-  import { clockText, isoText } from '../../../state/time'
+  import Dialog from '../../../components/Dialog.svelte'
+  import { sortedBy, withValue } from '../../../language/logql'
+  import { href, open } from '../../../state/route.svelte'
+  import { searchedTexts } from '../../logs/line'
+  import LineDetail from '../../logs/LineDetail.svelte'
+  import { isSorted } from '../../logs/lines.svelte'
+  import LogList from '../../logs/LogList.svelte'
+  import type { PanelLine } from '../queries'
+  import type { PanelProps } from './kinds'
 
-  let { lines }: { lines: Line[] } = $props()
+  let { panel, lines: found, range }: PanelProps = $props()
+
+  let list = $state<LogList>()
+  /** It stays open during a refresh, which replaces all lines. */
+  let opened = $state.raw<PanelLine>()
+  let cursorId = $state('')
+
+  const queries = $derived([...new Set(found.map((line) => line.query))])
+  const lines = $derived.by(() => {
+    const order = panel.options?.sortOrder
+    if (queries.some(isSorted) || (queries.length < 2 && !order)) return found
+    const newestFirst = found.toSorted((a, b) => Number(BigInt(b.ns) - BigInt(a.ns)))
+    return order === 'Ascending' ? newestFirst.reverse() : newestFirst
+  })
+  const cursor = $derived(lines.find(({ id }) => id === cursorId))
+  const hasServices = $derived(lines.some(({ labels }) => labels.service_name !== lines[0]?.labels.service_name))
+  let columns = $derived(hasServices ? ['service_name'] : [])
+
+  const inLogs = (params: Record<string, string>) =>
+    href('logs', { from: Math.floor(range.startMs), to: Math.ceil(range.endMs), ...params })
+
+  function onkeydown(event: KeyboardEvent): void {
+    const distance = { ArrowDown: 1, ArrowUp: -1, Enter: 0 }[event.key]
+    if (distance === undefined || event.target instanceof HTMLButtonElement) return
+    event.preventDefault()
+    const next = lines[cursor ? lines.indexOf(cursor) + distance : 0]
+    if (!next) return
+    cursorId = next.id
+    list?.reveal(next)
+    if (distance === 0) opened = next
+  }
 </script>
 
-<!-- With a place in the order of Tab, the arrow keys scroll it. -->
-<!-- svelte-ignore a11y_no_noninteractive_tabindex -->
-<div role="region" aria-label="Log lines" tabindex="0">
-  {#each lines as line, at (at)}
-    <p class={line.level} title={isoText(line.ms, route.zone)}>
-      <b class="level-{line.level}">{line.level === 'unknown' ? '·' : line.level[0]?.toUpperCase()}</b>
-      <time>{clockText(line.ms, route.zone)}</time>
-      {line.shown}
-    </p>
-  {:else}<p class="dim">No logs</p>{/each}
-</div>
+{#if lines.length === 0}<p class="dim">No logs</p>
+{:else}
+  <!-- svelte-ignore a11y_no_static_element_interactions -->
+  <div class="list" {onkeydown}>
+    <LogList
+      bind:this={list}
+      {lines}
+      {columns}
+      {cursor}
+      wrap={panel.options?.wrapLogMessage === true || innerWidth < 720}
+      searched={queries.flatMap(searchedTexts)}
+      pick={({ id }) => {
+        cursorId = id
+        opened = cursor
+      }}
+      sort={(column) => open(inLogs({ q: sortedBy(queries[0] ?? '', column) }))}
+    />
+  </div>
+{/if}
+{#if opened}
+  {@const { id, query } = opened}
+  {@const close = () => (opened = undefined)}
+  <Dialog label="Log line" {close} wide>
+    <LineDetail
+      line={opened}
+      link={location.origin + inLogs({ q: query, open: id })}
+      {close}
+      showContext={() => open(inLogs({ q: query, context: id }))}
+      keep={(field, value, kept) => open(inLogs({ q: withValue(query, field, value, kept) }))}
+      toggleColumn={(name) =>
+        (columns = columns.includes(name) ? columns.filter((one) => one !== name) : [...columns, name])}
+    />
+  </Dialog>
+{/if}
 
 <style>
-  div {
+  .list,
+  p {
     height: 100%;
-    overflow: auto;
-    font: var(--mono);
   }
   p {
-    padding: 0 8px;
-    overflow: hidden;
-    text-overflow: ellipsis;
-    white-space: nowrap;
-  }
-  p:hover {
-    white-space: pre-wrap;
-    overflow-wrap: anywhere;
-    background: var(--hover);
-  }
-  .error,
-  .fatal {
-    background: color-mix(in srgb, var(--error) 7%, transparent);
-  }
-  time {
-    color: var(--dim);
+    display: grid;
+    place-content: center;
   }
 </style>

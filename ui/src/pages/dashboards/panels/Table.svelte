@@ -6,7 +6,7 @@
   import PanelLink from './PanelLink.svelte'
   import { cellKind, colourAt, shownColumns, storedFrame, textOf } from './table'
 
-  let { panel, frames, linksOf }: PanelProps = $props()
+  let { panel, frames, linksOf, measured }: PanelProps = $props()
 
   const ROWS_MAX = 1000
 
@@ -36,54 +36,62 @@
   }
 </script>
 
-<div>
-  {#if frames.length > 1}
-    <select class="input" aria-label="Result shown in the table" bind:value={() => frameAt, (at) => (chosenFrame = at)}>
-      {#each frames as frame, at (at)}
-        <option value={at}>
-          {at + 1} of {frames.length}: {frame.name ?? frame.columns.at(-1)?.title} ({frame.refId})
-        </option>
-      {/each}
-    </select>
-  {/if}
-  <table class="data" aria-label={panel.title}>
-    <thead>
-      <tr>
-        {#each table as column, at (at)}
-          <th class:number={column.type === 'number'}>
-            <button
-              onclick={() =>
-                (chosen = { at, descending: sorted?.at === at ? !sorted.descending : column.type === 'number' })}
-            >
-              {column.title}{sorted?.at === at ? (sorted.descending ? ' ↓' : ' ↑') : ''}
-            </button>
-          </th>
+<div class="scroller">
+  <div bind:offsetHeight={null, (px) => measured?.(px ?? 0)}>
+    {#if frames.length > 1}
+      <select
+        class="input"
+        aria-label="Result shown in the table"
+        bind:value={() => frameAt, (at) => (chosenFrame = at)}
+      >
+        {#each frames as frame, at (at)}
+          <option value={at}>
+            {at + 1} of {frames.length}: {frame.name ?? frame.columns.at(-1)?.title} ({frame.refId})
+          </option>
         {/each}
-      </tr>
-    </thead>
-    <tbody>
-      {#each order.slice(0, ROWS_MAX) as row (row)}
+      </select>
+    {/if}
+    <table class="data" aria-label={panel.title}>
+      <thead>
         <tr>
           {#each table as column, at (at)}
-            {@const kind = cellKind(column)}
-            <td class={[kind, column.type === 'number' && 'number']} style:--own={colourAt(column, row)}>
-              {#if column.trends}<Spark values={column.trends[row] ?? []} label="over time" />{/if}
-              {#if kind === 'bar' && isNumber(column.values[row] ?? null)}<span class="track">
-                  <i style:width="{share(column, row)}%"></i>
-                </span>{/if}
-              <PanelLink links={linksOf(column, row, textOf(column, row))}>{textOf(column, row)}</PanelLink>
-            </td>
+            <th class:number={column.type === 'number'}>
+              <button
+                onclick={() =>
+                  (chosen = { at, descending: sorted?.at === at ? !sorted.descending : column.type === 'number' })}
+              >
+                {column.title}{sorted?.at === at ? (sorted.descending ? ' ↓' : ' ↑') : ''}
+              </button>
+            </th>
           {/each}
         </tr>
-      {/each}
-    </tbody>
-  </table>
-  {#if length > ROWS_MAX}<p class="dim">The first {ROWS_MAX} of {length} rows</p>{/if}
-  {#if table.length === 0}<p class="dim">No data</p>{/if}
+      </thead>
+      <tbody>
+        {#each order.slice(0, ROWS_MAX) as row (row)}
+          <tr>
+            {#each table as column, at (at)}
+              {@const kind = cellKind(column)}
+              <td class={[kind, column.type === 'number' && 'number']} style:--own={colourAt(column, row)}>
+                {#if column.trends}<Spark values={column.trends[row] ?? []} label="over time" />{/if}
+                {#if kind === 'bar' && isNumber(column.values[row] ?? null)}<span class="track">
+                    <i style:width="{share(column, row)}%"></i>
+                  </span>{/if}
+                <span class="value">
+                  <PanelLink links={linksOf(column, row, textOf(column, row))}>{textOf(column, row)}</PanelLink>
+                </span>
+              </td>
+            {/each}
+          </tr>
+        {/each}
+      </tbody>
+    </table>
+    {#if length > ROWS_MAX}<p class="dim">The first {ROWS_MAX} of {length} rows</p>{/if}
+    {#if table.length === 0}<p class="dim">No data</p>{/if}
+  </div>
 </div>
 
 <style>
-  div {
+  .scroller {
     height: 100%;
     overflow: auto;
   }
@@ -105,6 +113,10 @@
     vertical-align: middle;
     margin-right: 8px;
   }
+  .bar .value {
+    display: inline-block;
+    min-width: 6ch;
+  }
   .track {
     display: inline-block;
     width: 90px;
@@ -122,5 +134,11 @@
   p {
     padding: 12px;
     text-align: center;
+  }
+  @media (max-width: 720px) {
+    .track {
+      width: 20px;
+      margin-right: 0;
+    }
   }
 </style>

@@ -8,7 +8,7 @@
   import type { PanelProps } from './kinds'
   import { bridged, legendValue, shownSeries, type ShownSeries } from './series'
 
-  let { panel, frames, range, stepS, events, marks, isFull = false }: PanelProps = $props()
+  let { panel, frames, range, stepS, events, marks, pick, isFull = false }: PanelProps = $props()
 
   interface LegendOptions {
     showLegend?: boolean
@@ -121,18 +121,25 @@
     if (before === undefined || !series.some(({ kind }) => kind === 'bars')) return times
     return times.with(-1, Math.max(last, before + stepS * 1000))
   })
+  /** The scale includes thresholds, so that of an alert would flatten values far below it. */
+  const isInReach = (threshold: number) =>
+    !settings.thresholds?.trefoilAlert ||
+    settings.custom?.axisSoftMax !== undefined ||
+    series.some(({ values }) => values.some((value) => (value ?? 0) * 4 >= threshold))
   const thresholds = $derived(
     (settings.custom?.thresholdsStyle?.mode ?? 'off') !== 'off'
-      ? thresholdsOf(settings).filter((one) => Number.isFinite(one.value))
+      ? thresholdsOf(settings).filter((one) => Number.isFinite(one.value) && isInReach(one.value))
       : undefined,
   )
   const legend = $derived.by((): LegendOptions => {
     const own = (panel.options?.legend ?? {}) as LegendOptions
     if (!isFull) return own
-    const calcs = own.calcs?.length ? own.calcs : FULL_CALCULATIONS
+    const calcs = [...new Set([...(own.calcs ?? []), ...FULL_CALCULATIONS])]
     return { ...own, showLegend: true, displayMode: 'table', placement: 'bottom', calcs }
   })
   const isTable = $derived(legend.displayMode === 'table')
+  /** The legend of a built-in panel has the present values, which a series that has ended lacks. */
+  const showsPresent = $derived(panel.trefoilValue !== undefined && legend.calcs?.join() === 'lastNotNull')
   /** Series of the legend with their calculated values, in the order that the panel names. */
   const rows = $derived.by(() => {
     const named = shown
@@ -164,6 +171,7 @@
       log={settings.custom?.scaleDistribution?.type === 'log'}
       {thresholds}
       {marks}
+      onpick={(at, ms) => visible[at] && pick?.(visible[at].column, ms)}
       onmark={(mark) => open(href('traces', { id: mark.id }))}
     />
   </div>
@@ -193,7 +201,11 @@
                   <i style:background={one.colour}></i><span class="cut">{one.name || 'value'}</span>
                 </button>
               </td>
-              {#each values as { title, text }, index (index)}<td>{isTable ? '' : `${title}: `}{text || '–'}</td>{/each}
+              {#each values as { title, text }, index (index)}<td>
+                  {#if showsPresent}{Number(one.times.at(-1)) < range.endMs ? '–' : text}{:else}{isTable
+                      ? ''
+                      : `${title}: `}{text || '–'}{/if}
+                </td>{/each}
             </tr>
           {/each}
         </tbody>

@@ -2,12 +2,12 @@
 
 import type { Component } from 'svelte'
 import type { TraceMark } from '../../../api/exemplars'
-import type { Line } from '../../../api/loki'
 import type { DocumentEntry } from '../../../api/documents'
 import type { ChartEvent } from '../../../components/chartOptions'
 import type { TimeRange } from '../../../state/time'
 import type { ShownLink } from '../links'
 import type { Panel } from '../model'
+import type { PanelLine } from '../queries'
 import type { ShownColumn, ShownFrame } from '../settings'
 import type { Values } from '../variables'
 import AlertList from './AlertList.svelte'
@@ -30,7 +30,7 @@ export interface PanelProps {
   /** Dashboards to which links may lead. */
   dashboards: DocumentEntry[]
   frames: ShownFrame[]
-  lines: Line[]
+  lines: PanelLine[]
   /** Times that the panel shows, and the distance of its points. */
   range: TimeRange
   stepS: number
@@ -39,6 +39,10 @@ export interface PanelProps {
   marks: TraceMark[]
   /** Whether the panel fills the window. */
   isFull?: boolean
+  /** Gets the height of all rows of a table. */
+  measured?: (px: number) => void
+  /** Offers the logs and traces of a series around a time. */
+  pick?: (column: ShownColumn, ms: number) => void
   /** Links of a value: of a column, or of one row in it. */
   linksOf: (column: ShownColumn, row: number | undefined, text: string) => ShownLink[]
 }

@@ -1,1 +1,1 @@
-import{G as e,Pt as t,et as n,jt as r}from"./app.js";import{i}from"./documents.js";async function a(a){try{let{content:e}=await i(`view`,a);r(`${t}ui/${e.address}`)}catch(t){e.show(`The view could not be opened: ${n(t).message}`)}}export{a as t};
+import{Bt as e,Lt as t,X as n,ot as r}from"./app.js";import{i}from"./documents.js";async function a(a){try{let{content:n}=await i(`view`,a);t(`${e}ui/${n.address}`)}catch(e){n.show(`The view could not be opened: ${r(e).message}`)}}export{a as t};

@@ -1,1 +1,0 @@
-import{D as e}from"./app.js";function t(n){let[r,i]=e(n).slice(-2);if(!r||!i?.isOpen)return;let a=i.from+1,o=t(n.slice(a));return o?{...o,from:a+o.from}:{language:r.text,from:a}}var n=t=>e(t).reduceRight((e,{type:t,from:n,to:r})=>t===`query`?e.slice(0,n)+`()`.padEnd(r-n)+e.slice(r):e,t);export{n,t};

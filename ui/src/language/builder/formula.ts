@@ -1,0 +1,103 @@
+// Arithmetic over several queries of the builder, such as `A / B`. It becomes one ordinary query, which works in panels and rules.
+
+import type { Language } from '../joins'
+import { closingAt, splitAt, tokenize } from '../tokens'
+import { canGroup, hasWindow, SERVICE, type QueryModel } from './model'
+import { readQuery, writeQuery } from './text'
+
+export interface Formula {
+  /** The queries that the letters stand for. */
+  operands: string[]
+  arithmetic: string
+}
+
+export const LETTERS = [...'ABCDEF']
+
+const OPERATORS = new Set('+-*/')
+const COUNTS = new Set(['count', 'rate', 'seriesRate', 'observationRate'])
+
+export const givesSeries = ({ language, aggregation, metric }: QueryModel): boolean =>
+  language === 'promql' ? metric !== '' : aggregation !== 'none' && aggregation !== 'table'
+
+const wordsOf = (text: string): string[] => tokenize(text).map((token) => token.text)
+const spaced = (words: string[]): string => words.map((word) => (OPERATORS.has(word) ? ` ${word} ` : word)).join('')
+
+/** Says why the arithmetic cannot be used; empty if it can. */
+export function formulaProblem({ operands, arithmetic }: Formula): string {
+  const [letters, words] = [LETTERS.slice(0, operands.length), wordsOf(arithmetic)]
+  const fix = `Combine ${letters.join(', ')} and numbers with + - * / and parentheses.`
+  let [depth, needsValue] = [0, true]
+  for (const word of words) {
+    if (word === (needsValue ? '(' : ')') && (needsValue || depth > 0)) depth += needsValue ? 1 : -1
+    else if (needsValue ? letters.includes(word) || Number.isFinite(Number(word)) : OPERATORS.has(word))
+      needsValue = !needsValue
+    else return `“${word}” is not expected here. ${fix}`
+  }
+  const isComplete = depth === 0 && !needsValue && words.some((word) => letters.includes(word))
+  return isComplete ? '' : `The formula is incomplete. ${fix}`
+}
+
+export function writeFormula({ operands, arithmetic }: Formula, language: Language): string {
+  const words = wordsOf(arithmetic)
+  const queries = words.map((word) => operands[LETTERS.indexOf(word)])
+  return spaced(
+    words.map((word, at) => {
+      const own = queries[at]
+      if (own === undefined) return word
+      // A count without events has no series, which would remove the whole result. TraceQL has no `or` to make it zero.
+      const isCount = language !== 'traceql' && COUNTS.has(readQuery(own, language)?.aggregation ?? '')
+      const others = isCount && words[at - 1] !== '/' ? queries.filter((other) => other && other !== own) : []
+      return `(${[own, ...new Set(others.map((other) => `${other} * 0`))].join(' or ')})`
+    }),
+  )
+}
+
+/** Undefined unless `writeFormula` gives the same query again. */
+export function readFormula(text: string, language: Language): Formula | undefined {
+  const tokens = tokenize(text)
+  const [operands, words]: [string[], string[]] = [[], []]
+  for (let at = 0; at < tokens.length; at += 1) {
+    const close = tokens[at]?.text === '(' ? closingAt(tokens, at) : at
+    const [first = ''] = splitAt(text.slice(tokens[at]?.to, tokens[close]?.from), 'or')
+    const model = first ? readQuery(first, language) : undefined
+    if (model && givesSeries(model)) {
+      if (!operands.includes(first)) operands.push(first)
+      words.push(LETTERS[operands.indexOf(first)] ?? '?')
+      at = close
+    } else if (tokens[at]?.type === 'word') return undefined
+    else words.push(tokens[at]?.text ?? '')
+  }
+  const formula = { operands, arithmetic: spaced(words) }
+  return !formulaProblem(formula) && writeFormula(formula, language) === text.trim() ? formula : undefined
+}
+
+/** The share that the last filter keeps. A service is not taken for such a filter, because both sides are usually about it. */
+export function ratioOf(model: QueryModel): Formula {
+  const part: QueryModel = givesSeries(model) ? model : { ...model, aggregation: 'count' }
+  const last = part.filters.findLast(({ name }) => !SERVICE.test(name))
+  const whole = { ...part, filters: part.filters.filter((filter) => filter !== last) }
+  return { operands: [part, whole].map(writeQuery), arithmetic: 'A / B' }
+}
+
+/** The formula with one query changed. The others take its groups, by which series are matched, and follow the window of A. */
+export function withOperand(formula: Formula, at: number, text: string, language: Language): Formula {
+  const [before, changed] = [formula.operands[at] ?? '', text].map((one) => readQuery(one, language))
+  const followed = (other: string) => {
+    const model = readQuery(other, language)
+    if (!model || !changed) return other
+    const window = at === 0 && hasWindow(changed) && model.window === before?.window ? changed.window : model.window
+    const regroups = model.groupBy.join() !== changed.groupBy.join() && [model, changed].every(canGroup)
+    const groups = regroups && { groupBy: changed.groupBy, parser: model.parser || changed.parser }
+    return writeQuery({ ...model, window, ...groups })
+  }
+  return { ...formula, operands: formula.operands.map(followed).with(at, text) }
+}
+
+/** Says which series the formula loses; empty if it loses none. */
+export function matchingNote({ operands }: Formula, language: Language): string {
+  const models = operands.flatMap((text) => readQuery(text, language) ?? [])
+  if (new Set(models.map((model) => canGroup(model) && model.groupBy.join())).size > 1)
+    return 'Only series with equal labels are combined. Aggregate all queries by the same groups.'
+  const isGrouped = models.some(({ groupBy }) => groupBy.length > 0)
+  return language === 'traceql' && isGrouped ? 'A group is left out if one of the queries has no spans for it.' : ''
+}

@@ -1,0 +1,100 @@
+// The expression of a rule while it is edited. Each request names all of the user's choices, so only the last answer counts.
+
+import type { Comparison } from '../../api/alerts'
+import { asApiError } from '../../api/client'
+import { splitRule, type RuleParts, type RuleText } from '../../api/ruleCondition'
+import type { Language } from '../../language/joins'
+
+/** So long after the last key a typed text is split. */
+const TYPING_MS = 300
+
+export class RuleExpression {
+  text = $state('')
+  /** The parts of the last valid text. */
+  parts = $state.raw<RuleParts>()
+  error = $state('')
+  operator = $state('>')
+  threshold = $state<number>()
+  /** The choice for missing data, if it is not the one that the comparison implies. */
+  choice = $state<boolean>()
+  source = $state.raw<RuleParts['source']>({ text: '', language: 'promql' })
+  isChanged = $state(false)
+  /** Whether the first text has been split. */
+  isReady = $state(false)
+  #base: RuleText
+  #requests = 0
+  #lastComparison: Comparison | undefined
+  #last: Promise<void> | undefined
+
+  constructor(
+    first: RuleText,
+    private readonly keepsLanguage: boolean,
+  ) {
+    this.#base = first
+    this.text = first.query
+    this.#split()
+  }
+
+  get #comparison(): Comparison | undefined {
+    return this.threshold === undefined ? undefined : { operator: this.operator, threshold: this.threshold }
+  }
+
+  type(query: string): void {
+    if (query === this.text) return
+    // A copy has the language of its original until its query is written anew.
+    const language = query.trim() === '' && !this.keepsLanguage ? undefined : this.#base.language
+    this.#base = { query, language }
+    this.text = query
+    this.isChanged = true
+    this.#split(undefined, TYPING_MS)
+  }
+
+  /** Takes over a query of the builder, and keeps the comparison and the choice for missing data. */
+  build(text: string, language: Language): void {
+    this.#base = { query: text, language, isFromPage: true }
+    this.source = { text, language }
+    this.isChanged = true
+    this.#split(this.#comparison)
+  }
+
+  compare(changes: Partial<Pick<RuleExpression, 'operator' | 'threshold' | 'choice'>>): void {
+    Object.assign(this, changes)
+    this.isChanged = true
+    if (this.#comparison) this.#split(this.#comparison)
+  }
+
+  /** The parts after all changes so far. Throws if the text is no valid rule. */
+  async settled(): Promise<RuleParts> {
+    // The server may have been down at the last change.
+    if (this.error) this.#split(this.#lastComparison)
+    for (let awaited; awaited !== this.#last;) await (awaited = this.#last)
+    if (this.error || !this.parts) throw new Error(this.error || 'Choose what the rule watches, or type a query.')
+    return this.parts
+  }
+
+  #split(comparison?: Comparison, waitMs = 0): void {
+    const [request, base] = [++this.#requests, this.#base]
+    const isCurrent = () => request === this.#requests
+    const run = async () => {
+      if (waitMs > 0) await new Promise((resolve) => setTimeout(resolve, waitMs))
+      if (!isCurrent()) return
+      const parts = base.query.trim() ? await splitRule(base, comparison, comparison && this.choice) : undefined
+      if (isCurrent()) this.#show(parts, comparison !== undefined)
+    }
+    this.#lastComparison = comparison
+    this.#last = run()
+      .catch((error: unknown) => void (isCurrent() && (this.error = asApiError(error).message)))
+      .then(() => void (this.isReady = true))
+  }
+
+  #show(parts: RuleParts | undefined, isCompared: boolean): void {
+    this.parts = parts
+    this.error = ''
+    this.source = parts?.source ?? { text: '', language: 'promql' }
+    if (isCompared || this.#base.isFromPage) this.text = parts?.expr ?? ''
+    if (isCompared) return
+    this.operator = parts?.comparison?.operator ?? this.operator
+    this.threshold = parts?.comparison?.threshold
+    this.choice = parts?.firesWithoutData === parts?.firesByItself ? undefined : (parts?.firesWithoutData ?? undefined)
+  }
+}
