@@ -264,6 +264,8 @@ fn field_defaults(panel: &Panel) -> Value {
             defaults["min"] = 0.into();
             if unit == "percentunit" {
                 defaults["max"] = 1.into();
+            }
+            if unit == "percentunit" && panel.kind == PanelKind::Stat {
                 defaults["decimals"] = 1.into();
             }
         }

@@ -14,8 +14,10 @@
     isNew: boolean
     name: string
     summary: string
+    /** A proposal follows an answer of the server, and must not land in what is being typed. */
+    hasFocus: { name: boolean; summary: boolean }
   }
-  let { expression, isNew, name = $bindable(), summary = $bindable() }: Props = $props()
+  let { expression, isNew, hasFocus, name = $bindable(), summary = $bindable() }: Props = $props()
 
   const { text, language } = $derived(expression.source)
   // A summary is a template, in which two braces would begin an action.
@@ -30,14 +32,14 @@
     return `${title} is ${COMPARISONS[operator]} ${limit}${firesWithoutData && !firesByItself ? ', or has no data' : ''}`
   })
 
-  let proposed = { name: '', summary: '' }
+  const proposed = { name: '', summary: '' }
   $effect(() => {
-    const next = { name: ruleName(title), summary: sentence }
-    untrack(() => {
-      if (name === proposed.name) name = next.name
-      if (summary === proposed.summary) summary = next.summary
-      proposed = next
-    })
+    const next = ruleName(title)
+    if (!hasFocus.name && untrack(() => name) === proposed.name) name = proposed.name = next
+  })
+  $effect(() => {
+    const next = sentence
+    if (!hasFocus.summary && untrack(() => summary) === proposed.summary) summary = proposed.summary = next
   })
 </script>
 

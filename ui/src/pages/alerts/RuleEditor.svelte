@@ -105,6 +105,7 @@
   let description = $state(oldDescription)
   let runbook = $state(oldRunbook)
   let isTouched = $state(false)
+  const hasFocus = $state({ name: false, summary: false })
   let waits = $state(oldWaits === 'true')
   let labelsText = $state(pairsText(otherLabels))
   let annotationsText = $state(pairsText(otherAnnotations))
@@ -180,7 +181,7 @@
 
 {#snippet fields()}
   {#if !isRecorded}
-    <RuleBuilder {expression} isNew={!original} bind:name bind:summary />
+    <RuleBuilder {expression} {hasFocus} isNew={!original} bind:name bind:summary />
   {/if}
   <div class="row">
     <Editor
@@ -200,7 +201,9 @@
     </p>{/if}
   {#if parts}<RuleChart condition={parts} {unit} namespace={isLimited ? namespace : undefined} />{/if}
   <div class="grid">
-    <label>Name <input class="input" placeholder="CheckoutErrors" bind:value={name} required /></label>
+    <label>
+      Name <input class="input" placeholder="CheckoutErrors" bind:value={name} bind:focused={hasFocus.name} required />
+    </label>
     <label>Group <input class="input" bind:value={() => group, (next) => (typedGroup = next)} required /></label>
     {#if !isRecorded}
       <label>
@@ -227,7 +230,14 @@
     <ReceiverChoice {config} labels={fixedLabels} bind:receiver bind:this={receiverChoice} />
   {/if}
   {#if !isRecorded}
-    <label>Summary <input class="input" placeholder="Payments are failing" bind:value={summary} /></label>
+    <label>
+      Summary <input
+        class="input"
+        placeholder="Payments are failing"
+        bind:value={summary}
+        bind:focused={hasFocus.summary}
+      />
+    </label>
     <div class="grid">
       <label>Description <textarea class="input" rows="2" bind:value={description}></textarea></label>
       <label>Runbook URL <input class="input" placeholder="https://…" bind:value={runbook} /></label>

@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-08ea19a8922e";
+pub const VERSION: &str = "v-77b4c1614082";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[

@@ -1,1 +1,1 @@
-import{In as e,Qn as t,Rn as n,ur as r}from"./app.js";import i from"./AddData.js";var a=n(`<div class="page svelte-13jd5av"><!></div>`);function o(n){var o=a(),s=t(o);i(s,{}),r(o),e(n,o)}export{o as default};
+import{$n as e,Ln as t,dr as n,zn as r}from"./app.js";import i from"./AddData.js";var a=r(`<div class="page svelte-13jd5av"><!></div>`);function o(r){var o=a(),s=e(o);i(s,{}),n(o),t(r,o)}export{o as default};
