@@ -1,4 +1,4 @@
-//! What the values of an expression measure, as far as its names and functions tell.
+//! The unit and the kind of the values of an expression, as far as its names and functions tell.
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Unit {

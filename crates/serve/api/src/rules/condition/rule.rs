@@ -32,7 +32,7 @@ impl Comparison {
 }
 
 /// The comparison that gives alerts their value.
-struct Compared<'a> {
+struct MainComparison<'a> {
     values: &'a Node,
     comparison: Comparison,
     /// The bytes from the first operand to the second.
@@ -40,7 +40,7 @@ struct Compared<'a> {
 }
 
 /// The right side of `and` and `unless` only selects among the alerts of the left side. A rule with `or` has no single threshold.
-fn find_comparison(mut node: &Node) -> Option<Compared<'_>> {
+fn find_comparison(mut node: &Node) -> Option<MainComparison<'_>> {
     while let Some(guarded) = node.operation(&["and", "unless"]) {
         node = &guarded.left;
     }
@@ -51,7 +51,7 @@ fn find_comparison(mut node: &Node) -> Option<Compared<'_>> {
         _ => return None,
     };
     let place = found.left.place.start..found.right.place.end;
-    threshold.is_finite().then_some(Compared {
+    threshold.is_finite().then_some(MainComparison {
         values,
         comparison: Comparison { operator, threshold },
         place,
@@ -113,7 +113,7 @@ impl SplitRule {
         if let Some(either) = self.root.operation(&["or"]) {
             return vec![self.replaced(&self.root.place, self.text_of(&either.right))];
         }
-        let Some(Compared { values, .. }) = find_comparison(&self.root) else { return Vec::new() };
+        let Some(MainComparison { values, .. }) = find_comparison(&self.root) else { return Vec::new() };
         let firsts = std::iter::successors(Some(values), |node| Some(&node.operation(&["or"])?.left));
         firsts.skip(1).take(2).map(|first| self.replaced(&values.place, self.text_of(first))).collect()
     }
@@ -175,7 +175,7 @@ impl SplitRule {
             Some(found) if self.root.operation(&COMPARISONS).is_some() => {
                 self.text_of(found.values).to_owned()
             }
-            Some(Compared { values, place, .. }) => {
+            Some(MainComparison { values, place, .. }) => {
                 let [before, after] =
                     [whole.start..place.start, place.end..whole.end].map(|part| self.plain.get(part));
                 [before.unwrap_or_default(), self.text_of(values), after.unwrap_or_default()].concat()
@@ -185,7 +185,7 @@ impl SplitRule {
         if self.language == Language::TraceQl { format!("traceql({text})") } else { text }
     }
 
-    /// What charts and the values of alerts need.
+    /// The parts that charts and the values of alerts need.
     pub fn summary(&self) -> Value {
         let found = find_comparison(&self.root);
         let quantity = found.as_ref().map_or(&self.root, |one| one.values).quantity;
@@ -199,7 +199,7 @@ impl SplitRule {
         })
     }
 
-    /// What the form of a rule needs.
+    /// The parts that the form of a rule needs.
     pub fn form(&self) -> Value {
         let (mut form, values) = (self.summary(), self.values());
         let quantity = find_comparison(&self.root).map_or(&self.root, |one| one.values).quantity;
