@@ -43,7 +43,7 @@ pub fn files(history: &History, node: NodeId) -> Vec<(&'static str, Value)> {
             json!({"overrides": {
                 LIMITED_TENANT: {"max_global_streams_per_user": settings.streams_max},
                 TEAM_TENANT: {"accept_ha_samples": true},
-                ARCHIVE_TENANT: {"retention_period": format!("{ARCHIVE_RETENTION_DAYS}d")},
+                ARCHIVE_TENANT: {"retention_period": format!("{ARCHIVE_RETENTION_DAYS}d"), "max_pinned_size_bytes": 1 << 30},
             }}),
         ),
     ];

@@ -17,7 +17,7 @@ use crate::head::Head;
 use base::unit::MINUTE_NS;
 use base::{Error, Result};
 use hashbrown::HashSet;
-use model::{BoxFuture, Deletion, EraseStep, RowColumns, RowRef, ScanStats, Tenant};
+use model::{BoxFuture, Deletion, EraseStep, RowColumns, RowRef, ScanStats, Stream, Tenant};
 use std::sync::Arc;
 
 /// A request still counts as covering a stream's recent rows if its time range ends up to this long before its arrival, because
@@ -283,27 +283,14 @@ impl Engine {
     ) -> BoxFuture<'a, Result<bool>> {
         Box::pin(async move {
             loop {
-                let ranges = cursor.ranges_to_fetch()?;
-                if !ranges.is_empty() {
-                    let (stats, round_trips) = (ScanStats::default(), RoundTrips::default());
-                    let meta = cursor.block.meta();
-                    let parts = self.block_cache.fetch_ranges(meta, &ranges, &stats, &round_trips).await?;
-                    cursor.add_fetched(parts.into());
-                }
                 let deletion = deletion.clone();
-                let step = move || {
-                    cursor.decode_next()?;
-                    let Some((stream, _)) = cursor.next_stream() else { return Ok((cursor, Some(false))) };
-                    let stream = stream.clone();
-                    let removed =
-                        cursor.next_run().and_then(|rows| deletion.apply(stream.labels.as_ref(), &rows));
-                    Ok::<_, Error>((cursor, removed.map(|_| true)))
+                let is_changed = move |stream: &Stream, rows: RowColumns| {
+                    deletion.apply(stream.labels.as_ref(), &rows).is_some()
                 };
-                let (next, answer) = self.pool.run(step).await??;
-                if let Some(answer) = answer {
-                    return Ok(answer);
+                match self.read_next_run(cursor, is_changed).await? {
+                    Some((next, false)) => cursor = next,
+                    found => return Ok(found.is_some()),
                 }
-                cursor = next;
             }
         })
     }

@@ -74,7 +74,7 @@ fn size_max(config: &Config, signal: Signal) -> u64 {
     PerSignal::from(config.compactor.retention_sizes())[signal].0
 }
 
-/// Those of `blocks` that are beyond their period at `now_ns`, or beyond `size_max`.
+/// Chooses the `blocks` that are beyond their period at `now_ns`, or beyond `size_max`.
 fn expired_blocks(
     blocks: Vec<Arc<BlockMeta>>,
     rules_by_tenant: &mut RulesByTenant<'_>,
