@@ -84,7 +84,7 @@ impl TestServer {
         let (bucket, clock, pool) = (bucket::Bucket::memory(), base.clock().clone(), base.pool().clone());
         let shared = store::SharedResources::new(
             config.clone(),
-            bucket,
+            bucket.clone(),
             limits.clone(),
             clock,
             registry.clone(),
@@ -92,9 +92,12 @@ impl TestServer {
         );
         let mut stores = Vec::new();
         for signal in Signal::ALL {
-            let store = store::Store::open(signal, shared.clone().with_maintenance(Arc::new(|_| false)))
-                .await
-                .unwrap();
+            let store = store::Store::open(
+                signal,
+                shared.clone().with_division(store::Division::new(Arc::new(|_| None), bucket.clone())),
+            )
+            .await
+            .unwrap();
             store.started().await.unwrap();
             stores.push(SignalStore::new(Arc::new(store)));
         }
