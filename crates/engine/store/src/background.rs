@@ -19,6 +19,8 @@ const REFRESH_INTERVAL: Period = Period::seconds(60);
 /// Time before the older blocks of a large catalogue are read, unless a query needs them. Clients that have waited for the start
 /// come first.
 const OLDER_BLOCKS_PAUSE: Period = Period::seconds(10);
+/// Interval between updates of the metric of the days that this process maintains.
+const SHARE_INTERVAL: Period = Period::seconds(10);
 /// Interval between searches for copies whose rows are in blocks.
 const COPIES_INTERVAL: Period = Period::seconds(10);
 /// Interval between checks whether lost blocks have returned or were given up.
@@ -134,10 +136,13 @@ async fn read_blocks_for_maintenance(engine: &Engine) {
 }
 
 async fn run_catalogue_loop(engine: &Engine) {
+    let mut measuring = Schedule::new(SHARE_INTERVAL, 0);
     let mut refresh = Schedule::new(REFRESH_INTERVAL, engine.clock.now_ns());
     loop {
-        if refresh.is_due(engine.clock.now_ns()) {
+        if measuring.is_due(engine.clock.now_ns()) {
             engine.measure_share();
+        }
+        if refresh.is_due(engine.clock.now_ns()) {
             if let Err(error) = engine.catalogue.refresh_if_changed().await {
                 tracing::warn!(%error, "cannot read new catalogue entries; will try again");
             } else if let Err(error) = engine.catalogue.maintain().await {

@@ -113,18 +113,17 @@ impl Engine {
         pinned.ok()
     }
 
-    /// Own blocks that are beyond their period at `now_ns` or beyond the size limit.
-    async fn expired_blocks(&self, now_ns: i64, mode: CompactionMode) -> Result<ExpiredBlocks> {
-        let size_max = size_max(&self.config, self.signal);
-        // The size limit applies to the blocks of all owners together.
-        let blocks = match size_max {
-            0 => self.own_blocks(mode).await?,
-            _ => self.catalogue.complete_state().await?.all_blocks().cloned().collect(),
-        };
-        let mut expired = expired_blocks(blocks, &mut self.retention_rules(), size_max, now_ns);
-        expired.whole.retain(|meta| self.owns_block(meta, mode));
-        expired.cut.retain(|(meta, _)| self.owns_block(meta, mode));
-        Ok(expired)
+    /// The mode that chooses the blocks for work in `mode`. The leader applies a size limit to the days of all owners. If each applied
+    /// it to its own, older blocks would fit again as soon as a larger one has gone, and the history would get holes.
+    fn retention_scope(&self, mode: CompactionMode) -> CompactionMode {
+        let applies_size_limit = size_max(&self.config, self.signal) > 0 && self.division.leads(self.signal);
+        if applies_size_limit { CompactionMode::Forced } else { mode }
+    }
+
+    /// The blocks of `scope` that are beyond their period at `now_ns`, or beyond the size limit if that scope has all days.
+    async fn expired_blocks(&self, now_ns: i64, scope: CompactionMode) -> Result<ExpiredBlocks> {
+        let size_max = if scope == CompactionMode::Forced { size_max(&self.config, self.signal) } else { 0 };
+        Ok(expired_blocks(self.own_blocks(scope).await?, &mut self.retention_rules(), size_max, now_ns))
     }
 
     /// Removes own blocks that are beyond their retention period at `now_ns`. The leader then deletes the objects that were
@@ -135,7 +134,9 @@ impl Engine {
     pub fn retain(&self, now_ns: i64) -> BoxFuture<'_, Result<RetentionStats>> {
         Box::pin(async move {
             let (mut removed, mut pins) = (Vec::new(), PinReader::new(self, now_ns));
-            for meta in self.expired_blocks(now_ns, CompactionMode::Background).await?.whole {
+            for meta in
+                self.expired_blocks(now_ns, self.retention_scope(CompactionMode::Background)).await?.whole
+            {
                 if pins.is_unpinned(&meta).await {
                     removed.push(Tombstone {
                         tenant: meta.tenant.clone(),

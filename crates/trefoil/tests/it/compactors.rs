@@ -32,12 +32,14 @@ async fn each_compactor_compacts_its_days_and_the_ring_shows_them() {
         a.push(&json!({"streams": [{"stream": {"app": "shop"}, "values": [line]}]})).await;
         a.flush().await;
     };
-    for number in 0..4 {
-        for days_ago in 1..=4 {
+    // Both nodes agree on the owners before a day has the four blocks that a compaction needs.
+    write_block(6, 0).await;
+    write_block(5, 0).await;
+    wait_for_value("the shares", json!([["a", 1, 0], ["b", 1, 0]]), async || shares(&a).await).await;
+    for days_ago in 1..=4 {
+        for number in 0..4 {
             write_block(days_ago, number).await;
         }
-        // Both nodes agree on the owners before a day has the four blocks that a compaction needs.
-        wait_for_value("the shares", json!([["a", 2, 0], ["b", 2, 0]]), async || shares(&a).await).await;
     }
     for node in [&a, &b] {
         wait_for_value("its compactions", 2.0, async || {
@@ -46,5 +48,5 @@ async fn each_compactor_compacts_its_days_and_the_ring_shows_them() {
         .await;
     }
     b.terminate().await;
-    wait_for_value("the takeover", json!([["a", 4, 0]]), async || shares(&a).await).await;
+    wait_for_value("the takeover", json!([["a", 6, 0]]), async || shares(&a).await).await;
 }

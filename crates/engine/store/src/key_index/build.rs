@@ -34,13 +34,14 @@ impl Engine {
         (self.memory.merge_bytes / PART_SHARE).min(PART_BYTES_MAX) as usize
     }
 
-    /// Reads the first of `metas`, as many as the memory allows, takes them, and writes their index.
+    /// Reads the first of `metas`, as many as the memory allows, takes them, and writes their index. Returns `None` if the
+    /// bucket refuses to read all of them.
     pub(super) async fn index_blocks(
         &self,
         tenant: &Tenant,
         metas: &mut impl Iterator<Item = Arc<BlockMeta>>,
         mode: CompactionMode,
-    ) -> Result<Arc<KeyIndex>> {
+    ) -> Result<Option<Arc<KeyIndex>>> {
         let (mut blocks, mut held_bytes) = (Vec::new(), 0);
         while held_bytes <= self.pending_bytes_max() / 2
             && blocks.len() < NEW_BLOCKS_MAX
@@ -51,13 +52,19 @@ impl Engine {
                     tracing::warn!(block = meta.name, %error, "cannot read the keys of a block; each query opens it");
                     BlockIndex::of_damaged(&meta)?
                 }
+                Err(error) if self.refused_block(&error, std::slice::from_ref(&meta)).await.is_some() => {
+                    continue;
+                }
                 index => index?,
             };
             held_bytes += index.held_bytes();
             blocks.push(Arc::new(index));
         }
+        if blocks.is_empty() {
+            return Ok(None);
+        }
         tracing::info!(%tenant, signal = self.signal.name(), blocks = blocks.len(), "read blocks for a key index");
-        self.write_index_of_blocks(tenant, blocks, mode).await
+        self.write_index_of_blocks(tenant, blocks, mode).await.map(Some)
     }
 
     /// Reads a block with one request and past the caches, which queries need.

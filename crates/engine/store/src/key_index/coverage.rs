@@ -54,10 +54,14 @@ impl Engine {
         let coverage = self.work(mode, compute).await?;
         let ending = format!("{:016x}.coverage", coverage.content_hash());
         let known = self.key_indexes.of(tenant).coverage.lock().clone();
-        if known.is_some_and(|known| known.name.ends_with(&ending)) {
+        if known.as_ref().is_some_and(|known| known.name.ends_with(&ending)) {
             return Ok(());
         }
-        let name = format!("{}/{:020}_{ending}", manifest_folder(self.signal, tenant), self.clock.now_ns());
+        // The highest time counts, and the last writer's clock may have been ahead.
+        let next_ns =
+            known.and_then(|known| known.name.rsplit(['/', '_']).nth(1)?.parse::<i64>().ok()?.checked_add(1));
+        let time_ns = self.clock.now_ns().max(next_ns.unwrap_or(0));
+        let name = format!("{}/{time_ns:020}_{ending}", manifest_folder(self.signal, tenant));
         self.bucket.create(&name, coverage.encode().into()).await.map(drop)
     }
 

@@ -6,7 +6,7 @@
 use super::merge::{LARGE, SMALL, Workspace};
 use super::{BLOCKS_MIN, IndexSet, KeyIndex, QUIET_NS, REFRESH_NS, part_name, prefix};
 use crate::block::BlockMeta;
-use crate::catalogue::ListedBlock;
+use crate::catalogue::{ListedBlock, State};
 use crate::compact::CompactionMode;
 use crate::engine::Engine;
 use crate::loaded_indexes::{HOLD_NS, Inventory, Maintenance, UnusedObjects};
@@ -53,12 +53,17 @@ impl Engine {
                 self.store_keys(mode).await?;
             }
             let (state, now_ns) = (self.catalogue.state_for_maintenance().await?, self.clock.now_ns());
-            let is_large =
-                |tenant: &&Tenant| state.blocks_of(tenant).is_some_and(|all| all.len() >= BLOCKS_MIN);
+            let large = state.tenants().filter(|tenant| is_large(&state, tenant));
             let mut tenants: BTreeMap<Tenant, Vec<Object>> =
-                state.tenants().filter(is_large).map(|tenant| (tenant.clone(), Vec::new())).collect();
+                large.map(|tenant| (tenant.clone(), Vec::new())).collect();
+            if tenants.is_empty() && mode == CompactionMode::Background && !self.division.leads(self.signal) {
+                return Ok(());
+            }
+            // Further compactors must not multiply the listings of an idle cluster.
+            let is_owner = tenants.is_empty() || tenants.keys().any(|tenant| self.owns_indexes(tenant, mode));
+            let quiet_ns = if is_owner { QUIET_NS } else { DAY_NS };
             let is_current = |(entry, at_ns): (u64, i64)| {
-                entry == state.sequence && (0..QUIET_NS).contains(&(now_ns - at_ns))
+                entry == state.sequence && (0..quiet_ns).contains(&(now_ns - at_ns))
             };
             let is_quiet = mode == CompactionMode::Background && maintenance.finished.is_some_and(is_current);
             // Another process may store an index for a tenant that is large only between two rounds.
@@ -85,6 +90,16 @@ impl Engine {
             maintenance.finished = (result.is_ok() && is_finished).then_some((state.sequence, now_ns));
             result
         })
+    }
+
+    /// Whether this process merges and deletes the indexes of `tenant`. Those of a tenant that has become too small for them are left
+    /// to the leader, because only a listing finds them.
+    fn owns_indexes(&self, tenant: &Tenant, mode: CompactionMode) -> bool {
+        if mode == CompactionMode::Forced || is_large(&self.catalogue.state(), tenant) {
+            self.owns_tenant(tenant, mode)
+        } else {
+            self.division.leads(self.signal)
+        }
     }
 
     /// Adds the tenants that have objects of indexes to `tenants`. Returns whether it has listed these objects, too.
@@ -135,7 +150,7 @@ impl Engine {
             };
             let Some(indexes) = self.intact_indexes(tenant, &set).await? else { return Ok(()) };
             let mut work = Workspace { tenant, indexes, mode };
-            if !self.owns_tenant(tenant, mode) {
+            if !self.owns_indexes(tenant, mode) {
                 unused.clear();
                 // If the owner has just merged an index, its blocks would seem to be in none.
                 return if work.indexes.len() == set.len() {
@@ -164,7 +179,7 @@ impl Engine {
             while new.peek().is_some() {
                 let index = self.index_blocks(tenant, &mut new, mode).await?;
                 let mut unused = slot.merging.lock().await;
-                self.replace_indexes(&mut work, &[], Some(index), &mut unused).await?;
+                self.replace_indexes(&mut work, &[], index, &mut unused).await?;
                 // For a busy tenant, another task may have merged the small indexes of `work` by now.
                 if !is_busy {
                     self.merge_by_size(&mut work, SMALL, &mut unused).await?;
@@ -187,7 +202,7 @@ impl Engine {
         let mut new = self.round("key_index", work.mode, self.blocks_to_index(work).await?).peekable();
         while new.peek().is_some() {
             let index = self.index_blocks(work.tenant, &mut new, work.mode).await?;
-            self.key_indexes.of(work.tenant).replace(&[], Some(&index), self.clock.now_ns());
+            self.key_indexes.of(work.tenant).replace(&[], index.as_ref(), self.clock.now_ns());
         }
         Ok(())
     }
@@ -310,6 +325,11 @@ impl Engine {
         }
         Ok(metas)
     }
+}
+
+/// Whether `tenant` has enough blocks for an index.
+fn is_large(state: &State, tenant: &Tenant) -> bool {
+    state.blocks_of(tenant).is_some_and(|all| all.len() >= BLOCKS_MIN)
 }
 
 fn position(objects: &[Object], name: &str) -> Option<usize> {

@@ -54,11 +54,12 @@ impl Engine {
         mode: CompactionMode,
         done: &mut RetentionStats,
     ) -> Result<()> {
-        let mut blocks = self.own_blocks(mode).await?;
+        let scope = self.retention_scope(mode);
+        let mut blocks = self.own_blocks(scope).await?;
         let (state, mut rules_by_tenant) = (self.catalogue.state(), self.retention_rules());
         self.trimmed_blocks.lock().retain(|name, (tenant, _)| state.has(tenant, name));
         let whole: HashSet<String> =
-            self.expired_blocks(now_ns, mode).await?.whole.iter().map(|meta| meta.name.clone()).collect();
+            self.expired_blocks(now_ns, scope).await?.whole.iter().map(|meta| meta.name.clone()).collect();
         let mut expired_rows = |meta: &BlockMeta| {
             expired_beside_pins(
                 meta,
@@ -69,7 +70,7 @@ impl Engine {
         };
         blocks.retain(|meta| expired_rows(meta).is_some());
         let (mut round, mut pins) =
-            (self.round("pinned_retention", mode, blocks), PinReader::new(self, now_ns));
+            (self.round("pinned_retention", scope, blocks), PinReader::new(self, now_ns));
         while let Some(meta) = round.next() {
             let pinned = pins.overlapping(&meta).await.filter(|pinned| !pinned.is_empty());
             let Some((expired, pinned)) = expired_rows(&meta).zip(pinned) else { continue };
@@ -91,11 +92,12 @@ impl Engine {
         mode: CompactionMode,
         done: &mut RetentionStats,
     ) -> Result<()> {
-        let cut = self.expired_blocks(now_ns, mode).await?.cut;
+        let scope = self.retention_scope(mode);
+        let cut = self.expired_blocks(now_ns, scope).await?.cut;
         let kept_from_ns: HashMap<&str, i64> =
             cut.iter().map(|(meta, time_ns)| (&*meta.name, *time_ns)).collect();
         let mut round =
-            self.round("size_retention", mode, cut.iter().map(|(meta, _)| meta.clone()).collect());
+            self.round("size_retention", scope, cut.iter().map(|(meta, _)| meta.clone()).collect());
         while let Some(meta) = round.next() {
             let Some(pinned) = PinReader::new(self, now_ns).overlapping(&meta).await else { continue };
             let expired = RowRetention::before(&meta, kept_from_ns[&*meta.name]);

@@ -142,6 +142,14 @@ impl Cluster {
         assert_eq!(Vec::from_iter(found), Vec::from_iter(expected));
     }
 
+    /// Replaces an object by a link to itself, which can be neither read nor replaced.
+    fn obstruct(&self, name: &str) -> std::path::PathBuf {
+        let path = self.setup.bucket.local_directory().unwrap().join(name);
+        std::fs::remove_file(&path).unwrap();
+        std::os::unix::fs::symlink(&path, &path).unwrap();
+        path
+    }
+
     async fn block_objects(&self) -> usize {
         self.setup.bucket.list(Tenant::single().as_str()).await.unwrap().len()
     }
@@ -240,10 +248,7 @@ async fn a_day_that_cannot_be_written_delays_no_other_and_stays_in_the_backlog()
     let blocks = store.engine.own_blocks(Background).await.unwrap();
     let oldest = store.engine.open_inputs(&blocks[blocks.len() - 2..]).await.unwrap();
     let output = store.engine.write_merged(oldest, Background).await.unwrap().metas.remove(0);
-    // A link to itself can be neither read nor replaced.
-    let path = cluster.setup.bucket.local_directory().unwrap().join(output.name);
-    std::fs::remove_file(&path).unwrap();
-    std::os::unix::fs::symlink(&path, &path).unwrap();
+    let path = cluster.obstruct(&output.name);
 
     store.engine.compact(Background).await.unwrap_err();
     assert_eq!(store.engine.own_blocks(Background).await.unwrap().len(), blocks.len() / 2 + 1);
@@ -280,4 +285,34 @@ async fn a_search_for_an_id_reads_only_the_parts_with_a_hit_or_an_unindexed_bloc
     for number in 20..28 {
         cluster.check(COMPACTORS, &id(number)).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_size_limit_leaves_no_holes_whichever_compactor_applies_retention_first() {
+    for days_ago in [4, 5] {
+        let mut setup = TestSetup::new();
+        setup.config.compactor.logs_retention_size = ByteSize(100_000);
+        let mut cluster = Cluster::new(setup).await;
+        cluster.write(&[midnight_ns(days_ago)], &noise(200_000)).await;
+        let owner = (midnight_ns(days_ago) / DAY_NS) as usize % COMPACTORS;
+        for at in [owner].into_iter().chain(0..COMPACTORS) {
+            cluster.pass(0).await;
+            cluster.stores[at].engine.retain(cluster.setup.clock.now_ns()).await.unwrap();
+        }
+        cluster.rows.retain(|time_ns, _| *time_ns > midnight_ns(days_ago));
+        cluster.check(COMPACTORS, "").await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_block_that_the_bucket_refuses_to_read_keeps_no_other_out_of_the_key_index() {
+    let mut setup = TestSetup::new();
+    setup.bucket = Bucket::open(&setup.config, &Registry::default()).unwrap();
+    let cluster = Cluster::new(setup).await;
+    cluster.pass(DAY_NS).await;
+    let engine = &cluster.stores[1].engine;
+    let blocks = engine.own_blocks(Background).await.unwrap();
+    cluster.obstruct(&blocks[0].name);
+    engine.maintain_key_indexes(Background).await.unwrap();
+    assert_eq!(engine.key_indexes.of(&Tenant::single()).loaded()[0].manifest.blocks.len(), blocks.len() - 1);
 }
