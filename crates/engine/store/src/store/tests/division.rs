@@ -177,8 +177,14 @@ impl Cluster {
             12 => {
                 let deletion = deletion_in(word, TimeRange::new(time_ns, i64::MAX), i64::MAX);
                 let (deleted, _) =
-                    tokio::join!(self.stores[at % COMPACTORS].delete(deletion), self.maintain());
-                deleted.unwrap();
+                    tokio::join!(self.stores[at % COMPACTORS].delete(deletion.clone()), self.maintain());
+                if let Err(error) = deleted {
+                    // Its output can equal a block that waits for its deletion. The worker of delete requests tries again, too.
+                    assert!(format!("{error:?}").contains("about to be deleted"), "{error:?}");
+                    self.pass(3 * HOUR_NS).await;
+                    self.stores[0].engine.delete_removed(self.setup.clock.now_ns()).await.unwrap();
+                    self.stores[0].delete(deletion).await.unwrap();
+                }
                 self.rows.range_mut(time_ns..).for_each(|(_, rows)| rows.retain(|row| !row.contains(word)));
             }
             13 => self.check(at, "").await,
