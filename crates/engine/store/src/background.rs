@@ -75,7 +75,7 @@ pub async fn run(engine: Arc<Engine>) {
         () = &mut ended => return,
     }
     spawn_loop(&mut loops, "catalogue", &engine, |engine| Box::pin(run_catalogue_loop(engine)));
-    // The following loops need the names of all blocks, because they treat a block that its state lacks as deleted.
+    // The following loops need the names of all blocks, because they treat an unknown block as deleted.
     tokio::select! {
         () = read_blocks_for_maintenance(&engine) => {}
         () = &mut ended => return,

@@ -45,7 +45,7 @@ async fn compare(context: &Context, batch: &Batch) -> Result<Option<(u64, String
     while let Some(run) = runs.try_next().await? {
         for row in run.rows.into_plain().rows() {
             let key = (run.stream.fingerprint, row.ts_ns);
-            // Of two values with one time, queries take the one with the greater bits.
+            // Queries take the value with the greater bits if two have the same time.
             if pushed
                 .get(&key)
                 .zip(decode_float(row.body))
