@@ -34,10 +34,17 @@ const errors = new WeakMap<BrowserContext, string[]>()
 /** The pages of the UI that the running scene has shown. */
 export const visitedPages = new Set<string>()
 
-function noteVisits(page: Page): void {
-  page.on('framenavigated', (frame) => {
-    const name = pageAt(frame.url())
-    if (name) visitedPages.add(name)
+/** A page can still navigate while it closes, which is no visit of the next scene. */
+function noteVisits(context: BrowserContext): void {
+  let isRunning = true
+  onTestFinished(() => {
+    isRunning = false
+  })
+  context.on('page', (page) => {
+    page.on('framenavigated', (frame) => {
+      const name = pageAt(frame.url())
+      if (name && isRunning) visitedPages.add(name)
+    })
   })
 }
 
@@ -84,7 +91,7 @@ export async function openPage(url: string, options: BrowserContextOptions = {})
     await Promise.race([context.close(), sleep(CLOSE_MS_MAX)])
   })
   if (process.env.BUILT_UI) await serveBuiltFiles(context)
-  context.on('page', noteVisits)
+  noteVisits(context)
   errors.set(context, found)
   const page = await context.newPage()
   page.setDefaultTimeout(WAIT_MS_MAX)
