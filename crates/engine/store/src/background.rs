@@ -106,6 +106,11 @@ fn takes_part(engine: &Engine) -> bool {
     engine.division.takes_part(engine.signal)
 }
 
+/// A round that does nothing unless its work belongs to this process.
+async fn only_if<T>(is_own: bool, round: impl Future<Output = base::Result<T>>) -> base::Result<()> {
+    if is_own { round.await.map(drop) } else { Ok(()) }
+}
+
 /// Returns when the bucket has confirmed the catalogue, and this has all blocks or can read the older ones by day.
 async fn read_older_blocks(engine: &Engine) {
     while !engine.catalogue.is_read() {
@@ -215,8 +220,8 @@ async fn run_retention_loop(engine: &Engine) {
     let mut retention = Schedule::new(retention_interval(engine), now_ns);
     loop {
         let now_ns = engine.clock.confirmed_ns();
-        if retention.is_due(now_ns) && takes_part(engine) {
-            engine.report_round("remove blocks beyond their retention period", engine.retain(now_ns).await);
+        if retention.is_due(now_ns) {
+            engine.run_round("remove blocks beyond their retention period", engine.retain(now_ns)).await;
         }
         tokio::time::sleep(engine.config.tuning.tick.duration()).await;
     }
@@ -252,40 +257,32 @@ async fn run_compaction_loop(engine: &Engine) {
         let now_ns = engine.clock.confirmed_ns();
         let is_urgent = urgent_retention.is_due(now_ns) && engine.is_disk_full();
         // Rules for single rows come first: their rewrite also removes expired streams, so a block is rewritten once.
-        if row_retention.is_due(now_ns) && takes_part(engine) {
-            engine.report_round(
-                "remove expired data from blocks",
-                engine.drop_expired_rows(now_ns, CompactionMode::Background).await,
-            );
+        if row_retention.is_due(now_ns) {
+            let round = engine.drop_expired_rows(now_ns, CompactionMode::Background);
+            engine.run_round("remove expired data from blocks", round).await;
         }
-        if (retention.is_due(now_ns) || is_urgent) && takes_part(engine) {
-            engine.report_round(
-                "remove expired streams from blocks",
-                engine.drop_expired_streams(now_ns, CompactionMode::Background).await,
-            );
+        if retention.is_due(now_ns) || is_urgent {
+            let round = engine.drop_expired_streams(now_ns, CompactionMode::Background);
+            engine.run_round("remove expired streams from blocks", round).await;
         }
         if aggregation.is_due(now_ns) && takes_part(engine) {
             engine.aggregate_labels(now_ns, CompactionMode::Background, PLAN_BYTES).await;
         }
-        if downsampling.is_due(now_ns) && takes_part(engine) {
-            engine.report_round(
-                "downsample old samples",
-                engine.downsample(now_ns, CompactionMode::Background).await,
-            );
+        if downsampling.is_due(now_ns) {
+            let round = engine.downsample(now_ns, CompactionMode::Background);
+            engine.run_round("downsample old samples", round).await;
         }
-        if compaction.is_due(now_ns) && takes_part(engine) {
-            engine.report_round("compact blocks", engine.compact(CompactionMode::Background).await);
+        if compaction.is_due(now_ns) {
+            engine.run_round("compact blocks", engine.compact(CompactionMode::Background)).await;
             let leads = engine.division.leads(engine.signal);
             // The search also finds lost blocks, but only among those that are loaded.
-            if (leads || !engine.catalogue.state().is_complete()) && orphans.is_due(now_ns) {
-                engine.report_round("search for orphaned objects", engine.mark_orphans(now_ns).await);
+            let searches = leads || takes_part(engine) && !engine.catalogue.state().is_complete();
+            if !searches || orphans.is_due(now_ns) {
+                let round = only_if(searches, engine.mark_orphans(now_ns));
+                engine.run_round("search for orphaned objects", round).await;
             }
-            if leads {
-                engine.report_round(
-                    "delete the objects of removed blocks",
-                    engine.delete_removed(now_ns).await,
-                );
-            }
+            let round = only_if(leads, engine.delete_removed(now_ns));
+            engine.run_round("delete the objects of removed blocks", round).await;
         }
         tokio::time::sleep(engine.config.tuning.tick.duration()).await;
     }
@@ -296,11 +293,9 @@ async fn run_dense_encoding_loop(engine: &Engine) {
     let mut encoding = Schedule::new(engine.config.compactor.compaction_interval, engine.clock.now_ns());
     let mut failed = hashbrown::HashSet::new();
     loop {
-        if encoding.is_due(engine.clock.now_ns()) && takes_part(engine) {
-            engine.report_round(
-                "encode old blocks densely",
-                engine.encode_old_blocks(CompactionMode::Background, &mut failed).await,
-            );
+        if encoding.is_due(engine.clock.now_ns()) {
+            let round = engine.encode_old_blocks(CompactionMode::Background, &mut failed);
+            engine.run_round("encode old blocks densely", round).await;
         }
         tokio::time::sleep(engine.config.tuning.tick.duration()).await;
     }
@@ -310,11 +305,9 @@ async fn run_dense_encoding_loop(engine: &Engine) {
 async fn run_key_index_loop(engine: &Engine) {
     let mut indexing = Schedule::new(engine.config.compactor.compaction_interval, engine.clock.now_ns());
     loop {
-        if indexing.is_due(engine.clock.now_ns()) && takes_part(engine) && !engine.is_disk_full() {
-            engine.report_round(
-                "write key indexes",
-                engine.maintain_key_indexes(CompactionMode::Background).await,
-            );
+        if indexing.is_due(engine.clock.now_ns()) && !engine.is_disk_full() {
+            let round = engine.maintain_key_indexes(CompactionMode::Background);
+            engine.run_round("write key indexes", round).await;
         }
         tokio::time::sleep(engine.config.tuning.tick.duration()).await;
     }

@@ -27,7 +27,7 @@ pub use merger::{MergeError, MergeStep, MergeTarget, MergedBlock, Merger};
 use model::{BoxFuture, Deletion, ScanStats, Tenant, TimeRange};
 pub(crate) use orphan::ORPHAN_AGE_NS;
 use plan::CompactionPolicy;
-pub use round::{MaintenanceShare, Round};
+pub use round::{DayScope, MaintenanceShare, Round};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -96,7 +96,7 @@ impl Engine {
             loop {
                 let merges_before = done.merges;
                 let mut round =
-                    self.round("compaction", mode, self.days_to_compact(&unmergeable, mode).await?);
+                    self.round("compaction", mode.scope(), self.days_to_compact(&unmergeable, mode).await?);
                 while let Some(meta) = round.next() {
                     let result = self.compact_day(&meta, mode, &mut unmergeable, &mut done).await;
                     round.note(&meta, result).await;
@@ -115,7 +115,7 @@ impl Engine {
         mode: CompactionMode,
     ) -> Result<Vec<Arc<BlockMeta>>> {
         let mut due = Vec::new();
-        for blocks in self.own_blocks(mode).await?.chunk_by(|one, next| one.tenant == next.tenant) {
+        for blocks in self.own_blocks(mode.scope()).await?.chunk_by(|one, next| one.tenant == next.tenant) {
             let Some(plan) = self.merge_planner(&blocks[0].tenant, unmergeable.clone(), mode) else {
                 continue;
             };
@@ -141,7 +141,7 @@ impl Engine {
         done: &mut CompactionStats,
     ) -> Result<()> {
         let mut refused = HashSet::new();
-        while self.owns_block(meta, mode)
+        while self.owns_block(meta, mode.scope())
             && let Some(inputs) = self.next_merge(meta, &*unmergeable | &refused, mode).await?
         {
             if let Err(error) = self.merge(&inputs, mode, unmergeable, done).await {

@@ -120,8 +120,9 @@ impl Engine {
             if !self.signal.has_floats() {
                 return Ok(0);
             }
-            let (mut round, mut rewritten) = (self.round("downsampling", mode, Vec::new()), 0);
-            for blocks in self.own_blocks(mode).await?.chunk_by(|one, next| one.tenant == next.tenant) {
+            let (mut round, mut rewritten) = (self.round("downsampling", mode.scope(), Vec::new()), 0);
+            for blocks in self.own_blocks(mode.scope()).await?.chunk_by(|one, next| one.tenant == next.tenant)
+            {
                 let tenant = &blocks[0].tenant;
                 let limits = (self.limits)(tenant);
                 let parse = |text: &str| (self.parse_selector)(self.signal, text);

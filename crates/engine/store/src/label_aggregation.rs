@@ -117,7 +117,7 @@ impl Engine {
             let has_rules = |tenant: &&Tenant| {
                 self.signal.has_floats()
                     && !(self.limits)(tenant).label_aggregation.is_empty()
-                    && self.owns_tenant(tenant, mode)
+                    && self.owns_tenant(tenant, mode.scope())
             };
             let tenants: Vec<Tenant> = self.catalogue.state().tenants().filter(has_rules).cloned().collect();
             finished.retain(|tenant, _| tenants.contains(tenant));

@@ -55,28 +55,4 @@ impl Engine {
             cursor = next;
         }
     }
-
-    /// Passes the next run of `cursor` to `read` on a compute thread. Returns `None` at the end.
-    ///
-    /// # Errors
-    /// Errors of reading the block.
-    pub async fn read_next_run<T: Send + 'static>(
-        &self,
-        mut cursor: BlockCursor,
-        read: impl FnOnce(&Stream, RowColumns) -> T + Send + 'static,
-    ) -> Result<Option<(BlockCursor, T)>> {
-        let ranges = cursor.ranges_to_fetch()?;
-        if !ranges.is_empty() {
-            let (stats, round_trips) = (ScanStats::default(), RoundTrips::default());
-            let parts =
-                self.block_cache.fetch_ranges(cursor.block.meta(), &ranges, &stats, &round_trips).await?;
-            cursor.add_fetched(parts.into());
-        }
-        let step = move || {
-            cursor.decode_next()?;
-            let stream = cursor.next_stream().map(|(stream, _)| stream.clone());
-            Ok(stream.zip(cursor.next_run()).map(|(stream, rows)| (cursor, read(&stream, rows))))
-        };
-        self.pool.run(step).await?
-    }
 }

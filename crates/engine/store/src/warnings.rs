@@ -59,8 +59,10 @@ impl Engine {
         None
     }
 
-    /// Reports the result of a round of background work. `work` completes "cannot …".
-    pub fn report_round<T>(&self, work: &str, result: Result<T>) {
+    /// Runs a round of background work, and reports its result. `work` completes "cannot …". A process that has handed its work
+    /// to others skips the round, which ends its warning.
+    pub async fn run_round<T>(&self, work: &str, round: impl Future<Output = Result<T>>) {
+        let result = if self.division.takes_part(self.signal) { round.await.map(drop) } else { Ok(()) };
         // An outage of the bucket has its own warning.
         let is_failing = result.as_ref().is_err_and(|error| !self.bucket.is_outage(error));
         self.registry.warnings().set(&FAILING_WORK, &format!("{} {work}", self.signal.name()), is_failing);

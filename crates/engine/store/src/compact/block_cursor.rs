@@ -1,6 +1,8 @@
 //! Sequential reader of a block.
 
 use crate::block::{Block, Layout, PagePlan, PlannedRun, sort_key};
+use crate::block_cache::RoundTrips;
+use crate::engine::Engine;
 use base::{ByteBudget, Error, Lease, Result};
 use bytes::Bytes;
 use model::{Labels, RowColumns, ScanStats, Stream, TimeRange};
@@ -222,5 +224,31 @@ impl BlockCursor {
     /// Takes the next run.
     pub fn next_run(&mut self) -> Option<RowColumns> {
         self.runs.pop_front().map(|(_, rows)| rows)
+    }
+}
+
+impl Engine {
+    /// Passes the next run of `cursor` to `read` on a compute thread. Returns `None` at the end.
+    ///
+    /// # Errors
+    /// Errors of reading the block.
+    pub async fn read_next_run<T: Send + 'static>(
+        &self,
+        mut cursor: BlockCursor,
+        read: impl FnOnce(&Stream, RowColumns) -> T + Send + 'static,
+    ) -> Result<Option<(BlockCursor, T)>> {
+        let ranges = cursor.ranges_to_fetch()?;
+        if !ranges.is_empty() {
+            let (stats, round_trips) = (ScanStats::default(), RoundTrips::default());
+            let parts =
+                self.block_cache.fetch_ranges(cursor.block.meta(), &ranges, &stats, &round_trips).await?;
+            cursor.add_fetched(parts.into());
+        }
+        let step = move || {
+            cursor.decode_next()?;
+            let stream = cursor.next_stream().map(|(stream, _)| stream.clone());
+            Ok(stream.zip(cursor.next_run()).map(|(stream, rows)| (cursor, read(&stream, rows))))
+        };
+        self.pool.run(step).await?
     }
 }

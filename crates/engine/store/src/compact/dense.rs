@@ -48,7 +48,8 @@ impl Engine {
             if !is_enabled {
                 return Ok(0);
             }
-            let mut round = self.round("dense_encoding", mode, self.blocks_to_encode(mode, failed).await?);
+            let mut round =
+                self.round("dense_encoding", mode.scope(), self.blocks_to_encode(mode, failed).await?);
             let mut replaced = 0usize;
             while let Some(meta) = round.next().filter(|meta| meta.size_bytes <= self.spare_bytes()) {
                 let result = self.encode_block(&meta, mode).await.or_else(|error| {
@@ -73,7 +74,7 @@ impl Engine {
         mode: CompactionMode,
         failed: &HashSet<String>,
     ) -> Result<Vec<Arc<BlockMeta>>> {
-        let mut due = self.own_blocks(mode).await?;
+        let mut due = self.own_blocks(mode.scope()).await?;
         let (now_ns, compactor) = (self.clock.confirmed_ns(), &self.config.compactor);
         let mut rules_by_tenant = self.retention_rules();
         let mut expires_soon = |meta: &BlockMeta| {

@@ -23,10 +23,29 @@ pub struct MaintenanceShare {
     pub backlog: usize,
 }
 
+/// The days that some maintenance covers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DayScope {
+    /// Those that this process owns.
+    Own,
+    /// All of them, whoever owns them.
+    All,
+}
+
+impl CompactionMode {
+    /// Whoever forces some work expects it to be complete afterwards.
+    pub(crate) fn scope(self) -> DayScope {
+        match self {
+            Self::Background => DayScope::Own,
+            Self::Forced => DayScope::All,
+        }
+    }
+}
+
 /// The jobs of one kind of work. Each is named by a block, and is left out if that block has got another owner meanwhile.
 pub struct Round<'e> {
     engine: &'e Engine,
-    mode: CompactionMode,
+    scope: DayScope,
     /// Jobs that have not begun.
     pub waiting: VecDeque<Arc<BlockMeta>>,
     failed_days: HashSet<(Tenant, i64)>,
@@ -50,7 +69,7 @@ impl Iterator for Round<'_> {
             let meta = self.waiting.pop_front()?;
             if self.failed_days.contains(&(meta.tenant.clone(), meta.day())) {
                 self.postponed.insert(meta.name.clone());
-            } else if self.engine.owns_block(&meta, self.mode) {
+            } else if self.engine.owns_block(&meta, self.scope) {
                 return Some(meta);
             }
         }
@@ -88,13 +107,13 @@ impl Round<'_> {
 
 impl Engine {
     /// Begins a round with the jobs of `blocks`. `work` names it in the metric of the backlog.
-    pub fn round(&self, work: &'static str, mode: CompactionMode, blocks: Vec<Arc<BlockMeta>>) -> Round<'_> {
+    pub fn round(&self, work: &'static str, scope: DayScope, blocks: Vec<Arc<BlockMeta>>) -> Round<'_> {
         let backlog = self.metrics.backlog(work);
         backlog.set(blocks.len() as f64);
         let (failed_days, postponed, first_error, is_stopped) = Default::default();
         Round {
             engine: self,
-            mode,
+            scope,
             waiting: blocks.into(),
             failed_days,
             postponed,
@@ -104,36 +123,36 @@ impl Engine {
         }
     }
 
-    /// The rank of this process for `tenant`. Forced work covers all days, whoever owns them.
-    pub fn rank(&self, tenant: &Tenant, mode: CompactionMode) -> Option<Rank> {
-        match mode {
-            CompactionMode::Background => self.division.rank(self.signal, tenant),
-            CompactionMode::Forced => Some(Rank::ALONE),
+    /// The rank of this process for `tenant`.
+    pub fn rank(&self, tenant: &Tenant, scope: DayScope) -> Option<Rank> {
+        match scope {
+            DayScope::Own => self.division.rank(self.signal, tenant),
+            DayScope::All => Some(Rank::ALONE),
         }
     }
 
     /// Whether the work that spans the days of `tenant` belongs to this process.
-    pub fn owns_tenant(&self, tenant: &Tenant, mode: CompactionMode) -> bool {
-        mode == CompactionMode::Forced || self.division.owns_tenant(self.signal, tenant)
+    pub fn owns_tenant(&self, tenant: &Tenant, scope: DayScope) -> bool {
+        scope == DayScope::All || self.division.owns_tenant(self.signal, tenant)
     }
 
     /// Whether this process owns the day of a block.
-    pub fn owns_block(&self, meta: &BlockMeta, mode: CompactionMode) -> bool {
-        self.rank(&meta.tenant, mode).is_some_and(|rank| rank.owns_day_of(meta.min_ns))
+    pub fn owns_block(&self, meta: &BlockMeta, scope: DayScope) -> bool {
+        self.rank(&meta.tenant, scope).is_some_and(|rank| rank.owns_day_of(meta.min_ns))
     }
 
-    /// The blocks of the days that this process owns, by tenant and in the order of the catalogue.
+    /// The blocks of the days in `scope`, by tenant and in the order of the catalogue.
     ///
     /// # Errors
     /// Errors of [`crate::catalogue::Catalogue::refresh`].
-    pub async fn own_blocks(&self, mode: CompactionMode) -> Result<Vec<Arc<BlockMeta>>> {
-        let state = match mode {
-            CompactionMode::Background => self.catalogue.state_for_maintenance().await?,
-            CompactionMode::Forced => self.catalogue.complete_state().await?,
+    pub async fn own_blocks(&self, scope: DayScope) -> Result<Vec<Arc<BlockMeta>>> {
+        let state = match scope {
+            DayScope::Own => self.catalogue.state_for_maintenance().await?,
+            DayScope::All => self.catalogue.complete_state().await?,
         };
         let mut own = Vec::new();
         for tenant in state.tenants() {
-            if let Some(rank) = self.rank(tenant, mode) {
+            if let Some(rank) = self.rank(tenant, scope) {
                 let blocks = state.known_blocks_in(tenant, TimeRange::ALL);
                 own.extend(blocks.into_iter().filter(|meta| rank.owns_day_of(meta.min_ns)));
             }

@@ -5,8 +5,8 @@ use super::KeyIndex;
 use super::merge::Workspace;
 use crate::catalogue::{Day, NameHash, PartMeta, date_of};
 use crate::engine::Engine;
-use crate::loaded_indexes::{manifest_folder, times_in_name};
-use base::Result;
+use crate::loaded_indexes::{ListedCoverage, manifest_folder, times_in_name};
+use base::{ErrorKind, Result};
 use hashbrown::HashSet;
 use index::keys::Coverage;
 use model::{Tenant, TimeRange};
@@ -34,7 +34,7 @@ fn is_indexed(day: &Day, indexes: &[Arc<KeyIndex>]) -> bool {
 }
 
 impl Engine {
-    /// Stores the coverage of the indexes of `work`, if it has changed. The only server of a bucket holds all blocks, and needs none.
+    /// Stores the coverage of the indexes of `work`, if it has changed or is damaged. The only server of a bucket holds all blocks, and needs none.
     pub(super) async fn write_coverage(&self, work: Workspace<'_>) -> Result<()> {
         let (Workspace { tenant, indexes, mode }, state) = (work, self.catalogue.state());
         let is_needed = !indexes.is_empty() && !self.bucket.is_alone();
@@ -54,8 +54,11 @@ impl Engine {
         let coverage = self.work(mode, compute).await?;
         let ending = format!("{:016x}.coverage", coverage.content_hash());
         let known = self.key_indexes.of(tenant).coverage.lock().clone();
-        if known.as_ref().is_some_and(|known| known.name.ends_with(&ending)) {
-            return Ok(());
+        if let Some(equal) = known.as_ref().filter(|known| known.name.ends_with(&ending)) {
+            match self.read_coverage(equal).await {
+                Err(error) if matches!(error.kind(), ErrorKind::Missing | ErrorKind::Corrupt) => {}
+                read => return read.map(drop),
+            }
         }
         // The highest time counts, and the last writer's clock may have been ahead.
         let next_ns =
@@ -65,6 +68,13 @@ impl Engine {
         self.bucket.create(&name, coverage.encode().into()).await.map(drop)
     }
 
+    async fn read_coverage<'c>(&self, listed: &'c ListedCoverage) -> Result<&'c Coverage> {
+        listed
+            .content
+            .get_or_try_init(|| async { Coverage::decode(&self.bucket.get(&listed.name).await?) })
+            .await
+    }
+
     /// The parts whose blocks of `tenant` with rows in `range` are all in `indexes`; `None` if no coverage tells.
     pub(super) async fn covered_parts(
         &self,
@@ -72,8 +82,7 @@ impl Engine {
         indexes: &[Arc<KeyIndex>],
     ) -> Result<Option<CoveredParts>> {
         let Some(listed) = self.key_indexes.of(tenant).coverage.lock().clone() else { return Ok(None) };
-        let read = || async { Coverage::decode(&self.bucket.get(&listed.name).await?) };
-        let coverage = listed.content.get_or_try_init(read).await?;
+        let coverage = self.read_coverage(&listed).await?;
         // An older state lists blocks that the writer of the coverage knew to be removed.
         let is_behind = || self.catalogue.state().sequence < coverage.sequence;
         if is_behind() {

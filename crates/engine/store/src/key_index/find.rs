@@ -136,7 +136,10 @@ impl Lookup<'_> {
             && !engine.bucket.is_alone()
             && engine.recent_listing(tenant).await.is_some()
             && engine.key_indexes.of(tenant).coverage.lock().is_some();
-        let hits = if has_coverage { self.search_all().await? } else { None };
+        if !has_coverage {
+            return Ok(None);
+        }
+        let hits = tokio::time::timeout(TIMEOUT, self.search_all()).await.unwrap_or(Ok(None))?;
         let Some(hits) = hits else { return Ok(None) };
         let Some(covered) = engine.covered_parts((tenant, range), &hits.indexes).await? else {
             return Ok(None);

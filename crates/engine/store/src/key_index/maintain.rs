@@ -96,7 +96,7 @@ impl Engine {
     /// to the leader, because only a listing finds them.
     fn owns_indexes(&self, tenant: &Tenant, mode: CompactionMode) -> bool {
         if mode == CompactionMode::Forced || is_large(&self.catalogue.state(), tenant) {
-            self.owns_tenant(tenant, mode)
+            self.owns_tenant(tenant, mode.scope())
         } else {
             self.division.leads(self.signal)
         }
@@ -169,7 +169,8 @@ impl Engine {
             let small_indexes = work.indexes.iter().filter(|index| SMALL.contains(&index.size_bytes)).count();
             let is_busy = mode == CompactionMode::Background && small_indexes >= BUSY_INDEXES;
             let is_busy = slot.is_busy.fetch_or(is_busy, Relaxed) || is_busy;
-            let mut new = self.round("key_index", mode, self.blocks_to_index(&work).await?).peekable();
+            let mut new =
+                self.round("key_index", mode.scope(), self.blocks_to_index(&work).await?).peekable();
             // If blocks are about to be indexed, the small indexes are instead merged together with the new index below.
             if is_busy || new.peek().is_none() {
                 self.merge_by_size(&mut work, SMALL, &mut unused).await?;
@@ -199,7 +200,8 @@ impl Engine {
 
     /// Indexes the blocks of the own days that are in no index. The owner of the tenant merges the result.
     async fn index_own_days(&self, work: &Workspace<'_>) -> Result<()> {
-        let mut new = self.round("key_index", work.mode, self.blocks_to_index(work).await?).peekable();
+        let mut new =
+            self.round("key_index", work.mode.scope(), self.blocks_to_index(work).await?).peekable();
         while new.peek().is_some() {
             let index = self.index_blocks(work.tenant, &mut new, work.mode).await?;
             self.key_indexes.of(work.tenant).replace(&[], index.as_ref(), self.clock.now_ns());
@@ -321,7 +323,7 @@ impl Engine {
             if metas.len() < NEW_BLOCKS_MIN {
                 metas.clear();
             }
-            metas.retain(|meta| self.owns_block(meta, work.mode));
+            metas.retain(|meta| self.owns_block(meta, work.mode.scope()));
         }
         Ok(metas)
     }

@@ -40,7 +40,8 @@ impl Engine {
     ) -> BoxFuture<'_, Result<RetentionStats>> {
         Box::pin(async move {
             let mut schedule = self.retention_schedule.lock().await;
-            let (mut blocks, mut rules_by_tenant) = (self.own_blocks(mode).await?, self.retention_rules());
+            let (mut blocks, mut rules_by_tenant) =
+                (self.own_blocks(mode.scope()).await?, self.retention_rules());
             let mut before = std::mem::take(&mut *schedule);
             blocks.retain(|meta| {
                 let Some(rules) = rules_by_tenant.get(&meta.tenant) else { return false };
@@ -56,7 +57,7 @@ impl Engine {
                 is_due
             });
             let (mut done, mut pins) = (RetentionStats::default(), PinReader::new(self, now_ns));
-            let mut round = self.round("stream_retention", mode, blocks);
+            let mut round = self.round("stream_retention", mode.scope(), blocks);
             while let Some(meta) = round.next() {
                 let Some(rules) = rules_by_tenant.get(&meta.tenant) else { continue };
                 if !pins.is_unpinned(&meta).await {
@@ -88,14 +89,15 @@ impl Engine {
     /// [`base::ErrorKind::Unavailable`]. Blocks that were already rewritten stay so.
     pub fn drop_expired_rows(&self, now_ns: i64, mode: CompactionMode) -> BoxFuture<'_, Result<usize>> {
         Box::pin(async move {
-            let (mut blocks, mut rules_by_tenant) = (self.own_blocks(mode).await?, self.retention_rules());
+            let (mut blocks, mut rules_by_tenant) =
+                (self.own_blocks(mode.scope()).await?, self.retention_rules());
             let mut expired_rows = |meta: &BlockMeta| {
                 let expired = RowRetention::new(&rules_by_tenant.get(&meta.tenant)?, meta, now_ns);
                 Some((expired.due_hash(meta)?, expired))
             };
             blocks.retain(|meta| expired_rows(meta).is_some());
             let (mut rewritten, mut pins) = (0, PinReader::new(self, now_ns));
-            let mut round = self.round("row_retention", mode, blocks);
+            let mut round = self.round("row_retention", mode.scope(), blocks);
             while let Some(meta) = round.next() {
                 let Some((due_hash, expired)) = expired_rows(&meta) else { continue };
                 let Some(pinned) = pins.overlapping(&meta).await else { continue };

@@ -251,14 +251,19 @@ async fn a_day_that_cannot_be_written_delays_no_other_and_stays_in_the_backlog()
     setup.bucket = Bucket::open(&setup.config, &Registry::default()).unwrap();
     let cluster = Cluster::new(setup).await;
     let store = &cluster.stores[0];
-    let blocks = store.engine.own_blocks(Background).await.unwrap();
+    let blocks = store.engine.own_blocks(Background.scope()).await.unwrap();
     let oldest = store.engine.open_inputs(&blocks[blocks.len() - 2..]).await.unwrap();
     let output = store.engine.write_merged(oldest, Background).await.unwrap().metas.remove(0);
     let path = cluster.obstruct(&output.name);
 
     store.engine.compact(Background).await.unwrap_err();
-    assert_eq!(store.engine.own_blocks(Background).await.unwrap().len(), blocks.len() / 2 + 1);
+    assert_eq!(store.engine.own_blocks(Background.scope()).await.unwrap().len(), blocks.len() / 2 + 1);
     assert_eq!(store.maintenance_share().backlog, 1);
+    for rank in [agreed_ranks()[0], None, agreed_ranks()[0]] {
+        cluster.ranks.lock()[0] = rank;
+        store.engine.run_round("compact blocks", store.engine.compact(Background)).await;
+        assert_eq!(store.engine.registry.warnings().texts().len(), rank.iter().len(), "only the owner warns");
+    }
     std::fs::remove_file(&path).unwrap();
     assert_eq!(store.engine.compact(Background).await.unwrap().merges, 1);
     assert_eq!(store.maintenance_share().backlog, 0);
@@ -271,6 +276,13 @@ async fn a_search_for_an_id_reads_only_the_parts_with_a_hit_or_an_unindexed_bloc
     for store in cluster.stores[..COMPACTORS].iter().rev() {
         store.engine.maintain_key_indexes(Background).await.unwrap();
     }
+    // The next owner replaces a damaged coverage.
+    let (bucket, objects) = (cluster.setup.bucket.clone(), cluster.setup.bucket.list("keys").await.unwrap());
+    let coverage = objects.iter().rfind(|object| object.name.ends_with(".coverage")).unwrap();
+    bucket.delete(&coverage.name).await.unwrap();
+    bucket.create(&coverage.name, vec![0; 64].into()).await.unwrap();
+    cluster.restart(0).await;
+    cluster.stores[0].engine.maintain_key_indexes(Background).await.unwrap();
     // This block is in a part, but in no index.
     cluster.write(&[midnight_ns(7)], &id(30)).await;
     cluster.write_outline().await;
@@ -317,8 +329,22 @@ async fn a_block_that_the_bucket_refuses_to_read_keeps_no_other_out_of_the_key_i
     let cluster = Cluster::new(setup).await;
     cluster.pass(DAY_NS).await;
     let engine = &cluster.stores[1].engine;
-    let blocks = engine.own_blocks(Background).await.unwrap();
+    let blocks = engine.own_blocks(Background.scope()).await.unwrap();
     cluster.obstruct(&blocks[0].name);
     engine.maintain_key_indexes(Background).await.unwrap();
     assert_eq!(engine.key_indexes.of(&Tenant::single()).loaded()[0].manifest.blocks.len(), blocks.len() - 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_size_limit_counts_the_room_that_another_compactor_has_just_made() {
+    let mut setup = TestSetup::new();
+    setup.config.compactor.logs_retention_size = ByteSize(100_000);
+    let mut cluster = Cluster::new(setup).await;
+    cluster.write(&[midnight_ns(4)], &format!("large line {}", noise(200_000))).await;
+    cluster.pass(0).await;
+    cluster.stores[0].engine.catalogue.complete_state().await.unwrap();
+    cluster.stores[1].delete(deletion_in("large line", TimeRange::new(0, i64::MAX), i64::MAX)).await.unwrap();
+    cluster.rows.remove(&midnight_ns(4));
+    cluster.stores[0].engine.retain(cluster.setup.clock.now_ns()).await.unwrap();
+    cluster.check(COMPACTORS, "").await;
 }
