@@ -80,6 +80,12 @@ pub async fn read(export: &Export, output: &mut Output<'_>) -> Result<()> {
         window_ns = if reader.runs == runs_before { window_ns.saturating_mul(2) } else { usual_ns };
         rest.start_ns = end_ns;
     }
+    if let Some(sparse) = reader.stats.sparse.get() {
+        tracing::warn!(
+            tenant = %export.scope.tenant, until = model::time::rfc3339(sparse.until_ns),
+            "an export has downsampled or aggregated samples; the increase of a counter across aggregated days is also in their sum"
+        );
+    }
     Ok(())
 }
 

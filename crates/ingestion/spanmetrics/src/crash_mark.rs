@@ -9,7 +9,8 @@ use tokio::sync::Mutex;
 const WARNING_TIME: Duration = Duration::from_secs(3600);
 
 static LOST_COUNTS: Warning = Warning {
-    cause: "span metrics may lack the spans of the last collection interval before a crash or a failed shutdown",
+    cause: "span metrics may lack the spans of the last collection interval before a crash or a failed shutdown, or count \
+            a push twice that its sender had to repeat",
     fix: "use TraceQL metrics for exact counts of that time; this warning ends an hour after the start",
 };
 
