@@ -5,6 +5,7 @@ use simulation_protocol::Packet;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
+use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -28,6 +29,8 @@ pub struct World {
     pub powered_off: RefCell<BTreeSet<NodeId>>,
     /// Whether a disk was lost that may have had the only copy of some rows.
     pub may_have_lost_rows: Cell<bool>,
+    /// For each acknowledged span, the time from its first push to the answer.
+    pub span_deliveries: RefCell<Vec<Range<Second>>>,
     pub violations: RefCell<Vec<Violation>>,
     /// Results that interruptions must not change.
     pub results: RefCell<BTreeMap<Check, String>>,
@@ -57,6 +60,8 @@ pub enum Check {
     LostChange,
     /// A warning or a freeze outlasts the faults.
     NoRecovery,
+    /// Span metrics are wrong by more than the spans that arrived just before a node went down.
+    WrongSpanCount,
     DifferentDeltaSum,
     DifferentSpanCount,
     DifferentScrapes,
@@ -80,6 +85,7 @@ impl World {
             listeners: RefCell::default(),
             powered_off: RefCell::default(),
             may_have_lost_rows: Cell::new(false),
+            span_deliveries: RefCell::default(),
             violations: RefCell::default(),
             results: RefCell::default(),
             digest: Cell::new(0),

@@ -2,7 +2,7 @@
 
 use crate::client::{Answer, Client, Request, items, text};
 use crate::configuration::{LIMITED_TENANT, TEAM_TENANT};
-use crate::history::{END, FAULTS_END, Second, WARM_UP};
+use crate::history::{END, FAULTS_END, FaultKind, NodeFault, Second, WARM_UP};
 use crate::pushes;
 use crate::world::{Check, World};
 use serde_json::{Value, json};
@@ -12,6 +12,10 @@ use std::rc::Rc;
 const INTERVAL_S: Second = 15;
 /// More than any history's limit.
 const STREAM_COUNT: u32 = 12;
+/// Longest time from the count of a span to its sample: the collection interval, and one late check for due collections.
+const COLLECTION_MAX_S: Second = 17;
+/// Longest time for which a kill waits for a sync.
+const KILL_DELAY_MAX_S: Second = 10;
 
 pub async fn run(world: &Rc<World>) {
     let mut team = Client::new(world, "sums", TEAM_TENANT);
@@ -51,6 +55,7 @@ pub async fn run(world: &Rc<World>) {
     {
         world.fail(Check::Unavailable, format!("cannot read a sum; {answer}"));
     }
+    check_span_count(world, total(spans.values()) as usize);
     world.results.borrow_mut().extend([
         (Check::DifferentDeltaSum, format!("{} and {}", total(deltas.values()), total(counts(&histograms)))),
         (Check::DifferentSpanCount, total(spans.values()).to_string()),
@@ -62,6 +67,26 @@ pub async fn run(world: &Rc<World>) {
         ),
     ]);
     world.print(format_args!("results: {:?}", world.results.borrow()));
+}
+
+/// Bounds the known issue of span metrics, whose expected failure would otherwise excuse any count.
+fn check_span_count(world: &World, counted: usize) {
+    let deliveries = world.span_deliveries.borrow();
+    let stops = world
+        .history
+        .faults
+        .iter()
+        .filter(|fault| matches!(fault.kind, FaultKind::Node(_, NodeFault::Down(_))));
+    let at_risk = deliveries.iter().filter(|delivery| {
+        let unstored = delivery.start.saturating_sub(KILL_DELAY_MAX_S)..=delivery.end + COLLECTION_MAX_S;
+        stops.clone().any(|stop| unstored.contains(&stop.time.start))
+    });
+    let (sent, at_risk) = (deliveries.len(), at_risk.count());
+    if counted.abs_diff(sent) > at_risk {
+        let text =
+            format!("{counted} of {sent} spans are counted, and only {at_risk} arrived just before a stop");
+        world.fail(Check::WrongSpanCount, text);
+    }
 }
 
 fn delta(world: &World, time: Second) -> Request {

@@ -59,8 +59,12 @@ async fn write(world: &Rc<World>, signal: Signal, ledger: &RefCell<Ledger>) {
             ),
             Signal::Spans => pushes::spans(rows.clone().map(|row| pushes::span(1 + row / MINUTE, row, at))),
         };
+        let start = world.now();
         let answer = client.deliver(&request).await;
         if answer.is_complete() {
+            if matches!(signal, Signal::Spans) {
+                world.span_deliveries.borrow_mut().extend(rows.clone().map(|_| start..world.now()));
+            }
             ledger.borrow_mut().acknowledged.extend(rows);
         } else if world.history.must_serve(time..world.now()) {
             world.fail(Check::Unavailable, format!("{signal:?} are rejected; {answer}"));
