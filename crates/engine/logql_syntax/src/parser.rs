@@ -20,6 +20,7 @@ use super::token::{Token, Word};
 use base::{Error, Result};
 use query_shared::join::JoinedQueries;
 use query_shared::syntax;
+use query_shared::syntax::concrete::{Kind, Node, Recorder};
 use query_shared::syntax::{Nesting, Position, parse_error};
 
 /// Longest query text in bytes.
@@ -49,6 +50,18 @@ pub fn parse(text: &str) -> Result<ParsedExpr> {
 
 /// Parses a whole query, and also returns the queries that it joins.
 pub fn parse_with_joins(text: &str) -> Result<(ParsedExpr, JoinedQueries)> {
+    read(text, Recorder::default()).map(|(query, parser)| (query, parser.joined))
+}
+
+/// Parses a query into its concrete syntax tree.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] for a syntax error.
+pub fn concrete_tree(text: &str) -> Result<Vec<Node>> {
+    Ok(read(text, Recorder::enabled())?.1.tree.finish())
+}
+
+fn read(text: &str, tree: Recorder) -> Result<(ParsedExpr, Parser<'_>)> {
     if text.len() > MAX_TEXT_BYTES {
         let message = format!("input size too long ({} > {MAX_TEXT_BYTES})", text.len());
         return Err(parse_error(Position::NOWHERE, &message));
@@ -59,6 +72,7 @@ pub fn parse_with_joins(text: &str) -> Result<(ParsedExpr, JoinedQueries)> {
         nesting: Nesting::default(),
         has_unprintable_name: false,
         joined: JoinedQueries::default(),
+        tree,
     };
     let mut query = metric::expression(&mut parser)?;
     if *parser.peek()? != Token::End {
@@ -69,7 +83,7 @@ pub fn parse_with_joins(text: &str) -> Result<(ParsedExpr, JoinedQueries)> {
             .semantic_error
             .get_or_insert_with(|| parse_error(Position::NOWHERE, "no label is called \"!\""));
     }
-    Ok((query, parser.joined))
+    Ok((query, parser))
 }
 
 struct Parser<'t> {
@@ -82,6 +96,7 @@ struct Parser<'t> {
     /// be an operator.
     has_unprintable_name: bool,
     joined: JoinedQueries,
+    tree: Recorder,
 }
 
 impl<'t> Parser<'t> {
@@ -93,10 +108,30 @@ impl<'t> Parser<'t> {
     }
 
     fn next(&mut self) -> Result<Token<'t>> {
-        match self.next_token.take() {
-            Some(token) => Ok(token),
-            None => self.lexer.next_token(),
-        }
+        let token = match self.next_token.take() {
+            Some(token) => token,
+            None => self.lexer.next_token()?,
+        };
+        let (kind, value) = match &token {
+            Token::Text(text) => (Kind::String, Some(text)),
+            Token::Range(_) | Token::SubqueryRange { .. } => (Kind::Window, None),
+            _ => (Kind::Token, None),
+        };
+        self.tree.token(kind, self.lexer.last_bytes(), || value.cloned());
+        Ok(token)
+    }
+
+    /// Calls `read`, and records the tokens that it consumes as one node.
+    fn node<T>(&mut self, kind: Kind, read: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+        let mark = self.tree.mark();
+        let result = read(self);
+        self.tree.wrap(mark, kind);
+        result
+    }
+
+    /// Reads a `|`, and then calls `read` for the rest of the stage.
+    fn piped<T>(&mut self, read: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+        self.node(Kind::Stage, |parser| parser.expect(Word::Pipe).and_then(|()| read(parser)))
     }
 
     /// Syntax error for the next token. `expected` names the tokens that may stand here; it is empty if there

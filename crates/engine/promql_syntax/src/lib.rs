@@ -31,6 +31,7 @@ use base::Result;
 use model::Matcher;
 use query_shared::join::JoinedQuery;
 
+pub use parser::concrete_tree;
 pub use pretty::pretty;
 
 /// Parses a query and checks all rules that need no data.

@@ -18,6 +18,7 @@ use base::{Error, Result};
 use query_shared::go;
 use query_shared::join::JoinedQueries;
 use query_shared::syntax;
+use query_shared::syntax::concrete::{Kind, Node, Recorder};
 use query_shared::syntax::{Nesting, NestingError, duration as durations};
 
 /// Longest accepted query in bytes.
@@ -35,6 +36,17 @@ pub fn parse(text: &str) -> Result<(Expr, JoinedQueries)> {
     let read = parser.expression()?;
     parser.expect_end()?;
     Ok((read.expr, parser.joined))
+}
+
+/// Parses a query into its concrete syntax tree.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] for a syntax error.
+pub fn concrete_tree(text: &str) -> Result<Vec<Node>> {
+    let mut parser = Parser { tree: Recorder::enabled(), ..Parser::new(text)? };
+    parser.expression()?;
+    parser.expect_end()?;
+    Ok(parser.tree.finish())
 }
 
 /// Parses a selector without modifiers.
@@ -78,6 +90,7 @@ struct Parser<'t> {
     nesting: Nesting,
     contexts: Vec<Context>,
     joined: JoinedQueries,
+    tree: Recorder,
 }
 
 impl<'t> Parser<'t> {
@@ -94,6 +107,7 @@ impl<'t> Parser<'t> {
             nesting: Nesting::default(),
             contexts: Vec::new(),
             joined: JoinedQueries::default(),
+            tree: Recorder::default(),
         })
     }
 
@@ -108,7 +122,20 @@ impl<'t> Parser<'t> {
         let token = self.peek()?;
         self.ahead = None;
         self.last = token.span;
+        let bytes = token.span.start as usize..token.span.end as usize;
+        match token.kind {
+            TokenKind::String => self.tree.token(Kind::String, bytes, || unquoted(token.text)),
+            _ => self.tree.token(Kind::Token, bytes, || None),
+        }
         Ok(token)
+    }
+
+    /// Calls `read`, and records the tokens that it consumes as one node.
+    fn node<T>(&mut self, kind: Kind, read: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+        let mark = self.tree.mark();
+        let result = read(self);
+        self.tree.wrap(mark, kind);
+        result
     }
 
     /// Whether the next token is `word`.

@@ -2,6 +2,7 @@
 //! syntax trees. PromQL has its own lexer and error texts.
 
 pub mod byte_size;
+pub mod concrete;
 pub mod duration;
 pub mod pratt;
 pub mod scanner;

@@ -24,6 +24,11 @@ impl<'t> Lexer<'t> {
         Self { scanner: Scanner::new(text), position: Position::NOWHERE }
     }
 
+    /// The bytes of the last token.
+    pub fn last_bytes(&self) -> std::ops::Range<usize> {
+        self.scanner.last_bytes()
+    }
+
     /// Text that was not read yet.
     pub fn rest(&self) -> &'t str {
         self.scanner.rest()

@@ -17,6 +17,7 @@ use ast::Query;
 use base::Result;
 use query_shared::join::JoinedQuery;
 
+pub use parser::concrete_tree;
 pub use span_filter::ParsedSpanFilter;
 
 /// Parses a query and checks its types.

@@ -14,6 +14,7 @@ use super::token::{Token, Word};
 use base::{Error, Result};
 use query_shared::join::JoinedQueries;
 use query_shared::syntax;
+use query_shared::syntax::concrete::{Kind, Node, Recorder};
 use query_shared::syntax::{Nesting, Position, parse_error};
 
 /// Longest accepted query in bytes.
@@ -24,6 +25,18 @@ const MAX_TEXT_BYTES: usize = 131_072;
 /// # Errors
 /// [`base::ErrorKind::Invalid`] with the position.
 pub fn parse(text: &str) -> Result<(Query, JoinedQueries)> {
+    read(text, Recorder::default()).map(|(query, parser)| (query, parser.joined))
+}
+
+/// Parses a query into its concrete syntax tree.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] for a syntax error.
+pub fn concrete_tree(text: &str) -> Result<Vec<Node>> {
+    Ok(read(text, Recorder::enabled())?.1.tree.finish())
+}
+
+fn read(text: &str, tree: Recorder) -> Result<(Query, Parser<'_>)> {
     if text.len() > MAX_TEXT_BYTES {
         let message = format!("the query is longer than {MAX_TEXT_BYTES} bytes ({}): shorten it", text.len());
         return Err(parse_error(Position::NOWHERE, &message));
@@ -33,6 +46,7 @@ pub fn parse(text: &str) -> Result<(Query, JoinedQueries)> {
         ahead: None,
         nesting: Nesting::default(),
         joined: JoinedQueries::default(),
+        tree,
     };
     let mut expr = parser.query_expr()?;
     let hints = parser.hints()?;
@@ -45,7 +59,7 @@ pub fn parse(text: &str) -> Result<(Query, JoinedQueries)> {
         set_extrapolate(expr, value);
     }
     match parser.peek()? {
-        Token::End => Ok((Query { expr, hints }, parser.joined)),
+        Token::End => Ok((Query { expr, hints }, parser)),
         _ => Err(parser.unexpected(&[])),
     }
 }
@@ -69,6 +83,7 @@ struct Parser<'t> {
     ahead: Option<Token<'t>>,
     nesting: Nesting,
     joined: JoinedQueries,
+    tree: Recorder,
 }
 
 impl<'t> Parser<'t> {
@@ -80,10 +95,17 @@ impl<'t> Parser<'t> {
     }
 
     fn next(&mut self) -> Result<Token<'t>> {
-        match self.ahead.take() {
-            Some(token) => Ok(token),
-            None => self.lexer.next_token(),
-        }
+        let token = match self.ahead.take() {
+            Some(token) => token,
+            None => self.lexer.next_token()?,
+        };
+        let (kind, value) = match &token {
+            Token::Literal(Literal::Text(text)) => (Kind::String, Some(text)),
+            Token::Field(_) => (Kind::Field, None),
+            _ => (Kind::Token, None),
+        };
+        self.tree.token(kind, self.lexer.last_bytes(), || value.cloned());
+        Ok(token)
     }
 
     /// Position of the next token.

@@ -32,6 +32,7 @@ impl Parser<'_> {
         };
         self.next()?;
         self.lexer.skip(len);
+        self.tree.join(len);
         let mut ahead = self.lexer.clone();
         // `and` and `or` are operators between metric queries, but only after a range, so they cannot be operators here.
         if matches!(ahead.next_token(), Ok(Token::Word(Word::And | Word::Or))) {

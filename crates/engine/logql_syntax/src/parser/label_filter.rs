@@ -5,6 +5,7 @@ use crate::ast::{CompareOp, LabelFilter};
 use crate::token::{Function, Token, Word};
 use base::Result;
 use model::MatchOp;
+use query_shared::syntax::concrete::Kind;
 use query_shared::syntax::pratt;
 use query_shared::syntax::pratt::{Binding, Operators};
 use query_shared::syntax::tree_depth;
@@ -97,7 +98,7 @@ impl Operators for FilterGrammar<'_, '_> {
 
     fn operand(&mut self) -> Result<ParsedFilter> {
         if !self.0.take(Word::OpenParen)? {
-            return Ok(ParsedFilter { filter: self.0.comparison()?, depth: 0 });
+            return Ok(ParsedFilter { filter: self.0.node(Kind::Matcher, Parser::comparison)?, depth: 0 });
         }
         self.0.nesting.enter()?;
         let inner = pratt::parse(self, 0)?;

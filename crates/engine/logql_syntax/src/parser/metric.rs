@@ -10,6 +10,7 @@ use crate::token::{Function, Token, Word};
 use crate::{check, literal};
 use base::{Error, Result};
 use query_shared::eval::binary::scalars;
+use query_shared::syntax::concrete::Kind;
 use query_shared::syntax::pratt;
 use query_shared::syntax::pratt::{Binding, Operators};
 use query_shared::syntax::{Position, parse_error, tree_depth};
@@ -44,6 +45,8 @@ impl Operators for ExprGrammar<'_, '_> {
     fn operand(&mut self) -> Result<ParsedExpr> {
         let parser = &mut *self.0;
         parser.nesting.enter()?;
+        let mark = parser.tree.mark();
+        let is_call = matches!(parser.peek()?, Token::RangeOp(_) | Token::VectorOp(_) | Token::Function(_));
         let operand = match *parser.peek()? {
             Token::Word(Word::OpenBrace) => parser.log_expression(),
             Token::Word(Word::OpenParen) => parser.in_parentheses(),
@@ -60,6 +63,9 @@ impl Operators for ExprGrammar<'_, '_> {
             Token::Function(Function::LabelReplace) => parser.label_replace(),
             _ => Err(parser.syntax_error(&[])),
         }?;
+        if is_call {
+            parser.tree.wrap(mark, Kind::Call);
+        }
         parser.nesting.leave();
         Ok(operand)
     }
@@ -106,9 +112,11 @@ impl<'t> Parser<'t> {
     }
 
     fn in_parentheses(&mut self) -> Result<ParsedExpr> {
+        let mark = self.tree.mark();
         self.expect(Word::OpenParen)?;
         let inner = expression(self)?;
         self.expect_among(Word::CloseParen, &[])?;
+        self.tree.wrap(mark, Kind::Parentheses);
         Ok(inner)
     }
 
@@ -249,8 +257,8 @@ impl<'t> Parser<'t> {
         if !without && !self.next_is(Word::By)? {
             return Ok(None);
         }
-        self.next()?;
-        Ok(Some(Grouping { without, labels: self.label_list()? }))
+        let labels = self.node(Kind::Grouping, |parser| parser.next().and_then(|_| parser.label_list()))?;
+        Ok(Some(Grouping { without, labels }))
     }
 
     /// Parses a matching such as `on (a) group_left (b)`, if there is one.

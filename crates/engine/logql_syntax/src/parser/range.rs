@@ -68,7 +68,7 @@ impl Parser<'_> {
         let mut pipeline = self.pipeline()?;
         if self.take(Word::CloseParen)? {
             let window = self.window(&["RANGE"])?;
-            if pipeline.is_empty() && self.take(Word::Pipe)? {
+            if pipeline.is_empty() && self.next_is(Word::Pipe)? {
                 pipeline.unwrap = Some(self.unwrap()?);
             }
             return Ok(LogRange::new(LogExpr { matchers, stages: pipeline.stages }, pipeline.unwrap, window));
@@ -102,19 +102,28 @@ impl Parser<'_> {
         loop {
             if let Some(filter) = self.line_filter()? {
                 stages.push(filter);
-            } else if !self.take(Word::Pipe)? {
+            } else if !self.next_is(Word::Pipe)? {
                 return Ok(RangePipeline { stages, unwrap: None });
-            } else if self.next_is(Word::Unwrap)? {
+            } else if self.second_token()?.is(Word::Unwrap) {
                 let unwrap = Some(self.unwrap()?);
                 return Ok(RangePipeline { stages, unwrap });
             } else {
-                stages.push(self.stage()?);
+                stages.push(self.piped(Self::stage)?);
             }
         }
     }
 
-    /// Parses `unwrap duration(x) | y > 1` after its `|`.
+    /// Parses `| unwrap duration(x) | y > 1`.
     fn unwrap(&mut self) -> Result<Unwrap> {
+        let (label, conversion) = self.piped(Self::unwrapped_label)?;
+        let mut filters = Vec::new();
+        while self.next_is(Word::Pipe)? {
+            filters.push(self.piped(Self::label_filter)?);
+        }
+        Ok(Unwrap { label, conversion, filters })
+    }
+
+    fn unwrapped_label(&mut self) -> Result<(String, Conversion)> {
         self.expect(Word::Unwrap)?;
         let (label, conversion) = match *self.peek()? {
             Token::Conversion(conversion) => {
@@ -129,11 +138,7 @@ impl Parser<'_> {
                 (self.expect_name(&expected)?, Conversion::Number)
             }
         };
-        let mut filters = Vec::new();
-        while self.take(Word::Pipe)? {
-            filters.push(self.label_filter()?);
-        }
-        Ok(Unwrap { label: label.to_owned(), conversion, filters })
+        Ok((label.to_owned(), conversion))
     }
 }
 

@@ -4,20 +4,25 @@ use super::Parser;
 use crate::token::{Token, Word};
 use base::Result;
 use model::{MatchOp, Matcher};
+use query_shared::syntax::concrete::Kind;
 use query_shared::syntax::{Position, parse_error};
 
 impl Parser<'_> {
     /// Parses a selector from its opening brace on.
     pub fn selector(&mut self) -> Result<Vec<Matcher>> {
+        self.node(Kind::Selector, Self::matchers)
+    }
+
+    fn matchers(&mut self) -> Result<Vec<Matcher>> {
         self.expect(Word::OpenBrace)?;
         let mut matchers = Vec::new();
         if self.take(Word::CloseBrace)? {
             return Ok(matchers);
         }
-        matchers.push(self.matcher(&["IDENTIFIER", "}"])?);
+        matchers.push(self.node(Kind::Matcher, |parser| parser.matcher(&["IDENTIFIER", "}"]))?);
         while !self.take(Word::CloseBrace)? {
             self.expect_among(Word::Comma, &["}", ","])?;
-            matchers.push(self.matcher(&["IDENTIFIER"])?);
+            matchers.push(self.node(Kind::Matcher, |parser| parser.matcher(&["IDENTIFIER"]))?);
         }
         Ok(matchers)
     }

@@ -7,6 +7,7 @@ use crate::ast::{
 use crate::capture;
 use crate::token::{Flag, Function, Token, Word};
 use base::Result;
+use query_shared::syntax::concrete::Kind;
 use query_shared::syntax::{Position, parse_error};
 
 impl<'t> Parser<'t> {
@@ -16,8 +17,8 @@ impl<'t> Parser<'t> {
         while let Some(stage) = self.line_filter()? {
             stages.push(stage);
         }
-        while !self.next_is_stats()? && self.take(Word::Pipe)? {
-            stages.push(self.stage()?);
+        while !self.next_is_stats()? && self.next_is(Word::Pipe)? {
+            stages.push(self.piped(Self::stage)?);
             while let Some(stage) = self.line_filter()? {
                 stages.push(stage);
             }
@@ -36,11 +37,13 @@ impl<'t> Parser<'t> {
             Token::Word(Word::NotPattern) => LineOp::NotPattern,
             _ => return Ok(None),
         };
+        let mark = self.tree.mark();
         self.next()?;
         let mut any = vec![self.line_operand()?];
         while self.take(Word::Or)? {
             any.push(self.line_operand()?);
         }
+        self.tree.wrap(mark, Kind::Stage);
         Ok(Some(Stage::LineFilter(LineFilter { op, any })))
     }
 

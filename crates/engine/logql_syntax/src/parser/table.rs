@@ -5,6 +5,7 @@ use crate::ast::{LabelFilter, LogExpr, SortKey, Statistic, StatisticFunction, Ta
 use crate::token::{Token, Word};
 use base::Result;
 use model::STATISTIC_LABEL;
+use query_shared::syntax::concrete::Kind;
 use query_shared::syntax::{Position, parse_error};
 
 /// Most columns of a table.
@@ -45,17 +46,21 @@ impl Parser<'_> {
 
     /// Parses `| stats` and all stages after it.
     pub fn table(&mut self, log: LogExpr) -> Result<TableExpr> {
+        let mark = self.tree.mark();
         self.expect(Word::Pipe)?;
         self.next()?;
         let mut statistics = vec![self.named_statistic()?];
         while self.take(Word::Comma)? {
             statistics.push(self.named_statistic()?);
         }
-        let by = if self.take(Word::By)? { self.label_list()? } else { Vec::new() };
+        let by = self.node(Kind::Grouping, |parser| {
+            if parser.take(Word::By)? { parser.label_list() } else { Ok(Vec::new()) }
+        })?;
+        self.tree.wrap(mark, Kind::Stage);
         let mut table = TableExpr { log, statistics, by, filters: Vec::new(), sort: Vec::new(), limit: None };
         check_columns(&table)?;
-        while self.take(Word::Pipe)? {
-            self.row_stage(&mut table)?;
+        while self.next_is(Word::Pipe)? {
+            self.piped(|parser| parser.row_stage(&mut table))?;
         }
         Ok(table)
     }

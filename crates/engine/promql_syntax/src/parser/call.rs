@@ -8,6 +8,7 @@ use crate::token::{Token, Word};
 use base::Result;
 use query_shared::go;
 use query_shared::join::Language;
+use query_shared::syntax::concrete::Kind;
 
 impl Parser<'_> {
     /// Reads the arguments of the function `name`.
@@ -33,6 +34,7 @@ impl Parser<'_> {
         let read = self.joined.read_query(self.lexer.rest(), language, false);
         let (query, len) = read.map_err(|error| self.error(name, error.message()))?;
         self.lexer.skip(len - 1);
+        self.tree.join(len - 1);
         let close = self.expect(Word::CloseParen)?.span;
         let args = vec![Expr::String(StringLiteral { value: query.text, span: open.to(close) })];
         Ok(ParsedExpr { expr: Expr::Call(Call { function, args, span: name.to(close) }), depth: 1 })
@@ -40,7 +42,7 @@ impl Parser<'_> {
 
     /// Reads an aggregation after its operator: `by (a) (expr)` or `(expr) by (a)`.
     pub fn aggregation(&mut self, op: AggregateOp, op_span: Span) -> Result<ParsedExpr> {
-        let before = self.grouping()?;
+        let before = self.node(Kind::Grouping, Self::grouping)?;
         if !self.next_is(Word::OpenParen)? {
             return Err(self.unexpected());
         }
@@ -48,7 +50,7 @@ impl Parser<'_> {
         let body_end = self.last;
         let grouping = match before {
             Some(grouping) => Some(grouping),
-            None => self.grouping()?,
+            None => self.node(Kind::Grouping, Self::grouping)?,
         };
         let span = op_span.to(if grouping.is_some() { self.last } else { body_end });
         let expected = if op.parameter().is_some() { 2 } else { 1 };

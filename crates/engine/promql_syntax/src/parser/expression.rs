@@ -5,6 +5,7 @@ use crate::ast::{Binary, BinaryOp, Expr, GroupSide, Matching, NumberLiteral, Par
 use crate::precedence::{SIGN_OPERAND, binding};
 use crate::token::{TokenKind, Word};
 use base::Result;
+use query_shared::syntax::concrete::Kind;
 use query_shared::syntax::pratt;
 use query_shared::syntax::pratt::{Binding, Operators};
 
@@ -60,6 +61,7 @@ impl Parser<'_> {
     fn operand(&mut self) -> Result<ParsedExpr> {
         let leaf = |expr| ParsedExpr { expr, depth: 0 };
         let token = self.peek()?;
+        let mark = self.tree.mark();
         let operand = match token.kind {
             TokenKind::Word(Word::Add | Word::Sub) => return self.signed_expr(),
             TokenKind::Number | TokenKind::Duration => leaf(Expr::Number(self.number()?)),
@@ -76,6 +78,12 @@ impl Parser<'_> {
             TokenKind::Word(word) if word.is_metric() => self.named_expr(Some(word))?,
             TokenKind::Word(_) | TokenKind::End => return Err(self.unexpected()),
         };
+        match operand.expr {
+            Expr::Selector(_) => self.tree.wrap(mark, Kind::Selector),
+            Expr::Call(_) | Expr::Aggregation(_) => self.tree.wrap(mark, Kind::Call),
+            Expr::Paren(_) => self.tree.wrap(mark, Kind::Parentheses),
+            _ => {}
+        }
         self.with_modifiers(operand)
     }
 

@@ -6,6 +6,7 @@ use crate::span::Span;
 use crate::token::{TokenKind, Word};
 use base::Result;
 use query_shared::go;
+use query_shared::syntax::concrete::Kind;
 
 /// Limit for the time of `@` in milliseconds, in year 73325. Floats in seconds are exact to the millisecond up to
 /// there.
@@ -19,7 +20,9 @@ impl Parser<'_> {
     pub fn with_modifiers(&mut self, mut operand: ParsedExpr) -> Result<ParsedExpr> {
         loop {
             operand = match self.peek()?.word() {
-                Some(Word::OpenBracket) => self.range_or_subquery(operand)?,
+                Some(Word::OpenBracket) => {
+                    self.node(Kind::Window, |parser| parser.range_or_subquery(operand))?
+                }
                 Some(Word::Offset) => self.offset(operand)?,
                 Some(Word::At) => self.at(operand)?,
                 Some(Word::Anchored) => self.extended_range(operand, ExtendedRange::Anchored)?,

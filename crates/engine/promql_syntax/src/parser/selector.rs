@@ -6,6 +6,7 @@ use crate::print::MatcherText;
 use crate::token::{Token, TokenKind, Word};
 use base::Result;
 use model::{MatchOp, Matcher};
+use query_shared::syntax::concrete::Kind;
 
 /// Name of the rule in errors.
 const RULE: &str = "label matching";
@@ -46,7 +47,7 @@ impl Parser<'_> {
         self.next()?;
         let mut matchers = Vec::new();
         while !self.accept(Word::CloseBrace)? {
-            matchers.push(self.matcher()?);
+            matchers.push(self.node(Kind::Matcher, Self::matcher)?);
             if !self.accept(Word::Comma)? {
                 self.in_context(RULE, "\",\" or \"}\"", |parser| parser.expect(Word::CloseBrace))?;
                 break;

@@ -36,13 +36,19 @@ pub struct Scanner<'t> {
     position: Position,
     /// Start of the last lexeme.
     start: Position,
+    start_byte: usize,
 }
 
 impl<'t> Scanner<'t> {
     /// Creates a scanner of `text`.
     pub fn new(text: &'t str) -> Self {
-        let mut scanner =
-            Self { text, at: 0, position: Position { line: 1, column: 1 }, start: Position::NOWHERE };
+        let mut scanner = Self {
+            text,
+            at: 0,
+            position: Position { line: 1, column: 1 },
+            start: Position::NOWHERE,
+            start_byte: 0,
+        };
         if text.starts_with('\u{feff}') {
             scanner.skip('\u{feff}'.len_utf8());
         }
@@ -57,6 +63,11 @@ impl<'t> Scanner<'t> {
     /// Start of the last lexeme.
     pub fn start(&self) -> Position {
         self.start
+    }
+
+    /// The bytes of the last lexeme, and those that were skipped after it.
+    pub fn last_bytes(&self) -> std::ops::Range<usize> {
+        self.start_byte..self.at
     }
 
     /// Skips `bytes`, which must end at a character boundary.
@@ -79,6 +90,7 @@ impl<'t> Scanner<'t> {
     /// [`base::ErrorKind::Invalid`] with the texts of `text/scanner`.
     pub fn next_lexeme(&mut self) -> Result<Lexeme<'t>> {
         self.skip_blank()?;
+        self.start_byte = self.at;
         self.start = if self.text.is_empty() { Position::NOWHERE } else { self.position };
         let rest = self.rest();
         let Some(first) = rest.chars().next() else { return Ok(Lexeme::End) };

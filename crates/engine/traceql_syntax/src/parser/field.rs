@@ -9,6 +9,7 @@ use crate::types::Type;
 use base::{Error, Result};
 use model::go_regex::GoRegex;
 use query_shared::join::{Join, label_of_attribute};
+use query_shared::syntax::concrete::Kind;
 use query_shared::syntax::pratt;
 use query_shared::syntax::pratt::{Binding, Operators};
 use query_shared::syntax::{Position, parse_error, tree_depth};
@@ -101,9 +102,11 @@ impl Operators for FieldExpressions<'_, '_> {
 
 impl FieldExpressions<'_, '_> {
     fn parenthesized(&mut self) -> Result<TypedExpr> {
+        let mark = self.0.tree.mark();
         self.0.next()?;
         let inner = pratt::parse(self, 0)?;
         self.0.expect(Word::CloseParen)?;
+        self.0.tree.wrap(mark, Kind::Parentheses);
         Ok(inner)
     }
 
@@ -224,6 +227,7 @@ impl Parser<'_> {
             return Ok(None);
         };
         self.lexer.skip(len);
+        self.tree.join(len);
         Ok(Some(join))
     }
 

@@ -9,6 +9,7 @@ use crate::ast::{
 use crate::token::Word;
 use crate::types::Type;
 use base::{Error, Result};
+use query_shared::syntax::concrete::Kind;
 use query_shared::syntax::parse_error;
 
 impl Word {
@@ -49,7 +50,9 @@ impl Parser<'_> {
             }
             _ => {
                 let function = self.range_function(word)?;
+                let mark = self.tree.mark();
                 let by = if self.accept(Word::By)? { self.fields()? } else { Vec::new() };
+                self.tree.wrap(mark, Kind::Grouping);
                 FirstStage::Range { function, by }
             }
         };

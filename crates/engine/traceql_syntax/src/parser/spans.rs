@@ -10,6 +10,7 @@ use crate::precedence;
 use crate::precedence::{COMPARISON, NEGATION};
 use crate::token::{Token, Word};
 use base::{Error, Result};
+use query_shared::syntax::concrete::Kind;
 use query_shared::syntax::pratt;
 use query_shared::syntax::pratt::{Binding, Operators};
 use query_shared::syntax::{Position, parse_error, tree_depth};
@@ -60,15 +61,18 @@ impl Operators for PipelineExpressions<'_, '_> {
     fn operand(&mut self) -> Result<ParsedExpr> {
         let parser = &mut *self.parser;
         parser.nesting.enter()?;
+        let mark = parser.tree.mark();
         let expression = match parser.peek()? {
             Token::Word(Word::OpenBrace) => {
                 let filter = parser.filter()?;
+                parser.tree.wrap(mark, Kind::Selector);
                 ParsedExpr::stage(Stage::Spansets(SpansetExpr::Filter(filter.expr)), filter.depth)
             }
             Token::Word(Word::OpenParen) => {
                 parser.next()?;
                 let inner = parser.expression()?;
                 parser.expect(Word::CloseParen)?;
+                parser.tree.wrap(mark, Kind::Parentheses);
                 inner
             }
             Token::Word(Word::Sub) => self.negate()?,
@@ -266,7 +270,9 @@ impl Parser<'_> {
     /// Reads a pipeline up to its end or its closing parenthesis.
     fn expression(&mut self) -> Result<ParsedExpr> {
         let mut expression = self.stage()?;
-        while self.accept(Word::Pipe)? {
+        while self.word()? == Some(Word::Pipe) {
+            let mark = self.tree.mark();
+            self.next()?;
             let position = self.position()?;
             expression = match self.word()? {
                 Some(word) if word.is_first_stage() => self.first_stage(expression)?,
@@ -277,6 +283,7 @@ impl Parser<'_> {
                     ParsedExpr { expr: append_stage(expression.expr, next.expr, position)?, depth }
                 }
             };
+            self.tree.wrap(mark, Kind::Stage);
         }
         Ok(expression)
     }
