@@ -52,7 +52,9 @@ test('ten clicks lead to an alert on an error log, which arrives once in Slack',
     'Value: 1',
   ])
   expect(text).toContain('the card was declined')
-  await page.goto(link.replaceAll('&amp;', '&'))
+  const [address = '', linkName] = link.slice(1, -1).split('|')
+  expect(linkName).toBe(`Open on ${new URL(url).host}`)
+  await page.goto(address.replaceAll('&amp;', '&'))
   await page.getByText('the card was declined').first().waitFor()
   for (const place of ['home', 'alerts']) {
     await page.goto(`${url}/ui/${place}`)
@@ -107,6 +109,6 @@ test('twelve clicks lead to a weekly rotation of two people', async () => {
   await card.getByText(/the person on call\s+→ ben after 15m/).waitFor()
   await expect
     .poll(() => slack.messages, PATIENTLY)
-    .toMatchObject([{ path: '/anna', text: expect.stringMatching(/ShopIsDown[^]*Acknowledge: http/) }])
+    .toMatchObject([{ path: '/anna', text: expect.stringMatching(/ShopIsDown[^]*Acknowledge: <http/) }])
   expectNoErrors(page)
 })

@@ -13,7 +13,7 @@ use template::{BUILTIN_FUNCTIONS, Context, Function, TEXT_BYTES_MAX, Value, func
 
 const TEXT: &[template::Type] = &[Text];
 
-/// Functions of Alertmanager, and `plainText`.
+/// Functions of Alertmanager, `plainText` and `shortLink`.
 pub const FUNCTIONS: &[Function] = &[
     function("toUpper", TEXT, None, |_, args| Ok(Value::text(upper(text(args, 0))))),
     function("toLower", TEXT, None, |_, args| Ok(Value::text(lower(text(args, 0))))),
@@ -40,6 +40,9 @@ pub const FUNCTIONS: &[Function] = &[
     function("urlquery", &[], Some(Any), |context, args| escape_once(context, "urlquery", TRUSTED_URL, args)),
     function("plainText", TEXT, None, |context, args| {
         Ok(Value::text(Markup::named(context.line).escape(text(args, 0))))
+    }),
+    function("shortLink", TEXT, None, |context, args| {
+        Ok(Value::text(Markup::named(context.line).short_link(text(args, 0))))
     }),
     function("urlUnescape", TEXT, None, |_, args| Ok(Value::text(url_decode(text(args, 0))?))),
     function("stringSlice", &[], Some(Text), |_, args| {

@@ -150,6 +150,17 @@ impl Markup {
         out
     }
 
+    /// Gives a URL a short name in Slack. The name has the host, because a stranger may have chosen the URL. Other texts are unchanged.
+    pub(super) fn short_link(self, url: &str) -> String {
+        if self != Self::Slack || !is_url(url) || url.contains(char::is_whitespace) {
+            return url.to_owned();
+        }
+        // The URL may be escaped already.
+        let url = self.escape(&url.replace("&amp;", "&"));
+        let host = url.split(['/', '?', '#']).nth(2).unwrap_or_default();
+        format!("<{url}|Open on {host}>")
+    }
+
     fn push_in_url(self, c: char, out: &mut String) {
         if self == Self::Slack && c == '&' { out.push_str("&amp;") } else { out.push(c) }
     }
@@ -275,6 +286,14 @@ fn is_url(text: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_short_link_names_its_host() {
+        let url = "http://t:1/?a=|b>&c";
+        assert_eq!(Markup::Slack.short_link(url), "<http://t:1/?a=%7Cb%3E&amp;c|Open on t:1>");
+        assert_eq!(Markup::Slack.short_link("!channel"), "!channel");
+        assert_eq!(Markup::Markdown.short_link(url), url);
+    }
 
     #[test]
     fn labels_in_an_annotation_stay_text_and_its_own_markup_works() {

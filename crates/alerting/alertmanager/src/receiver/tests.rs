@@ -109,8 +109,8 @@ fn slack_gets_an_attachment() {
     assert_eq!((url.as_str(), &body["channel"]), ("http://127.0.0.1:1/", &json!("#a")));
     let attachment = &body["attachments"][0];
     assert_eq!(attachment["title"], "[FIRING:1] Disk&lt;1&gt;");
-    let text = "*Disk&lt;1&gt;* · host=a\nIt is down\nhttp://trefoil/graph\n\n\
-                Resolved: *Disk&lt;1&gt;* · host=b\nIt is down\nhttp://trefoil/graph\n";
+    let text = "*Disk&lt;1&gt;* · host=a\nIt is down\n<http://trefoil/graph|Open on trefoil>\n\n\
+                Resolved: *Disk&lt;1&gt;* · host=b\nIt is down\n<http://trefoil/graph|Open on trefoil>\n";
     assert_eq!((&attachment["color"], &attachment["text"]), (&json!("danger"), &json!(text)));
     assert_eq!(attachment["fields"], json!([{"title": "t", "value": "firing", "short": false}]));
 
