@@ -5,6 +5,7 @@ pub mod grafana;
 pub mod jaeger;
 pub mod limits;
 pub mod loki;
+pub(crate) mod outline;
 pub mod prometheus;
 pub mod queue;
 mod reader;

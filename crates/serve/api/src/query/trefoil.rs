@@ -19,4 +19,5 @@ pub mod pins;
 pub mod service_map;
 pub mod slow_queries;
 pub mod start;
+pub mod syntax;
 pub mod usage;

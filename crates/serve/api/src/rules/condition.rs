@@ -1,7 +1,7 @@
 //! `/trefoil/api/v1/rule_condition`: splits the expression of a rule into values, threshold and behaviour without data, and writes
 //! it with others. The UI's forms use it, so that they cannot read a rule differently from the ruler.
 
-mod outline;
+mod inputs;
 mod page_query;
 mod quantity;
 mod rule;
@@ -39,6 +39,7 @@ fn answer(params: &Params) -> HttpResult<Value> {
     let implied = rule.proposed_comparison().filter(|_| is_from_page || choice.is_some());
     match comparison(params)?.or(implied) {
         Some(comparison) => Ok(rule.with_comparison(comparison, choice)?.form()),
+        None if choice.is_some() => Ok(rule.with_choice(choice)?.form()),
         None => Ok(rule.form()),
     }
 }

@@ -399,3 +399,13 @@ async fn the_threshold_of_a_rule_is_changed() {
     assert!(good.body.contains(r#""expr":"a > 3 unless b>2""#), "{}", good.body);
     assert_eq!(get(&app, "/trefoil/api/v1/rule_condition?query=a%3E").await.status, 400);
 }
+
+#[tokio::test]
+async fn a_syntax_tree_has_the_positions_of_a_browser() {
+    let app = small().await;
+    let good = get(&app, "/trefoil/api/v1/syntax?language=promql&query=%22%C3%A9%22").await;
+    assert_eq!(good.body, r#"[{"kind":"string","from":0,"to":3,"value":"é"}]"#);
+    for bad in ["language=promql&query=a%3E", "language=sql&query=a", "language=logql"] {
+        assert_eq!(get(&app, &format!("/trefoil/api/v1/syntax?{bad}")).await.status, 400, "{bad}");
+    }
+}

@@ -20,7 +20,10 @@ const SHOP: &str = r#"{namespace="shop"}"#;
 /// Parts of the paths whose answers do not depend on the data of this test. They are compared too, but any other row must also
 /// prove that its requests reach the data of both teams.
 const WITHOUT_DATA: &[(&str, &[&str])] = &[
-    ("functions of their parameters", &["/format_query", "/parse_query", "/rule_condition", "/echo"]),
+    (
+        "functions of their parameters",
+        &["/format_query", "/parse_query", "/rule_condition", "/syntax", "/echo"],
+    ),
     (
         "settings and state of the process",
         &[

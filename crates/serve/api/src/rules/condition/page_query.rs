@@ -1,6 +1,6 @@
 //! Between the query of a page and the values that a rule compares with its threshold.
 
-use super::outline::Outline;
+use crate::query::outline::Outline;
 use base::Result;
 use query::join::Language;
 use query::logql::parse::ast as logs;

@@ -50,6 +50,7 @@ pub struct Quantity {
     pub reads_rows: bool,
     /// Whether a comparison or a test for absence decides if there is a value.
     pub is_filtered: bool,
+    pub tests_absence: bool,
     /// The value of an expression that consists of numbers.
     pub constant: Option<f64>,
 }
@@ -85,7 +86,7 @@ impl Quantity {
             "increase" | "bytes" => Self { is_count: true, ..same },
             "deriv" => Self { is_per_second: true, ..same },
             "count" => Self { is_count: true, ..other(Unit::Unknown) },
-            "absent" => Self { is_filtered: true, ..other(Unit::Unknown) },
+            "absent" => Self { is_filtered: true, tests_absence: true, ..other(Unit::Unknown) },
             "histogram_quantile" | "histogram_avg" => other(self.observed),
             "histogram_count" => Self { unit: Unit::Events, ..same },
             "histogram_fraction" => other(Unit::Ratio),
@@ -103,6 +104,9 @@ impl Quantity {
             has_window: self.has_window || right.has_window,
             reads_rows: self.reads_rows || right.reads_rows,
             is_filtered: self.is_filtered || right.is_filtered,
+            tests_absence: self.tests_absence
+                || right.tests_absence
+                || (operator == "unless" && !right.is_filtered),
             constant: self.constant.zip(right.constant).and_then(|(a, b)| computed(a, operator, b)),
             ..main
         };
@@ -113,7 +117,8 @@ impl Quantity {
             "*" if factor == Some(100.0) && main.unit == Unit::Ratio => other(Unit::Percent),
             "*" if factor.is_some() => Self { is_count: main.is_count, ..other(Unit::Unknown) },
             "/" if right.constant.is_some() => Self { is_count: self.is_count, ..other(Unit::Unknown) },
-            "/" => other(self.quotient_unit(right)),
+            // A condition in a divisor only avoids a division by zero.
+            "/" => Self { is_filtered: self.is_filtered, ..other(self.quotient_unit(right)) },
             "*" | "%" | "^" | "atan2" => other(Unit::Unknown),
             _ => Self { is_filtered: true, is_count: false, ..same },
         }

@@ -1,8 +1,8 @@
 //! The parts of a rule's expression. PromQL and LogQL compare only values that exist, so the expression itself must say what happens
 //! without data.
 
-use super::page_query;
 use super::tree::{COMPARISONS, Node};
+use super::{inputs, page_query};
 use base::Result;
 use query::join::Language;
 use rules::expression::{Ambiguous, Expression};
@@ -111,7 +111,9 @@ impl SplitRule {
     /// The expressions of which [`Self::firing_without_data`] could have made this one.
     fn possible_plain_texts(&self) -> Vec<String> {
         if let Some(either) = self.root.operation(&["or"]) {
-            return vec![self.replaced(&self.root.place, self.text_of(&either.right))];
+            return [&either.right, &either.left]
+                .map(|side| self.replaced(&self.root.place, self.text_of(side)))
+                .into();
         }
         let Some(MainComparison { values, .. }) = find_comparison(&self.root) else { return Vec::new() };
         let firsts = std::iter::successors(Some(values), |node| Some(&node.operation(&["or"])?.left));
@@ -124,9 +126,32 @@ impl SplitRule {
             .is_some_and(|one| one.values.quantity.is_count && one.comparison.holds_for_zero())
     }
 
+    /// The compared values, if their absence means that data is missing or that a count is zero.
+    fn watched_values(&self) -> Option<&Node> {
+        let values = find_comparison(&self.root)?.values;
+        (!values.quantity.is_filtered || self.fires_by_itself()).then_some(values)
+    }
+
+    /// The expression whose absence means missing data for all other rules. A test for absence and a join with a condition have none.
+    fn watched_inputs(&self) -> Option<String> {
+        if self.language == Language::TraceQl || self.watched_values().is_some() {
+            return None;
+        }
+        let inputs = Self::parse_plain(inputs::of(&self.plain, self.language)?, self.ambiguous()).ok()?;
+        (!inputs.root.quantity.is_filtered).then_some(inputs.plain)
+    }
+
     /// The expression that also fires without data. TraceQL has no operator for that.
     fn firing_without_data(&self) -> Option<String> {
-        let node = find_comparison(&self.root).filter(|_| self.language != Language::TraceQl)?.values;
+        if self.language == Language::TraceQl {
+            return None;
+        }
+        let Some(node) = self.watched_values() else {
+            let (rule, inputs) = (self.text_of(&self.root), self.watched_inputs()?);
+            return Some(
+                self.replaced(&self.root.place, &format!("{rule} or (vector(0) unless on () ({inputs}))")),
+            );
+        };
         let (values, rule) = (self.text_of(node), self.text_of(&self.root));
         let zeros = format!("last_over_time(({values}){MEMORY}) * 0 or on () vector(0)");
         Some(match (self.fires_by_itself(), node.quantity.is_grouped) {
@@ -161,7 +186,12 @@ impl SplitRule {
             None => (self.root.place.clone(), self.text_of(&self.root).to_owned()),
         };
         let text = self.replaced(&place, &format!("{values} {operator} {threshold}"));
-        let plain = Self::parse_plain(text, self.ambiguous())?;
+        Self::parse_plain(text, self.ambiguous())?.with_choice(fires_without_data)
+    }
+
+    /// The rule with another choice for missing data.
+    pub fn with_choice(&self, fires_without_data: Option<bool>) -> Result<Self> {
+        let plain = Self::parse_plain(self.plain.clone(), self.ambiguous())?;
         match plain.firing_without_data().filter(|_| fires_without_data.unwrap_or(plain.fires_by_itself())) {
             Some(text) => Self::parse(&text, self.ambiguous()),
             None => Ok(plain),
@@ -209,6 +239,8 @@ impl SplitRule {
         };
         form["expr"] = self.written.as_str().into();
         form["firesByItself"] = self.fires_by_itself().into();
+        form["inputs"] = self.watched_inputs().into();
+        form["testsAbsence"] = self.root.quantity.tests_absence.into();
         form["isGrouped"] = quantity.is_grouped.into();
         form["isFiltered"] = self.root.quantity.is_filtered.into();
         // A single event must not leave the window before the pending period ends.

@@ -123,6 +123,12 @@ fn the_form_finds_the_threshold_of_each_shipped_alert() {
         let form = ask(&rule, "language=promql");
         assert_eq!(json!([form["expr"], form["isFiltered"]]), json!([rule, true]));
         query::promql::parse(form["values"].as_str().unwrap()).unwrap();
+        let firing = ask(&rule, "language=promql&fires_without_data=true");
+        assert_eq!(
+            json!([firing["firesWithoutData"], firing["comparison"]]),
+            json!([true, form["comparison"]]),
+            "{rule}"
+        );
         if let Some(threshold) = alert.default_threshold() {
             assert_eq!(form["comparison"]["threshold"], threshold, "{rule}");
             let operator = form["comparison"]["operator"].as_str().unwrap();

@@ -1,8 +1,8 @@
 //! The comparisons and set operators at the top of an expression, in one form for all three languages. The parsers limit the depth of
 //! queries, which bounds the recursion.
 
-use super::outline::Outline;
 use super::quantity::{Quantity, Unit};
+use crate::query::outline::Outline;
 use query::join::Language;
 use query::logql::parse::ast as logs;
 use query::promql::parse::ast as metrics;

@@ -1,5 +1,4 @@
-//! Finds where the parts of a parsed query stand in its text, because the trees of LogQL and TraceQL have no positions. With them an
-//! edit keeps the layout and the comments of a rule.
+//! Finds operators and the variables of dashboards in the text of a query, outside of its strings and comments.
 
 use query::join::Language;
 use std::ops::Range;
@@ -14,6 +13,16 @@ impl Outline {
             let (opening, closing, filler): (usize, &[u8], u8) = match &bytes[at..] {
                 [b'"', ..] => (1, b"\"", b'"'),
                 [b'`', ..] => (1, b"`", b'"'),
+                [b'\'', ..] if language == Language::PromQl => (1, b"'", b'"'),
+                // The name of an attribute may contain backticks and slashes.
+                [b'.', name @ ..]
+                    if language == Language::TraceQl
+                        && !bytes[..at].last().is_some_and(u8::is_ascii_digit) =>
+                {
+                    at +=
+                        1 + name.iter().take_while(|byte| !b" \t\r\n{}()=~!<>&|^,\"".contains(byte)).count();
+                    continue;
+                }
                 [b'#', ..] if language != Language::TraceQl => (1, b"\n", b' '),
                 [b'/', b'/', ..] => (2, b"\n", b' '),
                 [b'/', b'*', ..] => (2, b"*/", b' '),
@@ -24,13 +33,41 @@ impl Outline {
             };
             let mut end = at + opening;
             while end < bytes.len() && !bytes[end..].starts_with(closing) {
-                end += 1 + usize::from(closing == b"\"" && bytes[end] == b'\\');
+                end += 1 + usize::from(matches!(closing, b"\"" | b"'") && bytes[end] == b'\\');
             }
             end = bytes.len().min(end + closing.len());
             bytes[at..end].fill(filler);
             at = end;
         }
         Self(bytes)
+    }
+
+    /// Replaces each variable in `text` by a duration, a number or a name of the same length, so that a parser can read the query and
+    /// finds the positions of the original.
+    pub fn with_placeholders(text: &str, language: Language) -> String {
+        let (Self(bytes), mut result) = (Self::of(text, language), text.to_owned());
+        let mut is_in_window = false;
+        for (at, byte) in bytes.iter().enumerate() {
+            is_in_window = *byte == b'[' || (is_in_window && *byte != b']');
+            let (before, rest) = bytes.split_at(at);
+            let Some(len) = variable_len(rest) else { continue };
+            let before = before.trim_ascii_end();
+            let is_time = is_in_window || before.ends_with(b"offset");
+            let is_built_in = rest.starts_with(b"$__") || rest.starts_with(b"${__");
+            let has_unit = rest.get(len).is_some_and(u8::is_ascii_alphabetic);
+            let placeholder = if language == Language::TraceQl && !has_unit {
+                // Only an attribute can be compared with a value of any type.
+                ".".to_owned() + &"_".repeat(len - 1)
+            } else if is_time && !has_unit {
+                "0".repeat(len - 2) + "1m"
+            } else if is_time || is_built_in || before.last().is_some_and(|last| b"<>=+-*/@".contains(last)) {
+                "0".repeat(len - 1) + "1"
+            } else {
+                "_".repeat(len)
+            };
+            result.replace_range(at..at + len, &placeholder);
+        }
+        result
     }
 
     /// The query without the spaces and comments around it.
@@ -69,5 +106,17 @@ impl Outline {
     pub fn without_bool(&self, place: Range<usize>) -> Range<usize> {
         let rest = self.part(&place).strip_prefix(b"bool");
         rest.map_or(place.clone(), |rest| self.trimmed(place.end - rest.len()..place.end))
+    }
+}
+
+/// The length of `$name`, `${name}` or `${name:format}` at the start of `text`.
+fn variable_len(text: &[u8]) -> Option<usize> {
+    let run = |rest: &[u8], signs: &[u8]| {
+        rest.iter().take_while(|byte| byte.is_ascii_alphanumeric() || signs.contains(byte)).count()
+    };
+    match text {
+        [b'$', b'{', rest @ ..] => Some(run(rest, b"_:.") + 3).filter(|len| text.get(len - 1) == Some(&b'}')),
+        [b'$', rest @ ..] => Some(run(rest, b"_") + 1).filter(|len| *len > 1),
+        _ => None,
     }
 }
