@@ -291,7 +291,7 @@ test('formulas give the right numbers, and a count without events is zero in the
     [series('none'), 'A + B', 6],
   ]
   for (const [model, arithmetic, value] of cases) {
-    const query = writeFormula({ ...ratioOf(model), arithmetic }, model.language)
+    const query = writeFormula({ ...ratioOf(model), arithmetic })
     expect.soft(await valuesOf(model, query), query).toEqual([value])
   }
 })

@@ -1,7 +1,7 @@
 // A rule of the form fires when its sentence is true, for a single event and for silence.
 
 import { expect, test } from 'vitest'
-import { pushSystem } from '../shop/otlp.ts'
+import { post, pushSystem } from '../shop/otlp.ts'
 import type { RuleGroup } from '../src/api/alerts.ts'
 import type { RuleParts } from '../src/api/ruleCondition.ts'
 import { emptyModel, needsMeasured, type Aggregation, type QueryModel } from '../src/language/builder/model.ts'
@@ -68,6 +68,24 @@ test('each view, grouping, comparison and choice for missing data meets one even
     return result.map(({ metric }) => metric.service_name ?? metric.job ?? 'all').sort()
   }
 
+  const lines = 'count_over_time({service_name="shop"} [5m])'
+  const withOwnConditions = [
+    'jobs_total > 5 or other > 5 # a',
+    'sum(other > 5 or rate(jobs_total[5m]) > 5)',
+    'count(jobs_total > 5) > 0',
+    'jobs_total > jobs_total unless other',
+    `${lines} > 5 or sum(${lines} > 6)`,
+  ]
+  for (const query of withOwnConditions) {
+    const rule = await split({ query, fires_without_data: 'true' })
+    expect(await split({ query: rule.expr }), query).toMatchObject({ firesWithoutData: true })
+    expect([await firing(rule, nowMs), await firing(rule, nowMs + 15 * MINUTE_MS)], rule.expr).toEqual([[], ['all']])
+    expect((await split({ query: rule.expr, fires_without_data: 'false' })).expr).toBe(query)
+  }
+  expect((await split({ query: 'a_up == 0 or up == 0 and on (job) a_up' })).inputs).toBe('a_up')
+  for (const query of ['absent(up)', 'up == 0 or absent_over_time(up[5m])', 'absent(up) == 1'])
+    expect(await split({ query }), query).toMatchObject({ firesWithoutData: null, testsAbsence: true })
+
   for (const [base, group, aggregations] of VIEWS) {
     for (const aggregation of aggregations) {
       for (const groupBy of aggregation === 'none' ? [[]] : [[], [group]]) {
@@ -130,5 +148,26 @@ test('a chart of log counts becomes a rule for a silent service, and the form sh
   await page.getByLabel('Without data').selectOption('do not fire')
   await button(page, 'Save').click()
   await expect.poll(async () => (await alerts()) ?? []).toEqual([])
+  expectNoErrors(page)
+})
+
+test('a rule without a single threshold has the choice, too, and a test for absence says what happens', async () => {
+  const { url } = await startServer()
+  const expr = 'a == 0 or b == 0'
+  await post(`${url}/prometheus/config/v1/rules/web`, { name: 'g', rules: [{ alert: 'Down', expr }] })
+  const page = await openPage(`${url}/ui/alerts`)
+  const choices = { fire: `${expr} or (vector(0) unless on () (a or b))`, 'do not fire': expr }
+  for (const [choice, stored] of Object.entries(choices)) {
+    for (const name of ['More about Down', 'Edit']) await button(page, name).click()
+    await page.getByLabel('Without data').selectOption(choice)
+    if (choice === 'fire') await page.getByText('also fires while a or b has no series').waitFor()
+    await button(page, 'Save').click()
+    await page.getByRole('dialog').waitFor({ state: 'detached' })
+    expect(await (await fetch(`${url}/prometheus/api/v1/rules`)).text()).toContain(JSON.stringify(stored))
+    await page.reload()
+  }
+  await button(page, 'New rule').click()
+  await page.locator('[data-editor=ready]').getByRole('textbox').fill('absent(up)')
+  await page.getByText('The query itself asks whether data is absent').waitFor()
   expectNoErrors(page)
 })

@@ -146,3 +146,25 @@ test('a search, its chart and the API count the same lines over an hour and over
   }
   expectNoErrors(page)
 })
+
+test('a chart says that it skips samples or follows UTC, and its editor offers the minimum of each step', async () => {
+  const { url } = await startServer()
+  const endMs = thisMinute()
+  const page = await openPage(
+    `${await saveDashboard(url, [{ type: 'timeseries', title: 'Up', targets: [{ expr: 'vector(1)' }] }])}&${rangeBefore(endMs, 24 * 60)}`,
+  )
+  await panelOf(page, 'Up')
+    .getByTitle(/outage or a peak between two points/)
+    .waitFor()
+  for (const name of ['Edit', 'More: Up']) await button(page, name).click()
+  await button(panelOf(page, 'Up'), 'Edit').click()
+  await page.getByRole('tab', { name: 'Display' }).click()
+  await page.getByLabel('Each step shows').selectOption('min')
+  await page
+    .getByRole('dialog')
+    .getByText(/min per /)
+    .waitFor()
+  const spans = await openPage(`${url}/ui/traces?q={}|rate()&tz=Asia/Kathmandu&${rangeBefore(endMs, 24 * 60)}`)
+  await spans.getByText('The steps of this query follow UTC').waitFor()
+  expectNoErrors(page)
+})

@@ -70,14 +70,16 @@ function next(): void {
   }
 }
 
-async function inTurn<T>(urgent: boolean, signal: AbortSignal | undefined, run: () => Promise<T>): Promise<T> {
+async function inTurn<T>({ urgent = false, immediate, signal }: RequestOptions, run: () => Promise<T>): Promise<T> {
   const turn: Turn = { urgent, startedMs: 0, start: () => {} }
-  await new Promise<void>((resolve) => {
-    turn.start = resolve
-    waiting.push(turn)
-    // Parts of a page send requests in any order. The urgent one is found when all have asked.
-    queueMicrotask(next)
-  })
+  if (immediate) running.add(turn)
+  else
+    await new Promise<void>((resolve) => {
+      turn.start = resolve
+      waiting.push(turn)
+      // Parts of a page send requests in any order. The urgent one is found when all have asked.
+      queueMicrotask(next)
+    })
   try {
     signal?.throwIfAborted()
     return await run()
@@ -91,6 +93,8 @@ export interface RequestOptions {
   signal?: AbortSignal | undefined
   /** Overtakes requests that wait, as lines overtake counts. */
   urgent?: boolean
+  /** Never waits for other requests, because the server answers it without reading data. */
+  immediate?: boolean
   method?: string
   headers?: Record<string, string>
   body?: string | ArrayBuffer
@@ -127,7 +131,7 @@ async function errorOf(response: Response): Promise<ApiError> {
 }
 
 export async function send(path: string, params: Params = {}, options: RequestOptions = {}): Promise<Response> {
-  const { signal, urgent = false, method = 'GET', headers = {}, body } = options
+  const { signal, method = 'GET', headers = {}, body } = options
   // A request must not run again only because the page's query has changed.
   const reader = untrack(readerHeaders)
   const init: RequestInit = {
@@ -136,7 +140,7 @@ export async function send(path: string, params: Params = {}, options: RequestOp
   }
   if (signal) init.signal = signal
   if (body !== undefined) init.body = body
-  return inTurn(urgent, signal, async () => {
+  return inTurn(options, async () => {
     let response: Response
     try {
       response = await fetch(url(path, params), init)

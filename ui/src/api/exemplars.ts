@@ -1,8 +1,9 @@
 // Traces behind the values of a histogram.
 
-import { firstSelector } from '../language/promql'
+import { histogramSelector } from '../language/promql'
 import type { TimeRange } from '../state/time'
 import { fetchExemplars } from './prometheus'
+import { parseLeniently } from './syntax'
 
 /** A value of a histogram with the trace that it was measured in. */
 export interface TraceMark {
@@ -15,8 +16,7 @@ const MARKS_MAX = 100
 
 /** The largest values behind a query over a histogram that name their traces. */
 export async function fetchTraceMarks(query: string, range: TimeRange, signal: AbortSignal): Promise<TraceMark[]> {
-  // The name of a native histogram has no suffix, so only the function around it identifies it.
-  const selector = firstSelector(/\bhistogram_(quantile|avg)\b.*|[\w:]+_bucket\b.*/s.exec(query)?.[0] ?? '')
+  const selector = histogramSelector(await parseLeniently(query, 'promql'))
   const found = selector ? await fetchExemplars(selector, range, signal) : []
   return found
     .flatMap(({ ms, value, labels }) => {

@@ -80,12 +80,17 @@ const readSpans: RunReader = async (query, run, windowMs, grid, options) => {
 const READERS: Record<Language, RunReader> = { promql: readMetrics, logql: readLogs, traceql: readSpans }
 
 /** The grid, or that of UTC if a TraceQL query would need too many requests. */
-export function feasibleGrid(language: Language, grid: Grid): Grid {
+function feasibleGrid(language: Language, grid: Grid): Grid {
   const singles = grid.steps.filter(({ endMs }) => endMs % grid.stepMs !== 0)
   return language === 'traceql' && singles.length > SINGLE_STEPS_MAX
     ? gridOf(grid.range, grid.stepMs / 1000, 'UTC')
     : grid
 }
+
+export const spanGridNote = (grid: Grid): string | undefined =>
+  feasibleGrid('traceql', grid) === grid
+    ? undefined
+    : 'The steps of this query follow UTC. With at most 100 steps, they follow the chosen time zone.'
 
 /** Joins the parts of each series, which come in the order of their times. */
 export function joined(parts: MatrixEntry[]): MatrixEntry[] {

@@ -1,9 +1,10 @@
 // The fields of log lines, and a search for their values in the whole range.
 
-import { countQuery, withoutResultStages, withParser, type FieldName } from '../language/logql'
+import { countQuery, missingParser, type FieldName } from '../language/logql'
 import { containingRegex, quoted } from '../language/tokens'
 import type { TimeRange } from '../state/time'
 import { fetchLogValues, type DetectedField } from './loki'
+import { parseQuery } from './syntax'
 
 export interface LogField extends FieldName {
   distinct: number
@@ -41,10 +42,9 @@ export async function searchLogValues(
   { wanted, limit, range }: { wanted: string; limit: number; range: TimeRange },
   signal: AbortSignal,
 ): Promise<ValueCount[]> {
-  const lines = withoutResultStages(withParser(query, field))
-  // The line break ends a comment.
-  const matching = wanted ? `${lines}\n| ${field.name}=~${quoted(containingRegex(wanted))}` : lines
-  const counts = countQuery(matching, range.endMs - range.startMs, [field.name])
+  const syntax = await parseQuery(query, 'logql')
+  const matching = wanted && ` | ${field.name}=~${quoted(containingRegex(wanted))}`
+  const counts = countQuery(syntax, range.endMs - range.startMs, [field.name], missingParser(syntax, field) + matching)
   const found = await fetchLogValues(`topk(${limit}, ${counts})`, range.endMs, { signal })
   return found
     .map(({ labels, value }) => ({ value: labels[field.name] ?? '', count: value }))

@@ -12,6 +12,9 @@ export interface RuleParts extends Condition {
   source: { text: string; language: Language }
   /** Whether the sentence of the rule is true without data, as "fewer than 1 line" is. */
   firesByItself: boolean
+  /** The expression whose absence means missing data, if it is not the compared one. */
+  inputs: string | null
+  testsAbsence: boolean
   isGrouped: boolean
   /** False if the rule fires as long as there is any value. */
   isFiltered: boolean

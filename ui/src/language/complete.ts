@@ -5,7 +5,7 @@ import { fetchMetadata, fetchMetricLabels, fetchMetricLabelValues } from '../api
 import { fetchTags, fetchTagValues } from '../api/tempoTags'
 import { route } from '../state/route.svelte'
 import { openJoin, withoutJoins, type Language } from './joins'
-import { selectorOf } from './logql'
+import { tokenize } from './tokens'
 import {
   AGGREGATIONS,
   JOINED_QUERIES,
@@ -84,7 +84,8 @@ async function completeLogql(before: string, after: string): Promise<Completion 
     return { from, options: named(names, 'label', '="') }
   }
   if (/\|\s*[\w.]*$/.test(before)) {
-    const selector = selectorOf(before)
+    const [open, close] = ['{', '}'].map((brace) => tokenize(before).find(({ text }) => text === brace))
+    const selector = open && close ? before.slice(open.from, close.to) : ''
     const fields = await remembered(`fields ${selector}`, () => fetchFields(selector, range)).catch(() => [])
     const names = fields.map(({ label, type }): Option => ({ label, detail: type, type: 'label' }))
     return { from, options: [...words(LOGQL_STAGES, 'stage'), ...names] }

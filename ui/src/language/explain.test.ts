@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest'
 import { promqlSteps, type PromNode } from './explainPromql'
-import { traceqlSteps } from './explainTraceql'
 
 test('PromQL from the inside out', () => {
   const selector = { name: 'up', matchers: [{ name: '__name__', type: '=', value: 'up' }] }
@@ -25,17 +24,4 @@ test('PromQL from the inside out', () => {
     { part: 'sum by (job) (…)', does: 'Returns the sum of series: one result for each value of job.' },
     { part: '… > 2', does: 'Keeps only values that meet this condition.' },
   ])
-})
-
-test('TraceQL by who checks a condition', () => {
-  const parts = (text: string) => traceqlSteps(text).map(({ part, does }) => [part, does.split(' ')[0]])
-  expect(parts('{ resource.service.name = "a" && status = error && duration > 1s } | count() > 2')).toEqual([
-    ['resource.service.name = "a"', 'The'],
-    ['status = error', 'Storage'],
-    ['duration > 1s', 'Checks'],
-    ['traces', 'Reads'],
-    ['| count() > 2', 'Filters'],
-  ])
-  expect(parts('{ } >> { .a = 1 }').map(([part]) => part)).toEqual(['{ }', '.a = 1', '>>', 'traces'])
-  expect(parts('{ } | rate()').map(([part]) => part)).toEqual(['{ }', '| rate()'])
 })

@@ -1,118 +1,21 @@
 // Edits of LogQL queries by clicks: each returns the new text of the query.
 
-import { alternatives, closingAt, escapedRegex, quoted, tokenize, unquoted, type Token } from './tokens'
-
-export interface Filter {
-  name: string
-  op: '=' | '!=' | '=~' | '!~'
-  value: string
-  from: number
-  to: number
-}
-
-interface Stage {
-  text: string
-  from: number
-  to: number
-}
-
-export interface LogQuery {
-  matchers: Filter[]
-  /** Positions of the braces of the selector. */
-  open: number
-  close: number
-  stages: Stage[]
-}
-
-const OPERATORS = new Set(['=', '!=', '=~', '!~'])
-const LINE_FILTERS = new Set(['|=', '|~', '|>', '!=', '!~', '!>'])
-const PARSERS = new Set(['json', 'logfmt', 'unpack', 'decolorize'])
+import {
+  childrenOf,
+  descendants,
+  edited,
+  findAll,
+  insertion,
+  removal,
+  type Edit,
+  type Syntax,
+  type SyntaxNode,
+} from './syntax'
+import { alternatives, escapedRegex, quoted } from './tokens'
 
 /** Selects every stream that has a service, which is every stream. */
 export const ALL_STREAMS = '{service_name=~".+"}'
-
-function filterAt(tokens: Token[], at: number): Filter | undefined {
-  const [name, op, value] = [tokens[at], tokens[at + 1], tokens[at + 2]]
-  if (!name || !op || !value || !OPERATORS.has(op.text) || value.type !== 'string') return undefined
-  const text = name.type === 'string' ? unquoted(name.text) : name.text
-  return { name: text, op: op.text as Filter['op'], value: unquoted(value.text), from: name.from, to: value.to }
-}
-
-/** Whether `!=` or `!~` at `at` begins a line filter, not the comparison of a label. */
-function beginsStage(tokens: Token[], at: number): boolean {
-  const text = tokens[at]?.text ?? ''
-  if (text === '|') return true
-  if (!LINE_FILTERS.has(text)) return false
-  if (text.startsWith('|') || text === '!>') return true
-  const [before, pipe] = [tokens[at - 1], tokens[at - 2]]
-  return !(before?.type === 'word' && !(pipe?.text === '|' && PARSERS.has(before.text)))
-}
-
-/** Parts of a query for lines; undefined for a metric query or a text that is no query. */
-export function parseLogQuery(text: string): LogQuery | undefined {
-  const tokens = tokenize(text)
-  const close = tokens.findIndex((token) => token.text === '}')
-  if (tokens[0]?.text !== '{' || close < 0) return undefined
-  const matchers: Filter[] = []
-  for (let at = 1; at < close; at += 1) {
-    const filter = filterAt(tokens, at)
-    if (filter) {
-      matchers.push(filter)
-      at += 2
-    }
-  }
-  const stages: Stage[] = []
-  let depth = 0
-  for (let at = close + 1; at < tokens.length; at += 1) {
-    const token = tokens[at]
-    if (!token) break
-    if (token.text === '(') depth += 1
-    if (token.text === ')') depth -= 1
-    if (depth < 0) return undefined
-    const last = stages.at(-1)
-    if (depth === 0 && beginsStage(tokens, at)) stages.push({ text: '', from: token.from, to: token.to })
-    else if (!last) return undefined
-    else last.to = token.to
-  }
-  for (const stage of stages) stage.text = text.slice(stage.from, stage.to)
-  return { matchers, open: tokens[0].from, close: tokens[close]?.from ?? 0, stages }
-}
-
-export const isMetricQuery = (text: string): boolean => {
-  const first = tokenize(text)[0]
-  return first !== undefined && first.text !== '{' && /[({]/.test(text)
-}
-
-export const STATS_STAGE = /^\|\s*stats\s+\w/i
-
-/** Whether the answer is a table. */
-export const isTableQuery = (text: string): boolean =>
-  parseLogQuery(text)?.stages.some((stage) => STATS_STAGE.test(stage.text)) ?? false
-
-/** The selector of a query for lines, or of the first in a metric query. */
-export function selectorOf(text: string): string {
-  const tokens = tokenize(text)
-  const open = tokens.findIndex((token) => token.text === '{')
-  const close = tokens.findIndex((token, at) => at > open && token.text === '}')
-  return open >= 0 && close > open ? text.slice(tokens[open]?.from, tokens[close]?.to) : ''
-}
-
-/** The lines that a metric query or a table reads first. */
-export function linesOf(text: string): string {
-  const tokens = tokenize(text)
-  const open = tokens.findIndex((token) => token.text === '{')
-  const parts: string[] = []
-  for (let at = open; at < tokens.length; at += 1) {
-    const [word, next] = [tokens[at]?.text ?? '', tokens[at + 1]?.text]
-    if (word === ')' || (word === '|' && (next === 'unwrap' || next === 'stats'))) break
-    const from = tokens[at - 1]?.to
-    if ('([{'.includes(word)) at = closingAt(tokens, at)
-    // The window may stand before the stages or after them.
-    if (word !== '[') parts.push(text.slice(from, tokens[at]?.to))
-    else if (tokens[at + 1]?.text === 'offset') at += 2
-  }
-  return withoutResultStages(parts.join('').trim()).replace(DROP_ERRORS, '')
-}
+export const ALL_MATCHER = ALL_STREAMS.slice(1, -1)
 
 /** Whether the text is words to search for instead of a query. */
 export const isWords = (text: string): boolean => text.trim() !== '' && !/[{}]/.test(text) && !/\w\s*\(/.test(text)
@@ -177,146 +80,167 @@ export interface FieldName {
   parser?: string | undefined
 }
 
-const RESULT_STAGE = /^\|\s*(sort\s+by|distinct)\b/
+const PARSERS = ['json', 'logfmt', 'pattern', 'regexp', 'unpack']
+/** These stages and those after them apply to the whole result or to numbers. */
+const RESULT_STAGES = ['sort', 'distinct', 'stats', 'unwrap']
+const LEVELS = ['detected_level', 'level', 'severity', 'severity_text']
+export const DROP_ERRORS = ' | drop __error__, __error_details__'
 
-/** The stages before `sort by` and `distinct`, which apply to the whole result. */
-export function withoutResultStages(text: string): string {
-  const query = parseLogQuery(text)
-  const last = query?.stages.find((stage) => RESULT_STAGE.test(stage.text))
-  return last ? text.slice(0, last.from).trimEnd() : text
-}
+/** The keyword of a stage; empty for a filter. */
+export const stageName = ({ children: [pipe, first, second] }: SyntaxNode): string =>
+  pipe?.text === '|' && first?.kind === 'token' && first.text !== '(' && second?.kind !== 'join'
+    ? first.text.toLowerCase()
+    : ''
 
-const LEVEL_STAGE = /^\|\s*(detected_level|level|severity|severity_text)\s*(=~|!~|!=|=)\s*("[^"]*"|`[^`]*`)$/
+const isParser = (stage: SyntaxNode) => PARSERS.includes(stageName(stage))
+const dropsErrors = (stage?: SyntaxNode) => stage?.text === DROP_ERRORS.trim()
 
-/** The query without the stages that keep or drop levels. */
-export function withoutLevels(text: string): string {
-  const stages = parseLogQuery(text)?.stages.filter((stage) => LEVEL_STAGE.test(stage.text.trim())) ?? []
-  return stages.reduceRight((rest, { from, to }) => rest.slice(0, from).trimEnd() + rest.slice(to), text)
-}
+/** Each selector of a query with the stages that apply to single lines. */
+const pipelinesOf = (syntax: Syntax) =>
+  [syntax, ...descendants(syntax)].flatMap((parent) => {
+    const all = childrenOf(parent, 'stage')
+    const end = all.findIndex((stage) => RESULT_STAGES.includes(stageName(stage)))
+    return childrenOf(parent, 'selector').map((selector) => ({ selector, stages: end < 0 ? all : all.slice(0, end) }))
+  })
 
-function appended(text: string, stage: string): string {
-  const base = withoutResultStages(text)
-  return `${base.trimEnd()} ${stage}${text.slice(base.length).replace(/^\s*(?=\|)/, ' ')}`
-}
+export const stagesOf = (syntax: Syntax): SyntaxNode[] => pipelinesOf(syntax)[0]?.stages ?? []
+const selectorOf = (syntax: Syntax) => findAll(syntax, 'selector')[0]
+const endOfLines = (syntax: Syntax) => (stagesOf(syntax).at(-1) ?? selectorOf(syntax))?.to ?? 0
 
-/** The query with the parser that `field` needs. */
-export function withParser(text: string, field: FieldName): string {
-  if (field.origin !== 'line' || !field.parser) return text
-  const parsers = parseLogQuery(text)?.stages.map((stage) => stage.text) ?? []
+/** The query for the lines that a query reads first. More stages can be appended, because it does not end with a comment. */
+export const linesOf = (syntax: Syntax, stages = stagesOf(syntax)): string =>
+  [selectorOf(syntax), ...(dropsErrors(stages.at(-1)) ? stages.slice(0, -1) : stages)]
+    .map((node) => node?.text)
+    .join(' ')
+
+/** The matcher of a stage that has nothing else. */
+export const onlyMatcher = (stage: SyntaxNode): SyntaxNode | undefined =>
+  stage.children.length === 2 ? childrenOf(stage, 'matcher')[0] : undefined
+
+/** The lines without the stages that keep or drop levels. */
+export const withoutLevels = (syntax: Syntax): string =>
+  linesOf(
+    syntax,
+    stagesOf(syntax).filter((stage) => !LEVELS.includes(onlyMatcher(stage)?.children[0]?.text ?? '')),
+  )
+
+/** The stage that a query lacks to extract `field`; empty if it needs none. */
+export function missingParser(syntax: Syntax, { origin, parser }: FieldName): string {
   // A parser with a list of fields extracts no others.
-  const has = parsers.some((stage) => stage.replace(/^\|\s*|\s+--[\w-]+/g, '') === field.parser)
-  return has ? text : appended(text, `| ${field.parser}`)
+  const extracts = (stage: SyntaxNode) =>
+    stage.text === `| ${parser}` ||
+    (stageName(stage) === parser && stage.children.slice(2).every(({ text }) => text.startsWith('--')))
+  return origin !== 'line' || !parser || stagesOf(syntax).some(extracts) ? '' : ` | ${parser}`
 }
 
-export const hasParser = (text: string): boolean =>
-  (parseLogQuery(text)?.stages ?? []).some((stage) => /^\|\s*(json|logfmt|pattern|regexp|unpack)\b/.test(stage.text))
-
-function stageFilter(stage: Stage): Filter | undefined {
-  const tokens = tokenize(stage.text)
-  const filter = tokens.length === 4 && tokens[0]?.text === '|' ? filterAt(tokens, 1) : undefined
-  return filter && { ...filter, from: stage.from, to: stage.to }
+/** The comparisons with strings in the selector, or in stages of their own. `values` is undefined unless they are listed. */
+function filtersOf(syntax: Syntax, origin: FieldOrigin) {
+  const nodes = origin === 'label' ? childrenOf(selectorOf(syntax), 'matcher') : stagesOf(syntax)
+  return nodes.flatMap((node) => {
+    const matcher = origin === 'label' ? node : onlyMatcher(node)
+    const [name, operator, literal] = matcher?.children ?? []
+    if (!matcher || !name || !operator || literal?.kind !== 'string') return []
+    const { value } = literal
+    const values = operator.text.endsWith('~') ? alternatives(value) : [value]
+    return [{ node, matcher, name: name.text, keeps: operator.text.startsWith('='), value, values }]
+  })
 }
+type Filter = ReturnType<typeof filtersOf>[number]
 
 function filterText(name: string, keep: boolean, values: string[]): string {
   if (values.length === 1) return `${name}${keep ? '=' : '!='}${quoted(values[0] ?? '')}`
   return `${name}${keep ? '=~' : '!~'}${quoted(values.map(escapedRegex).join('|'))}`
 }
 
-const valuesOf = (filter: Filter): string[] | undefined =>
-  filter.op.endsWith('~') ? alternatives(filter.value) : [filter.value]
-
-function removed(text: string, filter: Filter, inSelector: boolean): string {
-  let { from, to } = filter
-  if (inSelector) {
-    const after = /^\s*,\s*/.exec(text.slice(to))
-    const before = /\s*,\s*$/.exec(text.slice(0, from))
-    if (after) to += after[0].length
-    else if (before) from -= before[0].length
-  } else {
-    from -= /\s*$/.exec(text.slice(0, from))?.[0].length ?? 0
-  }
-  return text.slice(0, from) + text.slice(to)
+/** Gives a filter other values, or removes it if there are none. */
+function changed(syntax: Syntax, { node, matcher, name, keeps }: Filter, values: string[]): Edit[] {
+  if (values.length > 0) return [{ ...matcher, text: filterText(name, keeps, values) }]
+  if (node.kind === 'stage') return [removal(syntax, node)]
+  // A selector needs a matcher that requires its label.
+  const isEnough = (other: Filter) => other.node !== node && other.keeps && !['', '.*'].includes(other.value)
+  if (!filtersOf(syntax, 'label').some(isEnough)) return [{ ...node, text: ALL_MATCHER }]
+  const siblings = selectorOf(syntax)?.children ?? []
+  const at = siblings.indexOf(node)
+  const withComma = at === 1 ? siblings.slice(1, 3) : siblings.slice(at - 1, at + 1)
+  return withComma.map((one) => removal(syntax, one, at === 1 ? 'after' : 'before'))
 }
 
-function filtersOf(query: LogQuery | undefined, { name, origin }: FieldName): Filter[] {
-  const filters = origin === 'label' ? query?.matchers : query?.stages.flatMap((stage) => stageFilter(stage) ?? [])
-  return filters?.filter((filter) => filter.name === name) ?? []
-}
-
-const keepingFilter = (text: string, field: FieldName) =>
-  filtersOf(parseLogQuery(text), field).find((filter) => filter.op.startsWith('=') && valuesOf(filter))
+const keepingFilter = (syntax: Syntax, field: FieldName) =>
+  filtersOf(syntax, field.origin).find(({ name, keeps, values }) => name === field.name && keeps && values)
 
 /** The values to which the query restricts a field; none if it does not list any. */
-export function keptValues(text: string, field: FieldName): string[] {
-  const filter = keepingFilter(text, field)
-  return (filter && valuesOf(filter)) ?? []
-}
+export const keptValues = (syntax: Syntax, field: FieldName): string[] => keepingFilter(syntax, field)?.values ?? []
 
 /** The query with other values in the place of its `keptValues`. Without values, it keeps all. */
-export function withKeptValues(text: string, field: FieldName, values: string[]): string {
-  const filter = keepingFilter(text, field)
-  if (!filter) return text
-  if (values.length > 0) return replaced(text, filter, field, true, values)
-  const rest = removed(text, filter, field.origin === 'label')
-  const query = parseLogQuery(rest)
-  // A selector needs a matcher that requires its label.
-  if (!query || query.matchers.some(({ op, value }) => op.startsWith('=') && !/^(\.\*)?$/.test(value))) return rest
-  const comma = query.matchers.length > 0 ? ', ' : ''
-  return rest.slice(0, query.open) + ALL_STREAMS.slice(0, -1) + comma + rest.slice(query.open + 1)
+export function withKeptValues(syntax: Syntax, field: FieldName, values: string[]): string {
+  const filter = keepingFilter(syntax, field)
+  return edited(syntax, filter ? changed(syntax, filter, values) : [])
 }
 
 /**
  * Adds a condition on a field: `keep` shows only lines with the value, otherwise they are dropped. Further values of the
  * same field join the condition.
  */
-export function withValue(text: string, field: FieldName, value: string, keep: boolean): string {
-  const source = text.trim() === '' ? ALL_STREAMS : text
-  const prepared = withParser(source, field)
-  const query = parseLogQuery(prepared)
-  if (!query) return text
-  const inSelector = field.origin === 'label'
-  const own = filtersOf(query, field)
-  const opposite = own.find((filter) => filter.op.startsWith('!') === keep && valuesOf(filter)?.includes(value))
-  if (opposite) {
-    const rest = valuesOf(opposite)?.filter((one) => one !== value) ?? []
-    const cleaned =
-      rest.length === 0 ? removed(prepared, opposite, inSelector) : replaced(prepared, opposite, field, !keep, rest)
-    return withValue(cleaned, field, value, keep)
-  }
-  const same = own.find((filter) => filter.op.startsWith('!') !== keep && valuesOf(filter))
-  if (same) {
-    const values = valuesOf(same) ?? []
-    return values.includes(value) ? prepared : replaced(prepared, same, field, keep, [...values, value])
-  }
-  if (!inSelector) return appended(prepared, `| ${filterText(field.name, keep, [value])}`)
+export function withValue(syntax: Syntax, field: FieldName, value: string, keep: boolean): string {
+  const filters = filtersOf(syntax, field.origin)
+  const own = filters.filter(({ name, values }) => name === field.name && values)
+  const opposite = own.find(({ keeps, values }) => keeps !== keep && values?.includes(value))
+  const same = own.find(({ keeps }) => keeps === keep)
   // The selector that stands for everything gives way to a real one.
-  const all = query.matchers.find((filter) => filter.op === '=~' && /^\.[+*]$/.test(filter.value))
-  if (keep && all) return prepared.slice(0, all.from) + filterText(field.name, true, [value]) + prepared.slice(all.to)
-  const comma = query.matchers.length > 0 ? ', ' : ''
-  return prepared.slice(0, query.close) + comma + filterText(field.name, keep, [value]) + prepared.slice(query.close)
-}
-
-function replaced(text: string, filter: Filter, field: FieldName, keep: boolean, values: string[]): string {
-  const prefix = field.origin === 'label' ? '' : '| '
-  return text.slice(0, filter.from) + prefix + filterText(field.name, keep, values) + text.slice(filter.to)
+  const all = filters.find((one) => keep && one.keeps && !one.values && ['.+', '.*'].includes(one.value))
+  const added = filterText(field.name, keep, [value])
+  const edits = [insertion(endOfLines(syntax), missingParser(syntax, field))]
+  if (opposite) edits.push(...changed(syntax, opposite, opposite.values?.filter((one) => one !== value) ?? []))
+  if (same) edits.push(...changed(syntax, same, [...new Set(same.values).add(value)]))
+  else if (field.origin !== 'label') edits.push(insertion(endOfLines(syntax), ` | ${added}`))
+  else if (all) edits.push({ ...all.node, text: added })
+  else edits.push(insertion(selectorOf(syntax)?.children.at(-2)?.to ?? 0, (filters.length > 0 ? ', ' : '') + added))
+  return edited(syntax, edits)
 }
 
 /** Adds a filter for a text or a pattern of the line. */
-export const withLineFilter = (text: string, op: string, value: string): string =>
-  appended(text.trim() === '' ? ALL_STREAMS : text, `${op} ${quoted(value)}`)
+export const withLineFilter = (syntax: Syntax, op: string, value: string): string =>
+  edited(syntax, [insertion(endOfLines(syntax), ` ${op} ${quoted(value)}`)])
 
-/** Adds `| sort by (name desc)`, or turns the order around. */
-export function sortedBy(text: string, name: string): string {
-  const base = withoutResultStages(text)
-  const descending = new RegExp(`sort\\s+by\\s*\\(\\s*${escapedRegex(name)}\\s+desc`).test(text)
-  return `${base} | sort by (${name}${descending ? '' : ' desc'})`
+/**
+ * Filters every log query within a text by these matchers. They follow the last parser, where they see both the labels of the stream
+ * and the parsed ones. Without a parser they go into the selector.
+ */
+export function withLogFilters(syntax: Syntax, matchers: string[]): string {
+  const edits = pipelinesOf(syntax).map(({ selector, stages }) => {
+    const [parser, isEmpty] = [stages.findLast(isParser), selector.children.length === 2]
+    if (parser && !isEmpty) return insertion(parser.to, ` | ${matchers.join(' | ')}`)
+    return insertion(selector.from + 1, matchers.join(', ') + (isEmpty ? '' : ', '))
+  })
+  return edited(syntax, edits)
 }
 
-export const DROP_ERRORS = ' | drop __error__, __error_details__'
+const stageCalled = (syntax: Syntax, name: string) =>
+  childrenOf(syntax, 'stage').find((stage) => stageName(stage) === name)
 
-/** Query for the number of lines in windows, by fields. Lines that a parser cannot read count, too. */
-export function countQuery(text: string, windowMs: number, by: string[]): string {
-  const base = withoutResultStages(text)
-  const errors = hasParser(base) && !base.endsWith(DROP_ERRORS) ? DROP_ERRORS : ''
-  return `sum by (${by.join(', ')}) (count_over_time(${base}${errors} [${Math.round(windowMs)}ms]))`
+/** The column by which the query says that it sorts first. */
+export function orderOf(syntax: Syntax): { column: string; descending: boolean } | undefined {
+  const keys = stageCalled(syntax, 'sort')?.children.slice(3) ?? []
+  const [column, direction] = keys.filter(({ text }) => text !== '(' && text !== ')')
+  return column && { column: column.text, descending: direction?.text.toLowerCase() === 'desc' }
+}
+
+/** Sorts lines or rows by a column, or turns their order around. The server sorts, because a limit keeps the first ones. */
+export function sortedBy(syntax: Syntax, column: string, descending?: boolean): string {
+  const [order, sort, limit] = [orderOf(syntax), stageCalled(syntax, 'sort'), stageCalled(syntax, 'limit')]
+  descending ??= order?.column !== column || !order.descending
+  const text = `| sort by (${column}${descending ? ' desc' : ''})`
+  return edited(syntax, [
+    sort ? { ...sort, text } : insertion(syntax.children.at(limit ? -2 : -1)?.to ?? 0, ` ${text}`),
+  ])
+}
+
+/** The query for the lines of one row of a table. */
+export const linesOfRow = (syntax: Syntax, by: string[], values: string[]): string =>
+  [linesOf(syntax), ...by.map((name, at) => `${name}=${quoted(values[at] ?? '')}`)].join(' | ')
+
+/** Query for the number of lines in windows, by fields, after `more` stages. Lines that a parser cannot read count, too. */
+export function countQuery(syntax: Syntax, windowMs: number, by: string[], more = ''): string {
+  const errors = more || stagesOf(syntax).some((stage) => isParser(stage) || dropsErrors(stage)) ? DROP_ERRORS : ''
+  return `sum by (${by.join(', ')}) (count_over_time(${linesOf(syntax)}${more}${errors} [${Math.round(windowMs)}ms]))`
 }

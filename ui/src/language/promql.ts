@@ -1,8 +1,19 @@
 // Edits of PromQL queries by clicks, and queries that suit a metric.
 
 import { emptyModel, type Aggregation } from './builder/model'
-import { writePromql } from './builder/promql'
-import { closingAt, splitAt, tokenize } from './tokens'
+import { metricOf, writePromql } from './builder/promql'
+import {
+  childrenOf,
+  descendants,
+  edited,
+  findAll,
+  firstSelector,
+  groupLabels,
+  insertion,
+  removal,
+  type Syntax,
+  type SyntaxNode,
+} from './syntax'
 
 export type MetricKind = 'counter' | 'gauge' | 'histogram' | 'summary' | 'unknown'
 
@@ -22,102 +33,48 @@ export const fittingAggregation = (kind: MetricKind): Aggregation =>
 export const queryFor = (metric: string, kind: MetricKind): string =>
   writePromql({ ...emptyModel('promql'), metric, aggregation: fittingAggregation(kind) })
 
+const firstWord = (node?: SyntaxNode) => node?.children[0]?.text.toLowerCase() ?? ''
+
 const MERGING = new Set(['sum', 'avg', 'min', 'max', 'count', 'group', 'stddev', 'stdvar'])
 
 /** Adds a label to the grouping of each aggregation, so that both sides of a ratio have it. If all have it, it is taken away. */
-export function withGrouping(text: string, label: string): string {
-  const tokens = tokenize(text)
-  const groupings = tokens.flatMap(({ text: name, to }, at) => {
-    const next = tokens[at + 1]?.text
-    if (!MERGING.has(name) || (next !== '(' && next !== 'by')) return []
-    const by = next === 'by' ? at + 1 : closingAt(tokens, at + 1) + 1
-    if (tokens[by]?.text === 'without') return []
-    if (tokens[by]?.text !== 'by') return [{ from: to, to: tokens[at + 1]?.from, names: [], gap: ' ' }]
-    const close = tokens[closingAt(tokens, by + 1)]
-    const names = splitAt(text.slice(tokens[by + 1]?.to, close?.from), ',')
-    return [{ from: tokens[by - 1]?.to ?? 0, to: close?.to, names, gap: '' }]
+export function withGrouping(syntax: Syntax, label: string): string {
+  const calls = findAll(syntax, 'call').flatMap((call) => {
+    const [name, grouping] = [call.children[0], childrenOf(call, 'grouping')[0]]
+    if (!name || !MERGING.has(firstWord(call)) || firstWord(grouping) === 'without') return []
+    return [{ name, grouping, labels: groupLabels(grouping).map(({ text }) => text) }]
   })
-  if (groupings.length === 0) return `sum by (${label}) (${text})`
-  const removes = groupings.every(({ names }) => names.some((name) => name === label))
-  return groupings
-    .sort((a, b) => b.from - a.from)
-    .reduce((rest, { from, to = text.length, names, gap }) => {
-      const next = removes ? names.filter((name) => name !== label) : [...new Set([...names, label])]
-      return rest.slice(0, from) + (next.length > 0 ? ` by (${next.join(', ')})` : '') + gap + rest.slice(to)
-    }, text)
+  if (calls.length === 0)
+    return edited(syntax, [insertion(0, `sum by (${label}) (`), insertion(syntax.children.at(-1)?.to ?? 0, ')')])
+  const removes = calls.every(({ labels }) => labels.includes(label))
+  const edits = calls.map(({ name, grouping, labels }) => {
+    const next = removes ? labels.filter((one) => one !== label) : [...new Set(labels).add(label)]
+    const text = `by (${next.join(', ')})`
+    if (!grouping) return { ...removal(syntax, name, 'after'), text: `${name.text} ${text} ` }
+    return next.length > 0 ? { ...grouping, text } : removal(syntax, grouping)
+  })
+  return edited(syntax, edits)
 }
-
-const GROUPINGS = new Set(['by', 'without', 'on', 'ignoring', 'group_left', 'group_right'])
-const OTHER_WORDS = new Set(['and', 'or', 'unless', 'offset', 'bool', 'start', 'end', 'inf', 'nan'])
 
 /** Adds a matcher to every selector of the query. */
-export function withMatcher(text: string, matcher: string): string {
-  const tokens = tokenize(text)
-  let closing = ''
-  let result = ''
-  let copied = 0
-  const insert = (at: number, added: string) => {
-    result += text.slice(copied, at) + added
-    copied = at
-  }
-  tokens.forEach((token, at) => {
-    const [before, next] = [tokens[at - 1]?.text ?? '', tokens[at + 1]?.text ?? '']
-    if (closing) {
-      if (token.text === closing) closing = ''
-    } else if (token.text === '{') {
-      closing = '}'
-      insert(token.to, next === '}' ? matcher : `${matcher}, `)
-    } else if (token.text === '[') {
-      closing = ']'
-    } else if (token.text === '(' && GROUPINGS.has(before)) {
-      closing = ')'
-    } else if (token.type === 'word' && !GROUPINGS.has(token.text) && !OTHER_WORDS.has(token.text.toLowerCase())) {
-      const isFunction = next.startsWith('(') || GROUPINGS.has(next)
-      if (!isFunction && next !== '{') insert(token.to, `{${matcher}}`)
-    }
+export function withMatcher(syntax: Syntax, matcher: string): string {
+  const edits = findAll(syntax, 'selector').map((selector) => {
+    const open = selector.children.find(({ text }) => text === '{')
+    if (!open) return insertion(selector.to, `{${matcher}}`)
+    return insertion(open.to, childrenOf(selector, 'matcher').length > 0 ? `${matcher}, ` : matcher)
   })
-  return result + text.slice(copied)
+  return edited(syntax, edits)
 }
 
-/** The first selector of a query; empty if it has none. */
-export function firstSelector(text: string): string {
-  const mark = '__first__=""'
-  const tokens = tokenize(withMatcher(withIntervals(text, 1, 1), mark))
-  const open = tokens.findIndex((token) => token.text === '__first__') - 1
-  if (open < 0) return ''
-  const close = tokens.findIndex((token, at) => at > open && token.text === '}')
-  const before = tokens[open - 1]
-  const name = before?.type === 'word' && !OTHER_WORDS.has(before.text) ? before.text : ''
-  const matchers = tokens.slice(open + 5, close).map((token) => (token.text === ',' ? ', ' : token.text))
-  return matchers.length > 0 ? `${name}{${matchers.join('')}}` : name
-}
+/** The name of the first metric; empty if there is none. */
+export const firstMetric = (syntax: Syntax): string => metricOf(findAll(syntax, 'selector')[0])
 
-/** The name before the first selector; empty if there is none. */
-export const firstMetric = (text: string): string => firstSelector(text).split('{')[0] ?? ''
-
-const LOG_PARSER = /^(json|logfmt|pattern|regexp|unpack)$/
-
-/**
- * Filters every log query within a text by these matchers. They follow the last parser, where they see both the labels of the stream
- * and the parsed ones. Without a parser they go into the selector.
- */
-export function withLogFilters(text: string, matchers: string[]): string {
-  const tokens = tokenize(text)
-  const endOf = (from: number, pattern: RegExp) => {
-    const found = tokens.findIndex((token, at) => at > from && pattern.test(token.text))
-    return found < 0 ? tokens.length : found
-  }
-  return tokens.reduceRight((result, token, open) => {
-    if (token.text !== '{' || tokens[open - 1]?.text === '$') return result
-    const [next, isEmpty] = [endOf(open, /^\{$/), tokens[open + 1]?.text === '}']
-    const parser = tokens.findLastIndex(
-      (one, at) => at > open && at < next && tokens[at - 1]?.text === '|' && LOG_PARSER.test(one.text),
-    )
-    if (parser < 0 || isEmpty)
-      return result.slice(0, token.to) + matchers.join(', ') + (isEmpty ? '' : ', ') + result.slice(token.to)
-    const end = tokens[endOf(parser, /^[|![)]/) - 1]?.to
-    return `${result.slice(0, end)} | ${matchers.join(' | ')}${result.slice(end)}`
-  }, text)
+/** The first selector of a histogram. The name of a native one has no suffix, so only the function around it identifies it. */
+export function histogramSelector(syntax: Syntax): string {
+  const call = findAll(syntax, 'call').find((one) => ['histogram_quantile', 'histogram_avg'].includes(firstWord(one)))
+  return (
+    firstSelector(call) || (findAll(syntax, 'selector').find((one) => metricOf(one).endsWith('_bucket'))?.text ?? '')
+  )
 }
 
 /** The shortest step of a chart of metrics that is assumed to show anything new, as in Grafana. */
@@ -153,11 +110,14 @@ export function peakQuery(text: string, stepS: number, kind = 'max', resolutionS
 }
 
 /** Unit of a query's values, as far as names of metrics tell it. */
-export function unitOf(text: string): string | undefined {
-  const words = new Set(tokenize(text).map((token) => token.text))
+export function unitOf(syntax: Syntax): string | undefined {
+  const words = new Set(descendants(syntax).map(({ text }) => text))
   if (words.has('/')) return undefined
-  const metric = firstMetric(text)
   const isRate = ['rate', 'irate', 'deriv'].some((name) => words.has(name)) && !words.has('histogram_quantile')
+  return unitOfMetric(firstMetric(syntax), isRate)
+}
+
+export function unitOfMetric(metric: string, isRate = false): string | undefined {
   const plain = metric.replace(/_(total|bucket|sum|count)$/, '')
   if (/_count$/.test(metric) || (isRate && /_bucket$/.test(metric))) return isRate ? 'reqps' : undefined
   if (/_seconds$/.test(plain)) return isRate ? undefined : 's'

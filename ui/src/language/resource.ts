@@ -1,7 +1,7 @@
 // One thing has different names in logs, metrics and traces. Links between the pages translate them by this table.
 
-import { parseLogQuery } from './logql'
-import { quoted, tokenize, unquoted } from './tokens'
+import { descendants, findAll, type Syntax } from './syntax'
+import { quoted } from './tokens'
 
 interface Names {
   logs: string[]
@@ -26,24 +26,19 @@ const TABLE: Names[] = [
 
 export type SignalName = keyof Names
 
+export const LANGUAGES = { metrics: 'promql', logs: 'logql', traces: 'traceql' } as const
+
 interface Equality {
   name: string
   value: string
 }
 
 /** Fields that a query compares for equality. */
-export function equalities(signal: SignalName, query: string): Equality[] {
-  if (signal === 'logs') {
-    return (parseLogQuery(query)?.matchers ?? []).flatMap(({ name, op, value }) =>
-      op === '=' ? [{ name, value }] : [],
-    )
-  }
-  const tokens = tokenize(query)
-  return tokens.flatMap((token, at) => {
-    const [op, value] = [tokens[at + 1], tokens[at + 2]]
-    return token.type === 'word' && op?.text === '=' && value?.type === 'string'
-      ? [{ name: token.text, value: unquoted(value.text) }]
-      : []
+export function equalities(syntax: Syntax): Equality[] {
+  const selectors = findAll(syntax, 'selector').slice(0, syntax.language === 'logql' ? 1 : undefined)
+  return selectors.flatMap(descendants).flatMap((name, at, all) => {
+    const [operator, literal] = [all[at + 1], all[at + 2]]
+    return operator?.text === '=' && literal?.kind === 'string' ? [{ name: name.value, value: literal.value }] : []
   })
 }
 
@@ -54,8 +49,8 @@ export function counterparts(from: SignalName, name: string, to: SignalName): st
 }
 
 /** Query of another signal for the same service, pod …; empty when the query names none. */
-export function translated(from: SignalName, query: string, to: SignalName, known?: Set<string>): string {
-  const found = equalities(from, query).flatMap(({ name, value }) => {
+export function translated(from: SignalName, syntax: Syntax, to: SignalName, known?: Set<string>): string {
+  const found = equalities(syntax).flatMap(({ name, value }) => {
     const names = TABLE.find((row) => row[from].includes(name))
     const other = names?.[to].find((one) => known === undefined || known.has(one))
     return other ? [{ name: other, value }] : []

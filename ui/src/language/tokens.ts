@@ -1,4 +1,4 @@
-// Tokens of LogQL, PromQL and TraceQL, for highlighting and for edits by clicks. The server's parsers decide what is valid.
+// Tokens of LogQL, PromQL and TraceQL, for text that may be unfinished. The structure of a query comes from the server: see `syntax.ts`.
 
 export type TokenType = 'string' | 'number' | 'operator' | 'word' | 'bracket' | 'comment' | 'space' | 'query'
 
@@ -48,23 +48,6 @@ export function tokenize(text: string): Token[] {
     at = token.to
   }
   return tokens
-}
-
-const depthChange = ({ text, type }: Token): number =>
-  type === 'bracket' ? Number('([{'.includes(text)) - Number(')]}'.includes(text)) : 0
-
-/** Position of the token that closes the bracket at `open`, or the number of tokens if none does. */
-export function closingAt(tokens: Token[], open: number): number {
-  let depth = 0
-  const found = tokens.findIndex((token, at) => at >= open && (depth += depthChange(token)) === 0)
-  return found < 0 ? tokens.length : found
-}
-
-/** The parts of a text between those occurrences of an operator that are outside of brackets and strings. */
-export function splitAt(text: string, operator: string): string[] {
-  let depth = 0
-  const cuts = tokenize(text).filter((token) => (depth += depthChange(token)) === 0 && token.text === operator)
-  return [...cuts, undefined].map((cut, at) => text.slice(cuts[at - 1]?.to, cut?.from).trim()).filter(Boolean)
 }
 
 /** Value of a string token; escapes that JSON does not know stay as they are. */

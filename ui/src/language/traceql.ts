@@ -1,6 +1,19 @@
 // Edits of TraceQL queries by clicks.
 
-import { closingAt, escapedRegex, splitAt, tokenize } from './tokens'
+import {
+  descendants,
+  edited,
+  findAll,
+  insertion,
+  inside,
+  removal,
+  splitAt,
+  textOf,
+  type Edit,
+  type Syntax,
+  type SyntaxNode,
+} from './syntax'
+import { escapedRegex } from './tokens'
 
 const KEYWORDS = new Set([
   'error',
@@ -24,48 +37,64 @@ export function traceValue(field: string, value: string): string {
   return JSON.stringify(value)
 }
 
+const hasAlternatives = (selector?: SyntaxNode) => inside(selector).some(({ text }) => text === '||')
+
+/** The conditions in braces that must all hold. */
+export const conditionsOf = (selector?: SyntaxNode): SyntaxNode[][] =>
+  hasAlternatives(selector) ? [inside(selector)] : splitAt(inside(selector), '&&')
+
+/** Removes conditions from braces, each with one `&&`. */
+function removals(
+  syntax: Syntax,
+  selector: SyntaxNode | undefined,
+  isRemoved: (condition: SyntaxNode[]) => boolean,
+): Edit[] {
+  const kept = conditionsOf(selector).filter((condition) => !isRemoved(condition))
+  const stays = (node: SyntaxNode, next?: SyntaxNode) =>
+    kept.some((one, at) => one.includes(node) || (at > 0 && one[0] === next))
+  return inside(selector).flatMap((node, at, all) => (stays(node, all[at + 1]) ? [] : removal(syntax, node)))
+}
+
+/** The query with those of the conditions that its first braces lack. */
+export function withConditions(syntax: Syntax, conditions: string[]): string {
+  const selector = findAll(syntax, 'selector')[0]
+  const present = conditionsOf(selector).map((one) => textOf(syntax, one))
+  const added = conditions.filter((one) => !present.includes(one)).join(' && ')
+  if (!added) return syntax.text
+  if (!selector) return `{ ${added} }${syntax.text && ` | ${syntax.text}`}`
+  const [first, last] = [inside(selector)[0], inside(selector).at(-1)]
+  if (!first || !last)
+    return edited(syntax, [insertion(selector.from + 1, ` ${added}${selector.text === '{}' ? ' ' : ''}`)])
+  const parentheses = hasAlternatives(selector) ? [insertion(first.from, '('), insertion(last.to, ')')] : []
+  return edited(syntax, [...parentheses, insertion(last.to, ` && ${added}`)])
+}
+
 /** The query with a condition in its first braces; a second click removes it. */
-export function withCondition(text: string, condition: string): string {
-  const source = text.trim() === '' ? '{ }' : text
-  const tokens = tokenize(source)
-  const open = tokens.find((token) => token.text === '{')
-  const close = tokens.find((token) => token.text === '}')
-  if (!open || !close) return source
-  const inner = source.slice(open.to, close.from).trim()
-  // Alternatives need parentheses before something is added to them.
-  const parts = splitAt(inner, '||').length > 1 ? [`(${inner})`] : splitAt(inner, '&&')
-  const rest = parts.filter((part) => part !== condition && part !== `(${condition})`)
-  const all = rest.length === parts.length ? [...rest, condition] : rest
-  return `${source.slice(0, open.to)} ${all.join(' && ')}${all.length > 0 ? ' ' : ''}${source.slice(close.from)}`
+export function withCondition(syntax: Syntax, condition: string): string {
+  const isSame = (one: SyntaxNode[]) => [condition, `(${condition})`].includes(textOf(syntax, one))
+  const edits = removals(syntax, findAll(syntax, 'selector')[0], isSame)
+  return edits.length > 0 ? edited(syntax, edits) : withConditions(syntax, [condition])
 }
 
 /** The spans of a query whether they failed or not. */
-export function withoutStatus(text: string): string {
-  const tokens = tokenize(text)
-  return tokens.reduceRight((rest, open, at) => {
-    if (open.text !== '{') return rest
-    const end = tokens[closingAt(tokens, at)]?.from ?? text.length
-    const parts = splitAt(text.slice(open.to, end), '&&')
-    const kept = parts.filter((part) => tokenize(part).length !== 3 || tokenize(part)[0]?.text !== 'status')
-    if (kept.length === parts.length) return rest
-    return [rest.slice(0, open.to), kept.join(' && '), rest.slice(end)].filter(Boolean).join(' ')
-  }, text)
-}
-
-/** The spans of a query without its pipeline. Of arithmetic over several queries, they are those of the first. */
-export function spansetOf(text: string): string {
-  const tokens = tokenize(text)
-  const pipe = tokens.findIndex((token) => token.text === '|')
-  const open = tokens.findLast((token, at) => at < pipe && token.text === '(' && closingAt(tokens, at) > pipe)
-  return text.slice(open?.to, tokens[pipe]?.from).trim() || '{ }'
-}
-
-/** Whether the text is a TraceQL metrics query, such as `{ status = error } | rate()`. */
-export const isSpanMetric = (text: string): boolean =>
-  tokenize(text).some(
-    ({ text: name }, at, all) =>
-      all[at - 1]?.text === '|' && (name === 'rate' || name.endsWith('_over_time')) && all[at + 1]?.text === '(',
+export function withoutStatus(syntax: Syntax): string {
+  const isStatus = (one: SyntaxNode[]) => one.length === 3 && one[0]?.text === 'status'
+  return edited(
+    syntax,
+    findAll(syntax, 'selector').flatMap((selector) => removals(syntax, selector, isStatus)),
   )
+}
+
+/** The spans of a query without its pipeline and hints. Of arithmetic over several queries, they are those of the first. */
+export function spansetNodes(syntax: Syntax): SyntaxNode[] {
+  const stage = findAll(syntax, 'stage')[0]
+  const parent = findAll(syntax, 'parentheses').find(({ children }) => stage && children.includes(stage))
+  const nodes = parent ? inside(parent) : syntax.children
+  const end = nodes.findIndex((node) => node === stage || node.text === 'with')
+  return end < 0 ? nodes : nodes.slice(0, end)
+}
+
+export const spansetOf = (syntax: Syntax): string => textOf(syntax, spansetNodes(syntax)) || '{ }'
 
 const NAME_FIELDS = ['resource.service.name', 'name']
 const EXCEPTION_FIELDS = ['type', 'message', 'stacktrace'].map((part) => `event.exception.${part}`)
@@ -93,9 +122,9 @@ export const wordsToSpanExceptionQuery = (text: string): string =>
 export const spanExceptionProbe = (text: string): string => wordsIn(text, EXCEPTION_FIELDS, '||')
 
 /** Selector of streams for the one service that all spans of a query belong to; empty if they may belong to several. */
-export function serviceSelector(text: string): string {
-  const tokens = tokenize(spansetOf(text))
-  const texts = tokens.filter((token) => token.type !== 'query').map((token) => token.text)
+export function serviceSelector(syntax: Syntax): string {
+  const tokens = descendants({ children: spansetNodes(syntax) }).filter(({ children }) => children.length === 0)
+  const texts = tokens.map(({ text }) => text)
   if (texts.filter((one) => one === '{').length > 1 || texts.some((one) => one === '||' || one === '!')) return ''
   const isService = (name = '') => name === 'resource.service.name' || name === '.service.name'
   const service = texts.find((one, at) => isService(texts[at - 2]) && texts[at - 1] === '=' && one.startsWith('"'))

@@ -2,10 +2,12 @@
 <script lang="ts">
   import { untrack } from 'svelte'
   import { server } from '../api/info.svelte'
+  import { query as ask } from '../api/query.svelte'
   import { session } from '../api/session.svelte'
+  import { parseLeniently } from '../api/syntax'
   import Icon from '../components/Icon.svelte'
   import Logo from '../components/Logo.svelte'
-  import { translated } from '../language/resource'
+  import { LANGUAGES, translated } from '../language/resource'
   import { hasQuery, href, lastHref, route, type PageName } from '../state/route.svelte'
   import { PAGE_GROUPS, type Page } from './pages'
   import { Presence } from './presence.svelte'
@@ -36,12 +38,18 @@
     return () => controller.abort()
   })
 
-  /** Last address of a page with the present range. Lines and spans of the same service follow each other. */
+  /** Lines and spans of the same service follow each other. */
+  const followed = ask(async () => {
+    const from = route.page
+    if (from !== 'logs' && from !== 'traces') return undefined
+    const to = from === 'logs' ? 'traces' : 'logs'
+    return { to, q: translated(from, await parseLeniently(route.get('q'), LANGUAGES[from]), to) }
+  })
+
+  /** Last address of a page with the present range. */
   function urlOf(page: PageName): string {
-    const [from, to] = [route.page, page]
-    const isOther = (from === 'logs' && to === 'traces') || (from === 'traces' && to === 'logs')
-    const query = isOther && !hasQuery(to) ? translated(from, route.get('q'), to) : ''
-    return query ? href(to, { q: query }) : lastHref(to)
+    const { to, q } = followed.data ?? {}
+    return page === to && q && !hasQuery(page) ? href(page, { q }) : lastHref(page)
   }
   const links = $derived.by(() => {
     void route.params

@@ -11,7 +11,9 @@ test('a file selects the pages and the files of scenes that import it', () => {
   const built = 'crates/serve/api/src/web/files/Targets.js'
   expect(select(['ui/src/pages/targets/Job.svelte', built])).toEqual(selection(['targets']))
   expect(select(['ui/src/pages/logs/Patterns.svelte'])).toEqual(selection(['logs']))
-  expect(select(['ui/src/pages/usage/ruleText.ts'])).toEqual(selection(['usage'], ['usage.test.ts']))
+  expect(select(['ui/src/pages/usage/ruleText.ts'])).toEqual(
+    selection(['usage'], ['query-models.test.ts', 'usage.test.ts']),
+  )
   expect(select(['ui/tests/sign-in/provider.ts'])).toEqual(selection([], ['sign-in.test.ts']))
   expect(select(['ui/src/state/time.test.ts'])).toEqual(selection([]))
 })

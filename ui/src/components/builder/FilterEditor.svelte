@@ -12,7 +12,6 @@
     type Operator,
     type QueryModel,
   } from '../../language/builder/model'
-  import { isWhole, NUMBER } from '../../language/builder/reader'
   import { plainValue } from '../../language/builder/text'
   import { traceValue } from '../../language/traceql'
   import {
@@ -37,6 +36,8 @@
   let { model, original, variables, change, close }: Props = $props()
 
   const LINE: FieldEntry = { value: '', label: 'line', detail: 'text', origin: 'text' }
+  /** A number with any unit, such as `1.5`, `1m30s` or `20KB`, or a variable of a dashboard. */
+  const NUMBER = /^(-?\d+(\.\d+)?([a-zA-Zµ][a-zA-Zµ\d]*)?|\$\w+|\$\{\w+\})$/
   const MATCHERS: Operator[] = ['=', '!=', '=~', '!~']
   const COMPARISONS: Operator[] = ['>', '>=', '<', '<=']
 
@@ -95,7 +96,7 @@
 
   function typedValue(text: string): Entry | undefined {
     const label = `Use “${text}”`
-    if (isComparison(operator)) return isWhole(NUMBER, text) ? { value: text, label } : undefined
+    if (isComparison(operator)) return NUMBER.test(text) ? { value: text, label } : undefined
     return { value: isList && language === 'traceql' ? traceValue(filter?.name ?? '', text) : literal(text), label }
   }
 

@@ -1,19 +1,18 @@
-<!-- Builds one query by mouse. The text is the only state: it is read for each view, and written only after a choice. -->
+<!-- Builds one query by mouse. -->
 <script lang="ts">
-  import { untrack } from 'svelte'
+  import { untrack, type Snippet } from 'svelte'
   import { query as ask } from '../../api/query.svelte'
   import { choicesFor, isChosen, withChoice, withGroup, type Choice } from '../../language/builder/choices'
   import { operatorWords } from '../../language/builder/describe'
   import {
     AUTOMATIC_WINDOWS,
-    emptyModel,
     hasWindow,
     needsMeasured,
     withFilter,
     type Filter,
     type QueryModel,
   } from '../../language/builder/model'
-  import { plainValue, readQuery, writeQuery } from '../../language/builder/text'
+  import { plainValue, writeQuery } from '../../language/builder/text'
   import type { Language } from '../../language/joins'
   import { fittingAggregation } from '../../language/promql'
   import Icon from '../Icon.svelte'
@@ -31,24 +30,25 @@
   import Picker from './Picker.svelte'
 
   interface Props {
-    text: string
+    model: QueryModel | undefined
     language: Language
     /** Tells several builders apart for screen readers. */
     label?: string
-    choosesSignal?: boolean
+    /** Stands before the parts of the query. */
+    lead?: Snippet
     /** Whether the result must be series of numbers, as for a rule. */
     needsSeries?: boolean
     isOperand?: boolean
     /** Begins a formula with the query. */
     combine?: (model: QueryModel) => void
     variables?: Variables
-    change: (text: string, language: Language) => void
+    change: (model: QueryModel) => void
   }
   let {
-    text,
+    model: finished,
     language,
     label = 'Builder',
-    choosesSignal = false,
+    lead,
     needsSeries = false,
     isOperand = false,
     combine,
@@ -56,14 +56,12 @@
     change,
   }: Props = $props()
 
-  const SIGNALS: Record<Language, string> = { promql: 'Metrics', logql: 'Logs', traceql: 'Traces' }
   const WINDOWS = ['1m', '5m', '15m', '1h', '1d']
 
-  /** The queries of the signals that were left, so that a look at another signal loses nothing. */
-  const left: Partial<Record<Language, string>> = {}
+  const finishedText = $derived(finished && writeQuery(finished))
   /** A model that cannot be written until its measured field is chosen. Any other change of the text ends it. */
-  let unfinished = $derived.by((): QueryModel | undefined => void text)
-  const model = $derived(unfinished ?? readQuery(text, language))
+  let unfinished = $derived.by((): QueryModel | undefined => void finishedText)
+  const model = $derived(unfinished ?? finished)
   const metric = $derived(model?.metric ?? '')
   const catalog = ask((signal) => (metric ? untrack(() => fetchCatalog(signal)) : undefined))
   const choices = $derived(
@@ -75,13 +73,7 @@
 
   function write(next: QueryModel): void {
     unfinished = needsMeasured(next) && next.measured === '' ? next : undefined
-    if (!unfinished) change(writeQuery(next), language)
-  }
-
-  function chooseSignal(next: Language): void {
-    if (!model) return change(text, next)
-    left[language] = text
-    change(left[next] ?? writeQuery({ ...emptyModel(next), aggregation: needsSeries ? 'count' : 'none' }), next)
+    if (!unfinished) change(next)
   }
 
   const parsing = (from: QueryModel, field: FieldEntry) => ({ ...from, parser: from.parser || (field.parser ?? '') })
@@ -108,14 +100,8 @@
 {/snippet}
 
 <div class="builder" role="group" aria-label={label}>
-  {#if choosesSignal}
-    <select class="input" aria-label="Signal" bind:value={() => language, chooseSignal}>
-      {#each Object.entries(SIGNALS) as [value, title] (value)}<option {value}>{title}</option>{/each}
-    </select>
-  {/if}
-  {#if !model}
-    <p class="dim">The builder cannot show this query, and leaves it as it is.</p>
-  {:else}
+  {@render lead?.()}
+  {#if model}
     {#if language === 'promql'}
       <Menu label={metric && `Metric ${metric}`} small floating>
         {#snippet button()}<b class="cut">{metric || 'Choose a metric'}</b><Icon name="down" size={12} />{/snippet}
@@ -268,6 +254,7 @@
     max-width: min(320px, 60vw);
   }
   @media (pointer: fine) {
+    .builder > :global(select),
     select {
       min-height: 24px;
       padding-block: 0;

@@ -1,6 +1,8 @@
 <!-- Builds one query by mouse, or a formula over several. -->
 <script lang="ts">
-  import type { ComponentProps } from 'svelte'
+  import { untrack, type ComponentProps } from 'svelte'
+  import { query as ask } from '../../api/query.svelte'
+  import { parseLeniently } from '../../api/syntax'
   import {
     formulaProblem,
     LETTERS,
@@ -11,21 +13,65 @@
     writeFormula,
     type Formula,
   } from '../../language/builder/formula'
+  import { emptyModel, type QueryModel } from '../../language/builder/model'
+  import { readQuery, writeQuery } from '../../language/builder/text'
+  import type { Language } from '../../language/joins'
   import Icon from '../Icon.svelte'
   import ModelBuilder from './ModelBuilder.svelte'
 
-  let builder: ComponentProps<typeof ModelBuilder> = $props()
-  const { text, language, label = 'Builder', change } = $derived(builder)
+  interface Props extends Pick<
+    ComponentProps<typeof ModelBuilder>,
+    'language' | 'label' | 'needsSeries' | 'variables'
+  > {
+    text: string
+    choosesSignal?: boolean
+    change: (text: string, language: Language) => void
+  }
+  let { text, language, label = 'Builder', choosesSignal = false, change, ...builder }: Props = $props()
 
-  /** The text cannot tell two equal queries apart, and lacks those that the arithmetic does not use yet. */
-  let written = $state.raw<{ text: string; formula: Formula }>()
-  const formula = $derived(written?.text === text ? written.formula : readFormula(text, language))
+  interface View {
+    text: string
+    language: Language
+    model?: QueryModel | undefined
+    formula?: Formula | undefined
+  }
+
+  const SIGNALS: Record<Language, string> = { promql: 'Metrics', logql: 'Logs', traceql: 'Traces' }
+
+  /** The queries of the signals that were left, so that a look at another signal loses nothing. */
+  const left: Partial<Record<Language, QueryModel>> = {}
+  /**
+   * What the builder has written is shown at once, even if the server rejects it, so that the next click can build on it or undo it. Its
+   * text could not tell two equal operands apart, and lacks those that the arithmetic does not use yet.
+   */
+  let view = $state.raw<View>()
+  const reading = ask((signal) => {
+    const asked = { text, language }
+    if (untrack(() => view?.text === text && view.language === language)) return undefined
+    return parseLeniently(text, language).then((syntax) => {
+      if (!signal.aborted) view = { ...asked, model: readQuery(syntax), formula: readFormula(syntax) }
+    })
+  })
+  const { model, formula }: Partial<View> = $derived(view?.language === language && !reading.error ? view : {})
   const problem = $derived(formula ? formulaProblem(formula) : '')
-  const note = $derived(formula ? problem || matchingNote(formula, language) : '')
+  const note = $derived(formula ? problem || matchingNote(formula) : '')
 
   function write(next: Formula): void {
-    written = { formula: next, text: formulaProblem(next) ? text : writeFormula(next, language) }
-    if (written.text !== text) change(written.text, language)
+    view = { language, formula: next, text: formulaProblem(next) ? text : writeFormula(next) }
+    if (view.text !== text) change(view.text, language)
+  }
+
+  function writeModel(next: QueryModel): void {
+    view = { language: next.language, model: next, text: writeQuery(next) }
+    change(view.text, next.language)
+  }
+
+  function chooseSignal(next: Language): void {
+    if (!model) return change(text, next)
+    left[language] = model
+    writeModel(
+      left[next] ?? { ...emptyModel(next), aggregation: builder.needsSeries && next !== 'promql' ? 'count' : 'none' },
+    )
   }
 
   function onkeydown(event: KeyboardEvent & { currentTarget: HTMLInputElement }): void {
@@ -43,11 +89,11 @@
       <b>{LETTERS[at]}</b>
       <ModelBuilder
         {...builder}
-        text={operand}
+        {language}
+        model={operand}
         label="Operand {LETTERS[at]}"
-        choosesSignal={false}
         isOperand
-        change={(next) => write(withOperand(formula, at, next, language))}
+        change={(next) => write(withOperand(formula, at, next))}
       />
     {/each}
     <b>=</b>
@@ -69,13 +115,27 @@
           <Icon name="plus" size={12} />Query {LETTERS[operands.length]}
         </button>
       {/if}
-      <button type="button" class="button quiet small" onclick={() => change(operands[0] ?? '', language)}>
+      <button type="button" class="button quiet small" onclick={() => operands[0] && writeModel(operands[0])}>
         Keep only A
       </button>
       {#if note}<span class="level-warn" role="status">{note}</span>{/if}
     </div>
   </div>
-{:else}<ModelBuilder {...builder} combine={(model) => write(ratioOf(model))} />{/if}
+{:else}
+  <ModelBuilder {...builder} {language} {label} {model} change={writeModel} combine={(first) => write(ratioOf(first))}>
+    {#snippet lead()}
+      {#if choosesSignal}
+        <select class="input" aria-label="Signal" bind:value={() => language, chooseSignal}>
+          {#each Object.entries(SIGNALS) as [value, title] (value)}<option {value}>{title}</option>{/each}
+        </select>
+      {/if}
+      {#if reading.error}<p class="level-warn">The builder cannot read the query: {reading.error.message}</p>
+      {:else if view?.language === language && !model}<p class="dim">
+          The builder cannot show this query, and leaves it as it is.
+        </p>{/if}
+    {/snippet}
+  </ModelBuilder>
+{/if}
 
 <style>
   .formula {

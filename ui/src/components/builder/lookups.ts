@@ -9,7 +9,6 @@ import { familyOf, metadataOf, type MetricCatalog } from '../../language/builder
 import { linesQuery, LOG_FIELD, streamSelector } from '../../language/builder/logql'
 import type { Field, QueryModel } from '../../language/builder/model'
 import { metricSelector } from '../../language/builder/promql'
-import { isWhole } from '../../language/builder/reader'
 import { attributeField, SPAN_FIELD, spansetText } from '../../language/builder/traceql'
 import { byInterest, metricKind, type MetricKind } from '../../language/promql'
 import { containingRegex } from '../../language/tokens'
@@ -109,11 +108,8 @@ export async function fieldEntries(
 /** A field that the list lacks, because it is rare or has not arrived yet. */
 export function typedField({ language, parser }: QueryModel, name: string): FieldEntry | undefined {
   const entry = { value: name, label: `Use “${name}”` }
-  if (language === 'logql')
-    return isWhole(LOG_FIELD, name) ? { ...entry, origin: parser ? 'line' : 'metadata' } : undefined
-  return language === 'promql' || (isWhole(SPAN_FIELD, name) && /[.:]/.test(name))
-    ? { ...entry, origin: 'label' }
-    : undefined
+  if (language === 'logql') return LOG_FIELD.test(name) ? { ...entry, origin: parser ? 'line' : 'metadata' } : undefined
+  return language === 'promql' || SPAN_FIELD.test(name) ? { ...entry, origin: 'label' } : undefined
 }
 
 /** The values of a field that contain `wanted`, among the rows that the model selects. */

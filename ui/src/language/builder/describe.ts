@@ -1,10 +1,11 @@
 // Says in words what a query shows, and how a panel should show it.
 
 import type { Language } from '../joins'
-import { isMetricQuery, isTableQuery, selectorOf } from '../logql'
-import { firstMetric, unitOf } from '../promql'
+import { firstMetric, unitOf, unitOfMetric } from '../promql'
+import { isMetricQuery, isSpanMetric, isTableQuery } from '../resultKind'
+import { findAll, type Syntax } from '../syntax'
 import { alternatives } from '../tokens'
-import { isSpanMetric, spansetOf } from '../traceql'
+import { spansetNodes } from '../traceql'
 import { familyOf } from './choices'
 import { LETTERS, readFormula, type Formula } from './formula'
 import {
@@ -135,38 +136,41 @@ function shortened(title: string): string {
   return characters.slice(0, TITLE_CHARS_MAX).join('') + (characters.length > TITLE_CHARS_MAX ? '…' : '')
 }
 
-function unitFor(model: QueryModel, text: string, subject: string): string | undefined {
+function unitFor(model: QueryModel, subject: string): string | undefined {
   const { language, aggregation, metric, measured } = model
   if (/requests per second$/.test(subject)) return 'reqps'
   // A table of traces has their durations in milliseconds.
   if (language === 'traceql') return aggregation === 'none' ? 'ms' : DURATION.test(measured) ? 's' : undefined
   if (measured.endsWith(')')) return measured.startsWith('bytes') ? 'bytes' : 's'
-  if (language === 'logql') return /_ms$/.test(measured) ? 'ms' : unitOf(measured)
+  if (language === 'logql') return /_ms$/.test(measured) ? 'ms' : unitOfMetric(measured)
   if (aggregation === 'count') return undefined
   if (aggregation === 'observationRate') return 'reqps'
-  return unitOf(/rate$/i.test(aggregation) ? text : familyOf(metric).replace(/\W/g, '_'))
+  return /rate$/i.test(aggregation) ? unitOfMetric(metric, true) : unitOfMetric(familyOf(metric).replace(/\W/g, '_'))
 }
 
 /** For a query that the builder cannot read: its metric or its selector still says what it is about. */
-function describeUnread(text: string, language: Language): Description {
-  const titled = (selector: string, subject: string) =>
-    titleOf(readQuery(selector, language) ?? emptyModel(language), [[], subject])
+function describeUnread(syntax: Syntax): Description {
+  const { text, language } = syntax
+  const selector = { promql: [], logql: findAll(syntax, 'selector').slice(0, 1), traceql: spansetNodes(syntax) }[
+    language
+  ]
+  const titled = (subject: string) => titleOf(readQuery(syntax, selector) ?? emptyModel(language), [[], subject])
   const plain = { unit: undefined, legend: undefined, panelType: 'timeseries' } as const
   if (language === 'traceql')
     return isSpanMetric(text)
-      ? { ...plain, title: titled(spansetOf(text), 'span metrics') }
-      : { ...plain, title: titled(spansetOf(text), 'traces'), unit: 'ms', panelType: 'table' }
+      ? { ...plain, title: titled('span metrics') }
+      : { ...plain, title: titled('traces'), unit: 'ms', panelType: 'table' }
   if (language === 'logql') {
-    if (isTableQuery(text)) return { ...plain, title: titled(selectorOf(text), 'log statistics'), panelType: 'table' }
-    if (isMetricQuery(text)) return { ...plain, title: titled(selectorOf(text), 'log metrics') }
-    return { ...plain, title: titled(selectorOf(text), 'logs'), panelType: 'logs' }
+    if (isTableQuery(text)) return { ...plain, title: titled('log statistics'), panelType: 'table' }
+    if (isMetricQuery(text)) return { ...plain, title: titled('log metrics') }
+    return { ...plain, title: titled('logs'), panelType: 'logs' }
   }
-  return { ...plain, title: titled('', metricWords(firstMetric(text) || 'metrics')), unit: unitOf(text) }
+  return { ...plain, title: titled(metricWords(firstMetric(syntax) || 'metrics')), unit: unitOf(syntax) }
 }
 
 function describeFormula({ operands, arithmetic }: Formula, language: Language): Description {
-  const all = operands.map((text) => describeQuery(text, language))
-  const [part = emptyModel(language), whole] = operands.map((text) => readQuery(text, language))
+  const all = operands.map(describeModel)
+  const [part = emptyModel(language), whole] = operands
   const unit = all.every((one) => one.unit === all[0]?.unit) ? all[0]?.unit : undefined
   const described = (title: string, own: string | undefined): Description => {
     const legend = canGroup(part) && part.groupBy.length === 0 ? title : all[0]?.legend
@@ -185,19 +189,22 @@ function describeFormula({ operands, arithmetic }: Formula, language: Language):
   return described(shortened(title), /[*/]/.test(arithmetic) ? undefined : unit)
 }
 
-export function describeQuery(text: string, language: Language): Description {
-  const model = readQuery(text, language)
-  const formula = model ? undefined : readFormula(text, language)
-  if (formula) return describeFormula(formula, language)
-  if (!model) return describeUnread(text, language)
-  const { aggregation, groupBy } = model
+export function describeQuery(syntax: Syntax): Description {
+  const model = readQuery(syntax)
+  if (model) return describeModel(model)
+  const formula = readFormula(syntax)
+  return formula ? describeFormula(formula, syntax.language) : describeUnread(syntax)
+}
+
+function describeModel(model: QueryModel): Description {
+  const { language, aggregation, groupBy } = model
   const subject = subjectOf(model)
   const isRows = aggregation === 'none' && language !== 'promql'
   const hasOwnLabels = ['none', 'seriesRate', 'table'].includes(aggregation)
   const labels = groupBy.map((name) => `{{${name}}}`).join(' · ')
   return {
     title: titleOf(model, subject),
-    unit: unitFor(model, text, subject[1]),
+    unit: unitFor(model, subject[1]),
     panelType: isRows && language === 'logql' ? 'logs' : isRows || aggregation === 'table' ? 'table' : 'timeseries',
     legend: hasOwnLabels ? undefined : labels || titleOf(emptyModel(language), subject),
   }

@@ -1,13 +1,13 @@
 // Arithmetic over several queries of the builder, such as `A / B`. It becomes one ordinary query, which works in panels and rules.
 
-import type { Language } from '../joins'
-import { closingAt, splitAt, tokenize } from '../tokens'
+import { inside, splitAt, textOf, type Syntax, type SyntaxNode } from '../syntax'
+import { tokenize } from '../tokens'
 import { canGroup, hasWindow, SERVICE, type QueryModel } from './model'
 import { readQuery, writeQuery } from './text'
 
 export interface Formula {
   /** The queries that the letters stand for. */
-  operands: string[]
+  operands: QueryModel[]
   arithmetic: string
 }
 
@@ -37,15 +37,15 @@ export function formulaProblem({ operands, arithmetic }: Formula): string {
   return isComplete ? '' : `The formula is incomplete. ${fix}`
 }
 
-export function writeFormula({ operands, arithmetic }: Formula, language: Language): string {
+export function writeFormula({ operands, arithmetic }: Formula, texts = operands.map(writeQuery)): string {
   const words = wordsOf(arithmetic)
-  const queries = words.map((word) => operands[LETTERS.indexOf(word)])
+  const queries = words.map((word) => texts[LETTERS.indexOf(word)])
   return spaced(
     words.map((word, at) => {
-      const own = queries[at]
-      if (own === undefined) return word
+      const [own, model] = [queries[at], operands[LETTERS.indexOf(word)]]
+      if (!model) return word
       // A count without events has no series, which would remove the whole result. TraceQL has no `or` to make it zero.
-      const isCount = language !== 'traceql' && COUNTS.has(readQuery(own, language)?.aggregation ?? '')
+      const isCount = model.language !== 'traceql' && COUNTS.has(model.aggregation)
       const others = isCount && words[at - 1] !== '/' ? queries.filter((other) => other && other !== own) : []
       return `(${[own, ...new Set(others.map((other) => `${other} * 0`))].join(' or ')})`
     }),
@@ -53,22 +53,18 @@ export function writeFormula({ operands, arithmetic }: Formula, language: Langua
 }
 
 /** Undefined unless `writeFormula` gives the same query again. */
-export function readFormula(text: string, language: Language): Formula | undefined {
-  const tokens = tokenize(text)
-  const [operands, words]: [string[], string[]] = [[], []]
-  for (let at = 0; at < tokens.length; at += 1) {
-    const close = tokens[at]?.text === '(' ? closingAt(tokens, at) : at
-    const [first = ''] = splitAt(text.slice(tokens[at]?.to, tokens[close]?.from), 'or')
-    const model = first ? readQuery(first, language) : undefined
-    if (model && givesSeries(model)) {
-      if (!operands.includes(first)) operands.push(first)
-      words.push(LETTERS[operands.indexOf(first)] ?? '?')
-      at = close
-    } else if (tokens[at]?.type === 'word') return undefined
-    else words.push(tokens[at]?.text ?? '')
+export function readFormula(syntax: Syntax): Formula | undefined {
+  const operands = new Map<string, QueryModel>()
+  function wordsIn(node: SyntaxNode): string[] {
+    if (node.kind !== 'parentheses') return [node.kind === 'token' ? node.text : '?']
+    const [first = []] = splitAt(inside(node), 'or')
+    const [text, model] = [textOf(syntax, first), readQuery(syntax, first)]
+    if (!model || !givesSeries(model)) return node.children.flatMap(wordsIn)
+    return [LETTERS[[...operands.set(text, model).keys()].indexOf(text)] ?? '?']
   }
-  const formula = { operands, arithmetic: spaced(words) }
-  return !formulaProblem(formula) && writeFormula(formula, language) === text.trim() ? formula : undefined
+  const formula = { arithmetic: spaced(syntax.children.flatMap(wordsIn)), operands: [...operands.values()] }
+  const isSame = !formulaProblem(formula) && writeFormula(formula, [...operands.keys()]) === syntax.text.trim()
+  return isSame ? formula : undefined
 }
 
 /** The share that the last filter keeps. A service is not taken for such a filter, because both sides are usually about it. */
@@ -76,28 +72,27 @@ export function ratioOf(model: QueryModel): Formula {
   const part: QueryModel = givesSeries(model) ? model : { ...model, aggregation: 'count' }
   const last = part.filters.findLast(({ name }) => !SERVICE.test(name))
   const whole = { ...part, filters: part.filters.filter((filter) => filter !== last) }
-  return { operands: [part, whole].map(writeQuery), arithmetic: 'A / B' }
+  return { operands: [part, whole], arithmetic: 'A / B' }
 }
 
 /** The formula with one query changed. The others take its groups, by which series are matched, and follow the window of A. */
-export function withOperand(formula: Formula, at: number, text: string, language: Language): Formula {
-  const [before, changed] = [formula.operands[at] ?? '', text].map((one) => readQuery(one, language))
-  const followed = (other: string) => {
-    const model = readQuery(other, language)
-    if (!model || !changed) return other
+export function withOperand(formula: Formula, at: number, changed: QueryModel): Formula {
+  const before = formula.operands[at]
+  const followed = (model: QueryModel) => {
     const window = at === 0 && hasWindow(changed) && model.window === before?.window ? changed.window : model.window
     const regroups = model.groupBy.join() !== changed.groupBy.join() && [model, changed].every(canGroup)
     const groups = regroups && { groupBy: changed.groupBy, parser: model.parser || changed.parser }
-    return writeQuery({ ...model, window, ...groups })
+    return { ...model, window, ...groups }
   }
-  return { ...formula, operands: formula.operands.map(followed).with(at, text) }
+  return { ...formula, operands: formula.operands.map(followed).with(at, changed) }
 }
 
 /** Says which series the formula loses; empty if it loses none. */
-export function matchingNote({ operands }: Formula, language: Language): string {
-  const models = operands.flatMap((text) => readQuery(text, language) ?? [])
+export function matchingNote({ operands: models }: Formula): string {
   if (new Set(models.map((model) => canGroup(model) && model.groupBy.join())).size > 1)
     return 'Only series with equal labels are combined. Aggregate all queries by the same groups.'
   const isGrouped = models.some(({ groupBy }) => groupBy.length > 0)
-  return language === 'traceql' && isGrouped ? 'A group is left out if one of the queries has no spans for it.' : ''
+  return models[0]?.language === 'traceql' && isGrouped
+    ? 'A group is left out if one of the queries has no spans for it.'
+    : ''
 }

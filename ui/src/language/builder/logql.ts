@@ -1,14 +1,23 @@
 // Writes the builder's model as LogQL, and reads it back.
 
-import { ALL_STREAMS, DROP_ERRORS } from '../logql'
-import { conditionText, groupedText, readCondition, stringText } from './matchers'
-import { emptyModel, isComparison, isQuantile, QUANTILES, type Filter, type Operator, type QueryModel } from './model'
-import { giveUp, NUMBER, Reader } from './reader'
+import { ALL_MATCHER, DROP_ERRORS, onlyMatcher, stageName } from '../logql'
+import { childrenOf, findAll, type SyntaxNode } from '../syntax'
+import { conditionText, groupedText, readMatcher, stringText } from './matchers'
+import {
+  emptyModel,
+  isComparison,
+  isQuantile,
+  QUANTILES,
+  type Aggregation,
+  type Filter,
+  type Operator,
+  type QueryModel,
+} from './model'
+import { groupsAndWindow, isEachRead, quantileShapes, shapeOf, statisticShapes, type Shapes } from './shape'
 
 /** LogQL has no quotes for names. */
-export const LOG_FIELD = /[\p{L}_][\p{L}\d_]*/u
+export const LOG_FIELD = /^[\p{L}_][\p{L}\d_]*$/u
 
-const ALL_MATCHER = ALL_STREAMS.slice(1, -1)
 const LINE_OPERATORS: Partial<Record<Operator, string>> = { '=': '|=', '=~': '|~' }
 
 const filterText = (filter: Filter) =>
@@ -70,90 +79,60 @@ export function writeLogql(model: QueryModel): string {
   }
 }
 
-function readLines(reader: Reader): Pick<QueryModel, 'filters' | 'parser'> {
-  reader.expect(/\{/)
-  const matcher = (): Filter => ({ name: reader.expect(LOG_FIELD), origin: 'label', ...readCondition(reader) })
-  const [first = giveUp(), ...others] = reader.list(matcher, /\}/)
-  const labels = filterText(first) === ALL_MATCHER && !others.some(requiresLabel) ? others : [first, ...others]
-  const texts: Filter[] = []
-  const fields: Filter[] = []
+const SHAPES = new Map<string, Aggregation>([
+  ['{}', 'none'],
+  ...['', DROP_ERRORS.replaceAll(' ', '')].flatMap((drop): Shapes => [
+    [`{}${drop}|statscount()`, 'table'],
+    [`sum(rate({}${drop}[]))`, 'rate'],
+    [`sum(count_over_time({}${drop}[]))`, 'count'],
+  ]),
+  ...['{}|unwrap[]', '{}|unwrap|__error__=""[]'].flatMap((numbers) => [
+    ...statisticShapes((name) => (name === 'sum' ? `sum(sum_over_time(${numbers}))` : `${name}_over_time(${numbers})`)),
+    ...quantileShapes((share) => `quantile_over_time(${share},${numbers})`),
+  ]),
+])
+
+/** Reads stages up to the first that is neither a simple filter nor the only parser. */
+function readStages(stages: SyntaxNode[]) {
+  const [texts, fields, known]: [Filter[], Filter[], SyntaxNode[]] = [[], [], []]
   let parser = ''
-
+  for (const stage of stages) {
+    const [sign, first, more] = stage.children
+    const matcher = onlyMatcher(stage)
+    const field = matcher && readMatcher(matcher, parser ? 'line' : 'metadata')
+    if (!sign || more) break
+    if (field) fields.push(field)
+    else if (first?.kind === 'string') {
+      const operator = ({ '|=': '=', '|~': '=~' }[sign.text] ?? sign.text) as Operator
+      texts.push({ name: '', origin: 'text', operator, values: [first.value] })
+    } else if (!parser && ['json', 'logfmt'].includes(stageName(stage))) parser = stageName(stage)
+    else break
+    known.push(stage)
+  }
   // Filters of the text may move before the others, because no stage that is read here changes the line.
-  function lineFilter() {
-    const operator = reader
-      .expect(/[|!][=~>]/)
-      .replace(/^\|=/, '=')
-      .replace(/^\|~/, '=~') as Operator
-    return texts.push({ name: '', origin: 'text', operator, values: [reader.string()] })
-  }
-
-  function fieldFilter() {
-    reader.expect(/\|/)
-    const name = reader.expect(LOG_FIELD)
-    const operator = reader.take(/[<>]=?/) as Operator | undefined
-    const condition = operator ? { operator, values: [reader.expect(NUMBER)] } : readCondition(reader)
-    return fields.push({ name, origin: parser ? 'line' : 'metadata', ...condition })
-  }
-
-  function parserStage() {
-    reader.expect(/\|/)
-    return (parser = parser ? giveUp() : reader.expect(/(?:json|logfmt)\b/))
-  }
-
-  while (reader.first<unknown>(lineFilter, fieldFilter, parserStage));
-  return { filters: [...labels, ...texts, ...fields], parser }
+  return { filters: [...texts, ...fields], parser, known }
 }
 
-export function readLogql(text: string): QueryModel | undefined {
-  const reader = new Reader(text)
-  const name = () => reader.expect(LOG_FIELD)
-
-  function counted() {
-    const lines = readLines(reader)
-    reader.take(/\|\s*drop\s+__error__\s*,\s*__error_details__/)
-    return lines
-  }
-
-  function table() {
-    const lines = counted()
-    reader.expect(/\|\s*stats\s+count\(\)/)
-    return { ...lines, groupBy: reader.grouping(name) ?? [] }
-  }
-
-  function numbers() {
-    const lines = readLines(reader)
-    reader.expect(/\|\s*unwrap\b/)
-    const conversion = reader.take(/(?:duration|bytes)(?=\()/)
-    const measured = conversion ? `${conversion}(${reader.call('', name)})` : name()
-    reader.take(/\|\s*__error__\s*=\s*""/)
-    return { ...lines, measured, window: reader.window() }
-  }
-
-  function quantile() {
-    const aggregation = reader.quantile()
-    reader.expect(/,/)
-    return { ...numbers(), aggregation }
-  }
-
-  const range = () => ({ ...counted(), window: reader.window() })
-  const total = <T>(call: string, inner: () => T) => reader.grouped('sum', name, () => reader.call(call, inner))
-  // Without `by`, these functions give a series for each stream, which the model cannot say.
-  const merged = <T>(call: string, inner: () => T) => ({
-    ...reader.call(call, inner),
-    groupBy: reader.grouping(name) ?? giveUp(),
-  })
-  const found = reader.whole<Partial<QueryModel>>(
-    () => readLines(reader),
-    () => ({ ...table(), aggregation: 'table' }),
-    () => ({ ...total('rate', range), aggregation: 'rate' }),
-    () => ({ ...total('count_over_time', range), aggregation: 'count' }),
-    () => ({ ...total('sum_over_time', numbers), aggregation: 'sum' }),
-    () => merged('quantile_over_time', quantile),
-    ...(['avg', 'min', 'max'] as const).map((aggregation) => () => ({
-      ...merged(`${aggregation}_over_time`, numbers),
-      aggregation,
-    })),
+export function readLogql(children: SyntaxNode[]): QueryModel | undefined {
+  const stages = findAll({ children }, 'stage')
+  const { filters, parser, known } = readStages(stages)
+  const unwrapped = stages.find((stage) => stageName(stage) === 'unwrap')?.children.slice(2) ?? []
+  const aggregation = SHAPES.get(shapeOf(children, [...known, ...unwrapped]))
+  const [first, ...others] = findAll(findAll({ children }, 'selector')[0], 'matcher').map((one) =>
+    readMatcher(one, 'label'),
   )
-  return found && { ...emptyModel('logql'), ...found }
+  if (!aggregation || !first || !isEachRead(others)) return undefined
+  // A function of a range without a sum around it needs `by`. Otherwise each stream gets a series, which the model cannot say.
+  const calls = findAll({ children }, 'call')
+  if (childrenOf(calls.at(-1), 'grouping').length !== (calls.length === 1 ? 1 : 0)) return undefined
+  const labels = filterText(first) === ALL_MATCHER && !others.some(requiresLabel) ? others : [first, ...others]
+  const measured = unwrapped.map(({ text }) => text).join('')
+  return {
+    ...emptyModel('logql'),
+    ...groupsAndWindow(children),
+    filters: [...labels, ...filters],
+    parser,
+    aggregation,
+    measured,
+  }
 }

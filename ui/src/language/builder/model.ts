@@ -1,4 +1,4 @@
-// The model of the query builder. It holds only what the text of a query says, so reading a query needs no server.
+// The model of the query builder. It holds only what the text of a query says.
 
 import type { Language } from '../joins'
 import type { FieldOrigin } from '../logql'

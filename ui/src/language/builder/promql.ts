@@ -1,19 +1,20 @@
 // Writes the builder's model as PromQL, and reads it back.
 
-import { conditionText, groupedText, readCondition, stringText } from './matchers'
-import { emptyModel, isQuantile, QUANTILES, STATISTICS, type Filter, type QueryModel } from './model'
-import { giveUp, isWhole, Reader } from './reader'
+import { childrenOf, findAll, splitAt, type SyntaxNode } from '../syntax'
+import { conditionText, groupedText, readMatcher, stringText } from './matchers'
+import { emptyModel, isQuantile, QUANTILES, type Aggregation, type Filter, type QueryModel } from './model'
+import { groupsAndWindow, isEachRead, quantileShapes, shapeOf, statisticShapes } from './shape'
 
-const LABEL = /[a-zA-Z_]\w*/
-const METRIC = /[a-zA-Z_:][\w:]*/
+const LABEL = /^[a-zA-Z_]\w*$/
+const METRIC = /^[a-zA-Z_:][\w:]*$/
 /** Words that the parser does not take for the name of a metric. */
 const RESERVED = /^(inf|nan|bool|on|ignoring|group_left|group_right|atan2)$/i
 
-const labelText = (name: string) => (isWhole(LABEL, name) ? name : stringText(name))
+const labelText = (name: string) => (LABEL.test(name) ? name : stringText(name))
 
 export function metricSelector(metric: string, filters: Filter[]): string {
   const matchers = filters.map((filter) => labelText(filter.name) + conditionText(filter))
-  if (!isWhole(METRIC, metric) || RESERVED.test(metric)) return `{${[stringText(metric), ...matchers].join(', ')}}`
+  if (!METRIC.test(metric) || RESERVED.test(metric)) return `{${[stringText(metric), ...matchers].join(', ')}}`
   return matchers.length > 0 ? `${metric}{${matchers.join(', ')}}` : metric
 }
 
@@ -46,58 +47,46 @@ export function writePromql({ metric, filters, aggregation, groupBy, window }: Q
   }
 }
 
-export function readPromql(text: string): QueryModel | undefined {
-  const reader = new Reader(text)
-  const label = () => reader.take(LABEL) ?? reader.string()
-  const matcher = (): Filter => ({ name: label(), origin: 'label', ...readCondition(reader) })
+const TOTAL = 'sum(rate({}[]))'
+const SHAPES = new Map<string, Aggregation>([
+  ['{}', 'none'],
+  ['rate({}[])', 'seriesRate'],
+  [TOTAL, 'rate'],
+  ['count({})', 'count'],
+  [`histogram_avg(${TOTAL})`, 'mean'],
+  [`histogram_count(${TOTAL})`, 'observationRate'],
+  ...statisticShapes((name) => `${name}({})`),
+  ...quantileShapes((share) => `histogram_quantile(${share},${TOTAL})`),
+])
 
-  function selector() {
-    const metric = reader.take(METRIC)
-    if (metric !== undefined) {
-      if (RESERVED.test(metric)) giveUp()
-      return { metric, filters: reader.take(/\{/) ? reader.list(matcher, /\}/) : [] }
-    }
-    reader.expect(/\{/)
-    const name = reader.string() || giveUp()
-    reader.expect(/,|(?=\})/)
-    return { metric: name, filters: reader.list(matcher, /\}/) }
-  }
-  const rate = () => reader.call('rate', () => ({ ...selector(), window: reader.window() }))
-  const total = () => reader.grouped('sum', label, rate)
+/** The name before the braces of a selector, or the quoted one at their start; empty if there is neither. */
+export function metricOf(selector: SyntaxNode | undefined): string {
+  const [first, second] = selector?.children ?? []
+  if (first?.text !== '{') return first?.text ?? ''
+  return second?.children.length === 1 ? (second.children[0]?.value ?? '') : ''
+}
 
-  function quantile() {
-    const aggregation = reader.quantile()
-    reader.expect(/,/)
-    const found = total()
-    if (!found.metric.endsWith('_bucket')) return { ...found, aggregation }
-    if (!found.groupBy.includes('le')) giveUp()
-    return { ...found, aggregation, groupBy: found.groupBy.toSpliced(found.groupBy.indexOf('le'), 1) }
-  }
+function readClassicMean(children: SyntaxNode[]): QueryModel | undefined {
+  const [sum, count] = splitAt(children, '/').map(readPromql)
+  if (!sum?.metric.endsWith('_sum')) return undefined
+  const isPair = JSON.stringify(count) === JSON.stringify({ ...sum, metric: countOf(sum.metric) })
+  return isPair ? { ...sum, aggregation: 'mean' } : undefined
+}
 
-  function classicMean() {
-    const sum = total()
-    reader.expect(/\//)
-    const expected = JSON.stringify({ ...sum, metric: countOf(sum.metric) })
-    return sum.metric.endsWith('_sum') && JSON.stringify(total()) === expected ? sum : giveUp()
-  }
-
-  function nativeMean() {
-    const found = reader.call('histogram_avg', total)
-    return found.metric.endsWith('_sum') ? giveUp() : found
-  }
-
-  const found = reader.whole<Partial<QueryModel>>(
-    selector,
-    () => ({ ...rate(), aggregation: 'seriesRate' }),
-    () => ({ ...total(), aggregation: 'rate' }),
-    () => ({ ...classicMean(), aggregation: 'mean' }),
-    () => ({ ...nativeMean(), aggregation: 'mean' }),
-    () => ({ ...reader.call('histogram_count', total), aggregation: 'observationRate' }),
-    () => reader.call('histogram_quantile', quantile),
-    ...[...STATISTICS, 'count' as const].map((aggregation) => () => ({
-      ...reader.grouped(aggregation, label, selector),
-      aggregation,
-    })),
-  )
-  return found && { ...emptyModel('promql'), ...found }
+export function readPromql(children: SyntaxNode[]): QueryModel | undefined {
+  const shape = shapeOf(children)
+  if (shape === `${TOTAL}/${TOTAL}`) return readClassicMean(children)
+  const [aggregation, selector] = [SHAPES.get(shape), findAll({ children }, 'selector')[0]]
+  const metric = metricOf(selector)
+  const matchers = childrenOf(selector, 'matcher').slice(selector?.text.startsWith('{') ? 1 : 0)
+  const filters = matchers.map((matcher) => readMatcher(matcher, 'label'))
+  // A name with a variable would be written in quotes, where the variable has another meaning.
+  const names = (['selector', 'grouping'] as const).flatMap((kind) => findAll({ children }, kind))
+  const hasVariable = findAll({ children: names }, 'token').some(({ text }) => text.includes('$'))
+  if (!aggregation || !metric || !isEachRead(filters) || hasVariable) return undefined
+  if (aggregation === 'mean' && metric.endsWith('_sum')) return undefined
+  const model = { ...emptyModel('promql'), ...groupsAndWindow(children), metric, filters, aggregation }
+  if (!isQuantile(aggregation) || !metric.endsWith('_bucket')) return model
+  const at = model.groupBy.indexOf('le')
+  return at < 0 ? undefined : { ...model, groupBy: model.groupBy.toSpliced(at, 1) }
 }

@@ -1,29 +1,29 @@
 // Writes the builder's model as TraceQL, and reads it back.
 
-import { withCondition } from '../traceql'
+import { childrenOf, inside, isComplete, splitAt, type Syntax, type SyntaxNode } from '../syntax'
+import { conditionsOf, spansetNodes, spansetOf, withCondition } from '../traceql'
 import {
   emptyModel,
   isQuantile,
   listFilter,
   QUANTILES,
-  STATISTICS,
   toggled,
   withFilter,
+  type Aggregation,
   type Filter,
   type Operator,
   type QueryModel,
 } from './model'
-import { giveUp, NUMBER, Reader, STRING } from './reader'
+import { groupsAndWindow, isEachRead, quantileShapes, shapeOf, statisticShapes } from './shape'
 
 const NAME_CHARACTER = String.raw`[^\s\p{Cc}{}()=~!<>&|^,"]`
 const ATTRIBUTE = String.raw`(?:span|resource|event|link|instrumentation)?\.(?:${NAME_CHARACTER}|"(?:\\["\\]|[^"\\])*")+`
-/** An attribute, or an intrinsic such as `name` or `trace:id`. */
-export const SPAN_FIELD = new RegExp(`${ATTRIBUTE}|[a-zA-Z]+(?::[a-zA-Z]+)?`, 'u')
-const KEYWORD = /(?:true|false|nil|error|ok|unset|unspecified|internal|server|client|producer|consumer)\b/
+/** An attribute, or an intrinsic with a scope, such as `trace:id`. */
+export const SPAN_FIELD = new RegExp(`^(?:${ATTRIBUTE}|[a-zA-Z]+:[a-zA-Z]+)$`, 'u')
 
-/** The field of an attribute, with quotes where its name needs them. */
+/** The field of an attribute, with quotes where its name needs them. `.5` would be a number. */
 export const attributeField = (scope: string, name: string): string =>
-  new RegExp(`^${NAME_CHARACTER}+$`, 'u').test(name)
+  new RegExp(`^${NAME_CHARACTER}+$`, 'u').test(name) && !/^\d/.test(scope + name)
     ? `${scope}.${name}`
     : `${scope}."${name.replace(/["\\]/g, '\\$&')}"`
 
@@ -46,65 +46,46 @@ export function writeTraceql(model: QueryModel): string {
   return `${spansetText(model)} | ${call}${groupBy.length > 0 ? ` by (${groupBy.join(', ')})` : ''}`
 }
 
-function readFilter(reader: Reader): Filter {
-  function condition(): Filter {
-    const name = reader.expect(SPAN_FIELD)
-    const operator = reader.expect(/=~|!~|!=|[<>]=?|=/) as Operator
-    const value = reader.take(STRING) ?? reader.take(NUMBER) ?? reader.expect(KEYWORD)
-    return { name, origin: 'label', operator, values: [value] }
-  }
-  if (reader.take(/\(/) === undefined) return condition()
-  const filter = condition()
-  const joint = filter.operator === '=' ? /\|\|/ : filter.operator === '!=' ? /&&/ : undefined
-  while (joint && reader.take(joint)) {
-    const next = condition()
-    if (next.name !== filter.name || next.operator !== filter.operator) giveUp()
-    filter.values.push(...next.values)
-  }
-  reader.expect(/\)/)
-  return filter
+const OPERATORS: Operator[] = ['=', '!=', '=~', '!~', '>', '>=', '<', '<=']
+const SHAPES = new Map<string, Aggregation>([
+  ['{}', 'none'],
+  ['{}|rate()', 'rate'],
+  ['{}|count_over_time()', 'count'],
+  ...statisticShapes((name) => `{}|${name}_over_time(field)`),
+  ...quantileShapes((share) => `{}|quantile_over_time(field,${share})`),
+])
+
+function readComparison([field, sign, ...rest]: SyntaxNode[]): Filter | undefined {
+  const operator = OPERATORS.find((one) => one === sign?.text)
+  const [value, more] = rest[0]?.text === '-' ? rest.slice(1) : rest
+  const isLiteral = value?.kind === 'string' || value?.kind === 'token' || value?.text.startsWith('$')
+  if (field?.kind !== 'field' || !operator || !isLiteral || more) return undefined
+  return { name: field.text, origin: 'label', operator, values: [rest.map(({ text }) => text).join('')] }
 }
 
-export function readTraceql(text: string): QueryModel | undefined {
-  const reader = new Reader(text)
-  const field = () => reader.expect(SPAN_FIELD)
+function readFilter(nodes: SyntaxNode[]): Filter | undefined {
+  if (nodes.length > 1) return readComparison(nodes)
+  const listed = inside(nodes[0])
+  const joint = { '=': '||', '!=': '&&' }[listed[1]?.text ?? ''] ?? ''
+  const all = splitAt(listed, joint).map(readComparison)
+  const [first] = all
+  if (!first || !isEachRead(all) || all.some((one) => one.name !== first.name || one.operator !== first.operator))
+    return undefined
+  return { ...first, values: all.flatMap(({ values }) => values) }
+}
 
-  function spanset() {
-    const filters: Filter[] = []
-    reader.expect(/\{/)
-    while (reader.take(/\}/) === undefined) {
-      if (filters.length > 0) reader.expect(/&&/)
-      filters.push(readFilter(reader))
-    }
-    return { filters }
-  }
-
-  function quantile() {
-    const measured = field()
-    reader.expect(/,/)
-    return { measured, aggregation: reader.quantile() }
-  }
-
-  const metric = (call: string, inner: () => Partial<QueryModel>) => () => {
-    const spans = spanset()
-    reader.expect(/\|/)
-    return { ...spans, ...reader.call(call, inner), groupBy: reader.grouping(field) ?? [] }
-  }
-  const found = reader.whole<Partial<QueryModel>>(
-    spanset,
-    metric('rate', () => ({ aggregation: 'rate' })),
-    metric('count_over_time', () => ({ aggregation: 'count' })),
-    metric('quantile_over_time', quantile),
-    ...STATISTICS.map((aggregation) => metric(`${aggregation}_over_time`, () => ({ aggregation, measured: field() }))),
-  )
-  return found && { ...emptyModel('traceql'), ...found }
+export function readTraceql(children: SyntaxNode[]): QueryModel | undefined {
+  const [aggregation, filters] = [SHAPES.get(shapeOf(children)), conditionsOf(children[0]).map(readFilter)]
+  if (!aggregation || !isEachRead(filters)) return undefined
+  const measured = childrenOf(children[1], 'field')[0]?.text ?? ''
+  return { ...emptyModel('traceql'), ...groupsAndWindow(children), filters, aggregation, measured }
 }
 
 /** Like `withCondition`, but a second value of a field joins the first, where the builder can read the query. */
-export function withListedCondition(text: string, condition: string): string {
-  const [model, added] = [readTraceql(text), readTraceql(`{ ${condition} }`)?.filters[0]]
-  const value = added?.values[0]
-  if (!model || !added || value === undefined) return withCondition(text, condition)
+export function withSpanValue(syntax: Syntax, name: string, value: string, keep: boolean): string {
+  const added: Filter = { name, origin: 'label', operator: keep ? '=' : '!=', values: [value] }
+  const model = isComplete(syntax) && readTraceql(syntax.children)
+  if (!model) return withCondition(syntax, filterText(added))
   const same = listFilter(model, added.name, added.operator)
   const next = withFilter(model, same, { ...added, values: toggled(same?.values ?? [], value) })
   const opposite = listFilter(model, added.name, added.operator === '=' ? '!=' : '=')
@@ -113,9 +94,9 @@ export function withListedCondition(text: string, condition: string): string {
 }
 
 /** The values of a field that a spanset keeps, as literals, and the spanset without that condition. */
-export function keptSpanValues(spanset: string, name: string): { kept: string[]; others: string } {
-  const model = readTraceql(spanset)
+export function keptSpanValues(syntax: Syntax, name: string): { kept: string[]; others: string } {
+  const model = readTraceql(spansetNodes(syntax))
   const own = model && listFilter(model, name)
-  if (!own) return { kept: [], others: spanset }
+  if (!own) return { kept: [], others: spansetOf(syntax) }
   return { kept: own.values, others: spansetText(withFilter(model, own, undefined)) }
 }

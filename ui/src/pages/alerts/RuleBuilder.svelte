@@ -20,8 +20,9 @@
   let { expression, isNew, hasFocus, name = $bindable(), summary = $bindable() }: Props = $props()
 
   const { text, language } = $derived(expression.source)
+  const { syntax } = $derived(expression)
   // A summary is a template, in which two braces would begin an action.
-  const title = $derived(isNew && text ? describeQuery(text, language).title.replace(/\{(?=\{)/g, '{ ') : '')
+  const title = $derived(isNew && syntax.text ? describeQuery(syntax).title.replace(/\{(?=\{)/g, '{ ') : '')
 
   const sentence = $derived.by(() => {
     const { comparison, unit = '', firesWithoutData, firesByItself } = expression.parts ?? {}
@@ -46,7 +47,7 @@
 <QueryBuilder
   {text}
   {language}
-  choosesSignal={isNew && readQuery(text, language) !== undefined}
+  choosesSignal={isNew && readQuery(syntax) !== undefined}
   needsSeries
   change={(next, nextLanguage) => expression.build(next, nextLanguage)}
 />

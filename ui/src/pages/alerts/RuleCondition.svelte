@@ -7,7 +7,7 @@
 
   let { expression, unit }: { expression: RuleExpression; unit: string } = $props()
 
-  const { parts, threshold, source } = $derived(expression)
+  const { parts, threshold, syntax } = $derived(expression)
   const scales = $derived(scalesOf(unit))
   /** A threshold that exists is shown as the expression has it. A new one is typed in the unit that charts usually show. */
   let scale = $derived.by(() => {
@@ -20,9 +20,7 @@
   const names = $derived(Object.keys(scales))
   const readable = $derived(threshold && names.length > 1 ? valueFormat(unit, threshold)(threshold) : '')
   /** The builder shows the window of all other counts. */
-  const countsSpans = $derived(
-    source.language === 'traceql' && readQuery(source.text, 'traceql')?.aggregation === 'count',
-  )
+  const countsSpans = $derived(syntax.language === 'traceql' && readQuery(syntax)?.aggregation === 'count')
   const fires = $derived(parts?.firesWithoutData ?? null)
 
   function change(value: number | null | undefined, nextScale: number): void {
@@ -62,8 +60,8 @@
   <label class="row">
     Without data
     {#if fires === null}
-      <select class="input" disabled title="This choice needs one threshold, in PromQL or LogQL">
-        <option>{parts?.isFiltered ? 'as the query says' : 'do not fire'}</option>
+      <select class="input" disabled>
+        <option>{parts?.testsAbsence ? 'as the query says' : 'do not fire'}</option>
       </select>
     {:else}
       <select class="input" bind:value={() => expression.choice ?? fires, (choice) => expression.compare({ choice })}>
@@ -73,7 +71,18 @@
     {/if}
   </label>
 </div>
-{#if fires && parts?.isGrouped}
+{#if !fires && parts?.testsAbsence}
+  <p class="dim">The query itself asks whether data is absent, so missing data makes that condition true.</p>
+{:else if fires === null && parts?.readsRows}
+  <p class="dim">
+    Without data this rule does not fire. To choose, write the threshold after <code>traceql(…)</code> or
+    <code>logql(…)</code>.
+  </p>
+{:else if fires === null && parts}
+  <p class="dim">The query reads no series, so it cannot lack data.</p>
+{:else if fires && parts?.inputs}
+  <p class="dim">The rule also fires while <code>{parts.inputs}</code> has no series at all.</p>
+{:else if fires && parts?.isGrouped}
   <p class="dim">
     A series that falls silent fires for an hour, and is then forgotten. If all are silent, the rule keeps firing.
   </p>
@@ -85,6 +94,9 @@
 {/if}
 
 <style>
+  code {
+    overflow-wrap: anywhere;
+  }
   input {
     width: 120px;
   }

@@ -3,7 +3,9 @@
 import type { Comparison } from '../../api/alerts'
 import { asApiError } from '../../api/client'
 import { splitRule, type RuleParts, type RuleText } from '../../api/ruleCondition'
+import { parseLeniently } from '../../api/syntax'
 import type { Language } from '../../language/joins'
+import { syntaxOf } from '../../language/syntax'
 
 /** So long after the last key a typed text is split. */
 const TYPING_MS = 300
@@ -18,12 +20,14 @@ export class RuleExpression {
   /** The choice for missing data, if it is not the one that the comparison implies. */
   choice = $state<boolean>()
   source = $state.raw<RuleParts['source']>({ text: '', language: 'promql' })
+  /** The tree of the source of `parts`. */
+  syntax = $state.raw(syntaxOf('', 'promql'))
   isChanged = $state(false)
   /** Whether the first text has been split. */
   isReady = $state(false)
   #base: RuleText
   #requests = 0
-  #lastComparison: Comparison | undefined
+  #wasChosen = false
   #last: Promise<void> | undefined
 
   constructor(
@@ -46,7 +50,7 @@ export class RuleExpression {
     this.#base = { query, language }
     this.text = query
     this.isChanged = true
-    this.#split(undefined, TYPING_MS)
+    this.#split(false, TYPING_MS)
   }
 
   /** Takes over a query of the builder, and keeps the comparison and the choice for missing data. */
@@ -54,34 +58,40 @@ export class RuleExpression {
     this.#base = { query: text, language, isFromPage: true }
     this.source = { text, language }
     this.isChanged = true
-    this.#split(this.#comparison)
+    this.#split(this.#comparison !== undefined || this.choice !== undefined)
   }
 
   compare(changes: Partial<Pick<RuleExpression, 'operator' | 'threshold' | 'choice'>>): void {
     Object.assign(this, changes)
     this.isChanged = true
-    if (this.#comparison) this.#split(this.#comparison)
+    if (this.#comparison || 'choice' in changes) this.#split(true)
   }
 
   /** The parts after all changes so far. Throws if the text is no valid rule. */
   async settled(): Promise<RuleParts> {
     // The server may have been down at the last change.
-    if (this.error) this.#split(this.#lastComparison)
+    if (this.error) this.#split(this.#wasChosen)
     for (let awaited; awaited !== this.#last;) await (awaited = this.#last)
     if (this.error || !this.parts) throw new Error(this.error || 'Choose what the rule watches, or type a query.')
     return this.parts
   }
 
-  #split(comparison?: Comparison, waitMs = 0): void {
+  /** `isChosen` writes the form's choices into the text, instead of reading them from it. */
+  #split(isChosen = false, waitMs = 0): void {
+    const [comparison, choice] = isChosen ? [this.#comparison, this.choice] : []
     const [request, base] = [++this.#requests, this.#base]
     const isCurrent = () => request === this.#requests
     const run = async () => {
       if (waitMs > 0) await new Promise((resolve) => setTimeout(resolve, waitMs))
       if (!isCurrent()) return
-      const parts = base.query.trim() ? await splitRule(base, comparison, comparison && this.choice) : undefined
-      if (isCurrent()) this.#show(parts, comparison !== undefined)
+      const parts = base.query.trim() ? await splitRule(base, comparison, choice) : undefined
+      const syntax = await parseLeniently(parts?.source.text ?? '', parts?.source.language ?? 'promql')
+      if (!isCurrent()) return
+      this.syntax = syntax
+      if (isChosen || base.isFromPage) this.text = parts?.expr ?? ''
+      this.#show(parts, comparison !== undefined)
     }
-    this.#lastComparison = comparison
+    this.#wasChosen = isChosen
     this.#last = run()
       .catch((error: unknown) => void (isCurrent() && (this.error = asApiError(error).message)))
       .then(() => void (this.isReady = true))
@@ -91,7 +101,6 @@ export class RuleExpression {
     this.parts = parts
     this.error = ''
     this.source = parts?.source ?? { text: '', language: 'promql' }
-    if (isCompared || this.#base.isFromPage) this.text = parts?.expr ?? ''
     if (isCompared) return
     this.operator = parts?.comparison?.operator ?? this.operator
     this.threshold = parts?.comparison?.threshold

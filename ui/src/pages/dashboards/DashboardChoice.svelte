@@ -1,12 +1,14 @@
 <!-- The menu of "Add to dashboard": the title of the panel, and the dashboard that gets it, which may be a new one. -->
 <script lang="ts">
-  import { untrack } from 'svelte'
   import { listDocuments, readDocument, writeDocument } from '../../api/documents'
   import { Mutation } from '../../api/mutation.svelte'
+  import { query as ask } from '../../api/query.svelte'
+  import { parseLeniently } from '../../api/syntax'
   import type { Entry } from '../../components/builder/lookups'
   import Picker from '../../components/builder/Picker.svelte'
   import { describeQuery } from '../../language/builder/describe'
   import type { Language } from '../../language/joins'
+  import type { Syntax } from '../../language/syntax'
   import { href } from '../../state/route.svelte'
   import { lastDashboard, rememberDashboard } from '../../state/settings.svelte'
   import { draftOf, keepDraft } from './drafts'
@@ -23,9 +25,10 @@
     newTitle?: string
   }
 
-  let title = $state(
-    untrack(() => [...new Set(queries.map((query) => describeQuery(query, language).title))].join(', ')),
-  )
+  const parseAll = () => Promise.all(queries.map((query) => parseLeniently(query, language)))
+  const titleOf = (all: Syntax[]) => [...new Set(all.map((syntax) => describeQuery(syntax).title))].join(', ')
+  const parsed = ask(parseAll)
+  let typedTitle = $state<string>()
   let folderPath = $state<string>()
   let addedTo = $state('')
   const adding = new Mutation()
@@ -43,17 +46,19 @@
   }
 
   async function add({ value, newTitle }: Destination): Promise<void> {
+    const trees = await parseAll()
+    const title = typedTitle ?? titleOf(trees)
     const name = newTitle ? unusedName(newTitle, 'dashboard', await listDocuments('board')) : value
     const stored = newTitle ? undefined : await readDocument('board', name)
     const dashboard = stored
       ? dashboardOf(stored.content)
       : { ...EMPTY_DASHBOARD, title: newTitle, folder: await writableFolder(undefined, folderPath) }
-    const panel = { ...panelFor(dashboard, queries, language), title }
+    const panel = { ...panelFor(dashboard, trees, language), title }
     const version = await writeDocument('board', name, addPanel(dashboard, panel), stored?.version)
     // Unsaved edits get the panel too, so that saving them neither conflicts with it nor removes it.
     const draft = draftOf(name)
     if (draft && draft.version === stored?.version) {
-      const own = { ...panelFor(draft.dashboard, queries, language), title }
+      const own = { ...panelFor(draft.dashboard, trees, language), title }
       keepDraft(name, { dashboard: addPanel(draft.dashboard, own), version })
     }
     rememberDashboard(name)
@@ -66,7 +71,12 @@
     Added. Open the dashboard
   </a>
 {:else}
-  <label>Title of the panel <input class="input" bind:value={title} /></label>
+  <label>
+    Title of the panel <input
+      class="input"
+      bind:value={() => typedTitle ?? titleOf(parsed.data ?? []), (text) => (typedTitle = text)}
+    />
+  </label>
   <FolderChoice bind:path={folderPath} />
   <Picker
     label="Find or name a dashboard"

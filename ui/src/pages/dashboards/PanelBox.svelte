@@ -32,7 +32,7 @@
   import RelatedLinks from './RelatedLinks.svelte'
   import type { ShownColumn } from './settings'
   import { interpolate, type Values } from './variables'
-  import { worstOf } from './worstValues'
+  import { skipsSamples, worstOf } from './worstValues'
 
   interface Props {
     dashboard: Dashboard
@@ -86,14 +86,18 @@
   const lines = $derived(answer.data?.lines ?? [])
   const range = $derived(answer.data?.range ?? dashboardRange)
   const stepS = $derived(answer.data?.stepS ?? 60)
-  const queries = $derived(
-    withRefIds(panel.targets ?? [])
-      .filter(targetText)
-      .map((target) => {
-        const { signal, text } = queryOf(dashboard, panel, target, values)
-        return { text, signal, refId: target.refId, isHidden: target.hide, url: href(signal, { q: text }) }
-      }),
+  const sent = ask(() =>
+    Promise.all(
+      withRefIds(panel.targets ?? [])
+        .filter(targetText)
+        .map(async (target) => ({
+          refId: target.refId,
+          isHidden: target.hide,
+          ...(await queryOf(dashboard, panel, target, values)),
+        })),
+    ),
   )
+  const queries = $derived(sent.data?.map((query) => ({ ...query, url: href(query.signal, { q: query.text }) })) ?? [])
   const alerted = $derived(queries.find(({ isHidden }) => !isHidden))
   const hasValues = $derived(frames.some((frame) => frame.columns.some((column) => column.values.length > 0)))
   const isEmpty = $derived(
@@ -105,12 +109,14 @@
   )
   const traced = $derived(
     panel.type === 'timeseries'
-      ? panel.targets?.find((target) => target.exemplar && !target.hide && /histogram_quantile/.test(target.expr ?? ''))
+      ? withRefIds(panel.targets ?? []).find(
+          (target) => target.exemplar && !target.hide && /histogram_quantile/.test(target.expr ?? ''),
+        )
       : undefined,
   )
   const marks = ask((signal) =>
     traced && hasValues
-      ? fetchTraceMarks(queryOf(dashboard, panel, traced, values).text, range, signal).catch(() => [])
+      ? fetchTraceMarks(queries.find(({ refId }) => refId === traced.refId)?.text ?? '', range, signal).catch(() => [])
       : undefined,
   )
   const reason = ask(() => {
@@ -239,6 +245,13 @@
         >
           {worst.kind} per {secondsText(stepS)}
         </span>
+      {:else if hasValues && queries.some((query) => !query.isHidden && skipsSamples(panel, query, stepS))}
+        <span
+          class="dim worst cut"
+          title="An outage or a peak between two points may not show. Zoom in, or edit a time series and choose Display → Each step shows."
+        >
+          sampled every {secondsText(stepS)}
+        </span>
       {/if}
       {#if answer.error}<span class="level-error" title={answer.error.message}>!</span>{/if}
       {#if answer.data?.notes.length}<span class="level-warn" title={answer.data.notes.join('\n')}>!</span>{/if}
@@ -360,7 +373,7 @@
     font-weight: 600;
   }
   .worst {
-    flex-shrink: 100;
+    flex: 1000 1 0;
     font-size: 11px;
   }
   .times {

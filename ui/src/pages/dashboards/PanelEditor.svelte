@@ -32,6 +32,7 @@
   // svelte-ignore state_referenced_locally
   let shown = $state.raw(modernized(panel))
   let text = $state('')
+  let following = $state<Promise<void>>()
   let fault = $state('')
   const isText = $derived(draft.type === 'text')
   // svelte-ignore state_referenced_locally
@@ -57,13 +58,15 @@
     }
   }
 
-  function open(next: (typeof TABS)[number]): void {
+  async function open(next: (typeof TABS)[number]): Promise<void> {
+    await following
     if (!readText()) return
     if (next === 'JSON') text = JSON.stringify($state.snapshot(draft), null, 2)
     tab = next
   }
 
-  function apply(): void {
+  async function apply(): Promise<void> {
+    await following
     if (readText()) done($state.snapshot(draft) as Panel)
   }
 </script>
@@ -99,6 +102,7 @@
               ></textarea>
             </label>
           {:else}<QueryFields
+              bind:following
               bind:panel={draft}
               {dashboard}
               {values}

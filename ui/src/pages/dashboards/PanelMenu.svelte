@@ -3,9 +3,9 @@
   import AlertWhen from '../../components/AlertWhen.svelte'
   import Icon from '../../components/Icon.svelte'
   import Menu from '../../components/Menu.svelte'
+  import { LANGUAGES } from '../../language/resource'
   import type { ShownLink } from './links'
   import type { PanelQuery } from './panelData'
-  import { LANGUAGES } from './variables'
 
   interface Props {
     title: string

@@ -144,7 +144,7 @@ export interface Panel {
   timeShift?: string | null
   hideTimeOverride?: boolean
   /** What built-in panels show: the extreme value of each step, or the present one with the shortest window. */
-  trefoilValue?: 'min' | 'max' | 'current' | null
+  trefoilValue?: 'min' | 'max' | 'current' | null | undefined
   libraryPanel?: { uid?: string; name?: string }
   /** Settings of the older panels `graph`, `singlestat` and `text`. */
   format?: string

@@ -1,7 +1,6 @@
 // Options of imported dashboards that change the numbers of a panel.
 
 import { beforeEach, expect, test, vi } from 'vitest'
-import { fetchTraceMarks } from '../../api/exemplars'
 import { thresholdsOf } from './display'
 import { columnOf } from './frames'
 import { shownLink } from './links'
@@ -156,16 +155,6 @@ test('the options of Tempo queries and variables are used', async () => {
   expect(server.requests.at(-1)?.path).toMatch(/tag\/\.a\.b\/values$/)
 })
 
-test('ad hoc filters take several values, and follow the parser of a log query', async () => {
-  const filters = [{ key: 'host', operator: '!=|', value: 'a', values: ['a', 'b'] }]
-  const variables = [undefined, LOKI].map((datasource, at) => ({ name: `f${at}`, type: 'adhoc', datasource, filters }))
-  expect((await run({ targets: [{ expr: 'up' }] }, variables)).sent?.query).toBe('up{host!~"a|b"}')
-  const expr = 'rate({a="b"} | json x="y" != "z" [1m]) / rate({a="b"}[1m])'
-  expect((await run({ datasource: LOKI, targets: [{ expr }] }, variables)).sent?.query).toBe(
-    'rate({a="b"} | json x="y" | host!~"a|b" != "z" [1m]) / rate({host!~"a|b", a="b"}[1m])',
-  )
-})
-
 test('values are escaped for the string that they stand in, and not in legends', async () => {
   answerWith('matrix', [{ metric: {}, values: [[0, '1']] }])
   const variables = [custom('one', 'C:\\t'), custom('many', 'a."b', true), custom('part', 'x="y"')]
@@ -279,12 +268,6 @@ test('options that are null count as absent', async () => {
   expect((await run(stat)).frames).toHaveLength(1)
 })
 
-test('ad hoc filters leave a variable in braces alone', async () => {
-  const filter = { name: 'f', type: 'adhoc', datasource: LOKI, filters: [{ key: 'c', operator: '=', value: 'd' }] }
-  const { sent } = await run({ datasource: LOKI, targets: [{ expr: 'rate({a="b"}[${__interval}])' }] }, [filter])
-  expect(sent?.query).toMatch(/^rate\(\{c="d", a="b"\}\[\w+\]\)$/)
-})
-
 test('a link formats and encodes the built-in variables, and passes on an automatic interval', async () => {
   const list = [{ name: 'iv', type: 'interval', query: '1m', auto: true, current: { value: '$__auto' } }]
   const values = await loadVariables({ title: 'A & B', templating: { list } }, () => [], WEEK, signal)
@@ -327,15 +310,6 @@ test.each(['heatmap', undefined])('a histogram panel with the format %s counts o
     ['0 – 2', 5],
   ])
 })
-
-test.each(['a_seconds', 'a_seconds_bucket{route="/cart/{id}"}'])(
-  'the exemplars of %s are fetched',
-  async (selector) => {
-    server.answer = { data: [] }
-    await fetchTraceMarks(`histogram_quantile(0.95, sum by (le) (rate(${selector}[$__rate_interval])))`, WEEK, signal)
-    expect(server.requests.map(({ query }) => query)).toEqual([selector])
-  },
-)
 
 test('the empty string that grafanalib writes for threshold steps means no thresholds', () => {
   expect(thresholdsOf({ thresholds: { steps: '' as never } })).toEqual([])

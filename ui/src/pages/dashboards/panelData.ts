@@ -1,7 +1,9 @@
 // Runs the queries of a panel and brings the answers into tables.
 
 import { ApiError } from '../../api/client'
-import { withIntervals, withLogFilters, withMatcher } from '../../language/promql'
+import { parseQuery } from '../../api/syntax'
+import { withLogFilters } from '../../language/logql'
+import { withIntervals, withMatcher } from '../../language/promql'
 import type { TimeRange } from '../../state/time'
 import { route } from '../../state/route.svelte'
 import { endsEarly, type SilentQuery } from './blindHints'
@@ -42,12 +44,13 @@ export interface PanelQuery {
 }
 
 /** The query of a target as it is sent, without variables. */
-export function queryOf(dashboard: Dashboard, panel: Panel, target: Target, values: Values): PanelQuery {
+export async function queryOf(dashboard: Dashboard, panel: Panel, target: Target, values: Values): Promise<PanelQuery> {
   const signal = signalOf(dashboard, target.datasource, panel.datasource)
   const text = interpolateQuery(targetText(target), values, signal)
   const matchers = matchersOf(dashboard, values, signal)
   if (matchers.length === 0 || signal === 'traces') return { signal, text }
-  return { signal, text: signal === 'logs' ? withLogFilters(text, matchers) : withMatcher(text, matchers.join(', ')) }
+  if (signal === 'logs') return { signal, text: withLogFilters(await parseQuery(text, 'logql'), matchers) }
+  return { signal, text: withMatcher(await parseQuery(text, 'promql'), matchers.join(', ')) }
 }
 
 /** Names targets A, B, C … where the document leaves it to its reader. */
@@ -88,7 +91,7 @@ async function ask(
   const tables = targets.filter((target) => target.format === 'table').length
   const answers = await Promise.all(
     targets.map(async (target) => {
-      const query = queryOf(dashboard, panel, target, values)
+      const query = await queryOf(dashboard, panel, target, values)
       const question: Question = {
         ...query,
         panel: shown,

@@ -1,21 +1,21 @@
 // Runs one query of a panel, and makes tables of its answer.
 
-import { feasibleGrid, fetchOnGrid } from '../../api/gridSeries'
+import { fetchOnGrid, spanGridNote } from '../../api/gridSeries'
 import { withIds } from '../../api/lineId'
 import { fetchLogTable, type LogTable } from '../../api/logTable'
 import { fetchLines, fetchLogValues, type Line } from '../../api/loki'
 import { fetchValues, type InstantValue, type Windows } from '../../api/prometheus'
 import { labelsText, numberOf, withCounts, type Labels, type MatrixEntry } from '../../api/series'
 import { fetchSpanValues, searchTraces } from '../../api/tempo'
-import { isMetricQuery, isTableQuery } from '../../language/logql'
 import { withIntervals, withRange } from '../../language/promql'
-import { isSpanMetric } from '../../language/traceql'
+import { LANGUAGES } from '../../language/resource'
+import { isMetricQuery, isSpanMetric, isTableQuery } from '../../language/resultKind'
 import { gridOf, type Grid } from '../../state/grid'
 import type { TimeRange } from '../../state/time'
 import type { Zone } from '../../state/zone'
 import { columnOf, type Cell, type DataFrame } from './frames'
 import type { Panel, Target } from './model'
-import { LANGUAGES, type SignalKind } from './variables'
+import type { SignalKind } from './variables'
 import { fetchWorst, worstOf } from './worstValues'
 
 export interface Question {
@@ -66,8 +66,6 @@ const ZERO_BOUND_MAX = 1e-30
 
 const HISTOGRAM_NOTE =
   'The result has native histograms, so the panel shows their number of observations. Use histogram_quantile or histogram_avg for their values.'
-
-const UTC_NOTE = 'The steps of this query follow UTC. With at most 100 steps, they follow the chosen time zone.'
 
 const limitNote = (count: number, limit: number, things: string): string | undefined =>
   count < limit
@@ -300,7 +298,7 @@ async function askSpans(question: Question, template: string, signal: AbortSigna
     if (target.metricsQueryType === 'instant' || target.instant)
       return answer(instantSeries(await fetchSpanValues(query, range, { signal }), range))
     const grid = gridOf(range, question.stepS, question.zone)
-    const note = feasibleGrid('traceql', grid) === grid ? undefined : UTC_NOTE
+    const note = spanGridNote(grid)
     return { ...answer(seriesOf(await fetchPoints(question, template, signal))), note }
   }
   const limit = target.limit || TRACES

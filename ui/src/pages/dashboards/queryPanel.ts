@@ -3,11 +3,12 @@
 import { describeQuery } from '../../language/builder/describe'
 import { readQuery } from '../../language/builder/text'
 import type { Language } from '../../language/joins'
+import type { Syntax } from '../../language/syntax'
 import { isTotal } from '../../language/windows'
 import { NEW_PANEL_TITLE, newPanel } from './edits'
 import type { Dashboard, Panel, Target } from './model'
 
-export interface PanelQueryText {
+interface PanelQueryText {
   text: string
   language: Language
 }
@@ -23,10 +24,10 @@ export function setQueryText(target: Target, { text, language }: PanelQueryText)
   target[language === 'traceql' ? 'query' : 'expr'] = text
 }
 
-export function panelFor(dashboard: Dashboard, queries: string[], language: Language): Panel {
-  const described = queries.map((text) => describeQuery(text, language))
+export function panelFor(dashboard: Dashboard, queries: Syntax[], language: Language): Panel {
+  const described = queries.map(describeQuery)
   const datasource = { type: SOURCES[language] }
-  const targets = queries.map((text, at) => {
+  const targets = queries.map(({ text }, at) => {
     const legendFormat = described[at]?.legend
     const target: Target = { refId: String.fromCharCode(65 + at), datasource, ...(legendFormat && { legendFormat }) }
     setQueryText(target, { text, language })
@@ -45,8 +46,8 @@ export function panelFor(dashboard: Dashboard, queries: string[], language: Lang
 }
 
 /** Lets the settings of a panel follow a change of its query, except those that the user has chosen. */
-export function followQuery(panel: Panel, target: Target, before: PanelQueryText, after: PanelQueryText): void {
-  const [old, next] = [describeQuery(before.text, before.language), describeQuery(after.text, after.language)]
+export function followQuery(panel: Panel, target: Target, before: Syntax, after: Syntax): void {
+  const [old, next] = [describeQuery(before), describeQuery(after)]
   if ((target.legendFormat || undefined) === old.legend) target.legendFormat = next.legend
   if (panel.targets?.length !== 1) return
   if (panel.title === old.title || panel.title === NEW_PANEL_TITLE) panel.title = next.title || NEW_PANEL_TITLE
@@ -59,5 +60,5 @@ export function followQuery(panel: Panel, target: Target, before: PanelQueryText
 }
 
 /** Whether a query counts in each step, so that the number for the whole range is the sum of its points. */
-export const countsPerStep = ({ text, language }: PanelQueryText): boolean =>
-  isTotal(text, language) && readQuery(text, language) !== undefined
+export const countsPerStep = (syntax: Syntax): boolean =>
+  isTotal(syntax.text, syntax.language) && readQuery(syntax) !== undefined

@@ -2,11 +2,12 @@
 
 import { fetchLabelNames, fetchLabelValues } from '../../api/loki'
 import type { Labels } from '../../api/series'
+import { parseQuery } from '../../api/syntax'
 import { fetchTagValues } from '../../api/tempoTags'
 import { linesOf } from '../../language/logql'
-import { counterparts, equalities } from '../../language/resource'
+import { counterparts, equalities, LANGUAGES } from '../../language/resource'
 import { quoted } from '../../language/tokens'
-import { spansetOf, traceValue, withCondition } from '../../language/traceql'
+import { spansetOf, traceValue, withConditions } from '../../language/traceql'
 import type { TimeRange } from '../../state/time'
 import type { PanelQuery } from './panelData'
 
@@ -26,7 +27,7 @@ async function sharedFields(
   to: 'logs' | 'traces',
   valuesOf: (name: string) => Promise<string[]>,
 ): Promise<[string, string][]> {
-  const fixed = equalities(signal, signal === 'logs' ? linesOf(text) : text).map(({ name, value }) => [name, value])
+  const fixed = equalities(await parseQuery(text, LANGUAGES[signal])).map(({ name, value }) => [name, value])
   const found = ownLabels({ ...Object.fromEntries(fixed), ...labels }).map(async ([name, value]) => {
     // A job may begin with its namespace, and an instance may end with a port.
     const forms = [value, value.replace(/^.*\/|:\d+$/g, '')]
@@ -43,8 +44,10 @@ async function sharedFields(
 /** Empty if no logs share a label with the series. */
 export async function logsOf(series: PanelSeries, range: TimeRange, signal: AbortSignal): Promise<string> {
   const matcher = ([name, value]: [string, string]) => `${name}=${quoted(value)}`
-  if (series.query.signal === 'logs')
-    return [linesOf(series.query.text), ...ownLabels(series.labels).map(matcher)].join(' | ')
+  if (series.query.signal === 'logs') {
+    const lines = linesOf(await parseQuery(series.query.text, 'logql'))
+    return [lines, ...ownLabels(series.labels).map(matcher)].join(' | ')
+  }
   const known = await fetchLabelNames(range, undefined, signal)
   const valuesOf = async (name: string) =>
     known.includes(name) ? fetchLabelValues(name, range, undefined, signal) : []
@@ -58,11 +61,12 @@ export async function tracesOf(series: PanelSeries, range: TimeRange, signal: Ab
     // The label `p` names a quantile.
     const groups = ownLabels(series.labels).filter(([name]) => name !== 'p')
     const conditions = groups.map(([name, value]) => `${name} = ${traceValue(name, value)}`)
-    const spans = spansetOf(series.query.text)
-    return conditions.filter((one) => !spans.includes(one)).reduce(withCondition, spans)
+    const spans = spansetOf(await parseQuery(series.query.text, 'traceql'))
+    return withConditions(await parseQuery(spans, 'traceql'), conditions)
   }
   const valuesOf = async (name: string) =>
     (await fetchTagValues(name, range, '', signal, VALUES_MAX)).map(({ value }) => value)
   const fields = await sharedFields(series, 'traces', valuesOf)
-  return fields.map(([name, value]) => `${name} = ${JSON.stringify(value)}`).reduce(withCondition, '')
+  const conditions = fields.map(([name, value]) => `${name} = ${JSON.stringify(value)}`).join(' && ')
+  return conditions && `{ ${conditions} }`
 }

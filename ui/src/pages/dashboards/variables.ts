@@ -5,8 +5,6 @@ import type { Dashboard, Datasource, Variable } from './model'
 
 export type SignalKind = 'metrics' | 'logs' | 'traces'
 
-export const LANGUAGES = { metrics: 'promql', logs: 'logql', traces: 'traceql' } as const
-
 /** Value that stands for all of a variable's values. */
 export const ALL = '$__all'
 

@@ -7,6 +7,7 @@ import { peakQuery, peakResolutionS, SCRAPE_S } from '../../language/promql'
 import type { Grid } from '../../state/grid'
 import type { TimeRange } from '../../state/time'
 import type { Panel } from './model'
+import type { PanelQuery } from './panelData'
 
 /** Most evaluations of a query over its whole range. */
 const CHECKS_MAX = 45_000
@@ -24,6 +25,13 @@ export function worstOf({ type, trefoilValue: kind }: Panel, range: TimeRange, s
   const finestS = Math.ceil((range.endMs - range.startMs) / 1000 / CHECKS_MAX / SCRAPE_S) * SCRAPE_S
   return { kind, resolutionS: Math.min(peakResolutionS(stepS), kind === 'min' ? finestS : Infinity) }
 }
+
+/** Whether a chart's points are over a minute apart, and no window of its query grows to cover the time between them. */
+export const skipsSamples = ({ type }: Panel, { signal, text }: PanelQuery, stepS: number): boolean =>
+  ['timeseries', 'state-timeline', 'status-history'].includes(type) &&
+  signal === 'metrics' &&
+  stepS > 60 &&
+  !['__interval', '__rate_interval'].some((name) => text.includes(name))
 
 /** The worst value of each step, followed by the value at the end of the range, which is thus the same for every range. */
 export async function fetchWorst(query: string, grid: Grid, worst: Worst, signal: AbortSignal): Promise<MatrixEntry[]> {

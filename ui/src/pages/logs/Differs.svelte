@@ -2,10 +2,11 @@
      the one before. -->
 <script lang="ts">
   import { fetchFieldValues, type FieldValues, type Selection } from '../../api/fieldValues'
+  import { parseQuery } from '../../api/syntax'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import FieldDifferences from '../../components/FieldDifferences.svelte'
   import Waiting from '../../components/Waiting.svelte'
-  import { withoutLevels, withoutResultStages, type FieldName } from '../../language/logql'
+  import { linesOf, withoutLevels, type FieldName } from '../../language/logql'
   import { query as ask } from '../../api/query.svelte'
   import { go, route } from '../../state/route.svelte'
 
@@ -20,9 +21,13 @@
   const vs = $derived(route.get('vs') || 'errors')
   const part = $derived(/^(\d+)-(\d+)$/.exec(vs))
 
-  const sides = $derived.by((): { first: Selection; second: Selection; names: [string, string] } => {
+  async function sidesOf(
+    vs: string,
+    part: string[] | null,
+  ): Promise<{ first: Selection; second: Selection; names: [string, string] }> {
     const { range } = route
-    const base = withoutResultStages(query)
+    const syntax = await parseQuery(query, 'logql')
+    const base = linesOf(syntax)
     if (part) {
       const selected = { startMs: Number(part[1]), endMs: Number(part[2]) }
       return {
@@ -42,14 +47,17 @@
     }
     const others = ERRORS.replace('=~', '!~')
     // A query for errors alone has no other lines to compare with.
-    const all = withoutLevels(base)
+    const all = withoutLevels(syntax)
     return {
       first: { query: `${all} | ${ERRORS}`, range },
       second: { query: `${all} | ${others}`, range },
       names: ['errors', 'other lines'],
     }
+  }
+  const answer = ask(async (signal) => {
+    const { first, second, names } = await sidesOf(vs, part)
+    return { ...(await fetchFieldValues('logs', first, second, signal)), names }
   })
-  const answer = ask((signal) => fetchFieldValues('logs', sides.first, sides.second, signal))
 
   const keepField = (field: FieldValues, value: string, kept: boolean) =>
     keep({ name: field.name, origin: field.origin as FieldName['origin'], parser: field.parser }, value, kept)
@@ -70,7 +78,7 @@
   {#if answer.error}<ErrorBox error={answer.error} retry={() => answer.again()} />{/if}
   {#if answer.data}<FieldDifferences
       answer={answer.data}
-      names={sides.names}
+      names={answer.data.names}
       except={vs === 'errors' ? LEVEL_FIELDS : []}
       keep={keepField}
     />{/if}

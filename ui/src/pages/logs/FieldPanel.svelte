@@ -2,10 +2,13 @@
 <script lang="ts">
   import { logFields, searchLogValues, type LogField as Field, type ValueCount } from '../../api/logValues'
   import { fetchDetectedLabels, fetchFields, levelOf } from '../../api/loki'
+  import { ParsedQuery } from '../../api/parsedQuery'
+  import { parseQuery } from '../../api/syntax'
   import Icon from '../../components/Icon.svelte'
   import ValueCounts from '../../components/ValueCounts.svelte'
-  import { keptValues, selectorOf, withKeptValues, type FieldName } from '../../language/logql'
+  import { keptValues, withKeptValues, type FieldName } from '../../language/logql'
   import { query as ask } from '../../api/query.svelte'
+  import { firstSelector } from '../../language/syntax'
   import { route } from '../../state/route.svelte'
 
   interface Props {
@@ -25,10 +28,14 @@
   /** Numbers of values that open fields list, and whether those are all. */
   const counted = $state<Record<string, { listed: number; isAll: boolean }>>({})
 
-  const labels = ask((signal) => fetchDetectedLabels(selectorOf(query), route.range, signal))
+  const parsed = new ParsedQuery(() => query, 'logql')
+  const labels = ask(async (signal) => {
+    const { range } = route
+    return fetchDetectedLabels(firstSelector(await parseQuery(query, 'logql')), range, signal)
+  })
   const fields = ask((signal) => fetchFields(query, route.range, signal))
 
-  const isKept = (field: Field) => keptValues(query, field).length > 0
+  const isKept = (field: Field) => keptValues(parsed.last, field).length > 0
 
   const groups = $derived.by(() => {
     const all = logFields(labels.data ?? [], fields.data ?? [])
@@ -52,27 +59,21 @@
     search: { wanted: string; limit: number },
     signal: AbortSignal,
   ): Promise<ValueCount[]> {
-    const found = await searchLogValues(
-      withKeptValues(query, field, []),
-      field,
-      { ...search, range: route.range },
-      signal,
-    )
+    const { range } = route
+    const others = withKeptValues(await parseQuery(query, 'logql'), field, [])
+    const found = await searchLogValues(others, field, { ...search, range }, signal)
     const listed = found.filter(({ value }) => value).length
     if (!search.wanted) counted[field.origin + field.name] = { listed, isAll: found.length < search.limit }
     return found
   }
 
   function choose(field: Field, value: string, isWanted: boolean): void {
-    const kept = keptValues(query, field)
-    if (!isWanted || !kept.includes(value)) return keep(field, value, isWanted)
-    run(
-      withKeptValues(
-        query,
-        field,
-        kept.filter((one) => one !== value),
-      ),
-    )
+    parsed.use((syntax) => {
+      const kept = keptValues(syntax, field)
+      const others = kept.filter((one) => one !== value)
+      if (isWanted && kept.includes(value)) run(withKeptValues(syntax, field, others))
+      else keep(field, value, isWanted)
+    })
   }
 
   const isOpen = (field: Field) =>
@@ -113,7 +114,7 @@
           <ValueCounts
             name={field.name}
             load={(search, signal) => counts(field, search, signal)}
-            kept={keptValues(query, field)}
+            kept={keptValues(parsed.last, field)}
             colour={field.name === 'detected_level' ? (value) => `var(--bar-${levelOf(value)})` : undefined}
             keep={({ value }, isWanted) => choose(field, value, isWanted)}
           />

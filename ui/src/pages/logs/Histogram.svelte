@@ -1,6 +1,7 @@
 <!-- Number of lines over time by level. Errors lie at the bottom, so that their height can be read. -->
 <script lang="ts">
   import { fetchLogSeries, LEVELS, levelOf } from '../../api/loki'
+  import { parseQuery } from '../../api/syntax'
   import Chart from '../../components/Chart.svelte'
   import type { ChartSeries } from '../../components/chartOptions'
   import { countQuery } from '../../language/logql'
@@ -23,7 +24,8 @@
     // The server may align the windows, so the first and the last can include lines outside the range.
     const stepMs = Math.max(1, Math.round((endMs - startMs) / Math.max(1, Math.round((endMs - startMs) / nice))))
     const ends = { startMs: startMs + stepMs, endMs }
-    const { frame } = await fetchLogSeries(countQuery(query, stepMs, ['detected_level']), ends, stepMs, { signal })
+    const counted = countQuery(await parseQuery(query, 'logql'), stepMs, ['detected_level'])
+    const { frame } = await fetchLogSeries(counted, ends, stepMs, { signal })
     return { frame, stepMs }
   })
 

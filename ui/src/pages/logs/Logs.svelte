@@ -9,8 +9,10 @@
   import { asApiError } from '../../api/client'
   import { findLine } from '../../api/lineId'
   import { fetchLineCount, fetchLines, formatLogQuery, type Line } from '../../api/loki'
+  import { ParsedQuery } from '../../api/parsedQuery'
   import { query as ask } from '../../api/query.svelte'
   import { keepRefreshing } from '../../api/refresh'
+  import { parseQuery } from '../../api/syntax'
   import { searchWords } from '../../api/wordSearch.svelte'
   import { exceptionOfLine } from '../../api/exceptions'
   import PageBuilder from '../../components/builder/PageBuilder.svelte'
@@ -21,8 +23,6 @@
     ALL_STREAMS,
     countQuery,
     exceptionProbe,
-    isMetricQuery,
-    isTableQuery,
     isWords,
     sortedBy,
     withLineFilter,
@@ -31,6 +31,7 @@
     wordsToQuery,
     type FieldName,
   } from '../../language/logql'
+  import { isMetricQuery, isSorted, isTableQuery } from '../../language/resultKind'
   import { addShortcuts } from '../../state/keys.svelte'
   import { copyText, notice } from '../../state/notice.svelte'
   import { loadPart } from '../../state/parts'
@@ -41,7 +42,7 @@
   import FieldPanel from './FieldPanel.svelte'
   import Histogram from './Histogram.svelte'
   import { nextMatch, searchedTexts } from './line'
-  import { isSorted, LineLoader } from './lines.svelte'
+  import { LineLoader } from './lines.svelte'
   import { closeContext, LinkedContext } from './linkedContext.svelte'
   import { followLinkedLine } from './linkedLine.svelte'
   import LogList from './LogList.svelte'
@@ -65,6 +66,7 @@
     const asked = route.get('q').trim()
     return asked === '' ? ALL_STREAMS : isWords(asked) ? wordsToQuery(asked) : asked
   })
+  const parsed = new ParsedQuery(() => query, 'logql')
   const isTable = $derived(isTableQuery(query))
   const isMetric = $derived(isTable || isMetricQuery(query))
   const wrap = $derived(route.get('wrap') === '1' || innerWidth < 720)
@@ -87,13 +89,14 @@
   const columns = $derived((route.get('cols') || (hasSeveralServices ? 'service_name' : '')).split(',').filter(Boolean))
   const openId = $derived(route.get('open'))
   const opened = $derived(openId ? findLine(lines, openId) : undefined)
-  const searched = $derived([...searchedTexts(query), ...(found ? [found] : [])])
+  const searched = $derived([...searchedTexts(parsed.last), ...(found ? [found] : [])])
   const page = $derived(loader.first.data)
   const needsCount = $derived(loader.isCurrent && loader.isCut && !isSorted(query))
   const count = ask((signal) => {
     if (!needsCount) return undefined
     const { range } = route
-    return fetchLineCount(countQuery(query, Math.round(range.endMs) - Math.round(range.startMs), []), range, signal)
+    const lengthMs = Math.round(range.endMs) - Math.round(range.startMs)
+    return parseQuery(query, 'logql').then((syntax) => fetchLineCount(countQuery(syntax, lengthMs, []), range, signal))
   })
   /** Number of lines in the range; undefined while it is unknown. */
   const total = $derived.by(() => {
@@ -144,7 +147,8 @@
     go({ q: asked, open: null, context: null, partial: null })
   }
 
-  const keep = (field: FieldName, value: string, kept: boolean) => run(withValue(query, field, value, kept))
+  const keep = (field: FieldName, value: string, kept: boolean) =>
+    parsed.use((syntax) => run(withValue(syntax, field, value, kept)))
   const toggleColumn = (name: string) =>
     go(
       // A lone comma keeps the default column from coming back.
@@ -257,7 +261,7 @@
     marked={context?.marked}
     {selected}
     {pick}
-    sort={(column) => run(sortedBy(query, column))}
+    sort={(column) => parsed.use((syntax) => run(sortedBy(syntax, column)))}
     onend={() => void loader.more()}
     onscrolled={(atTop) => !atTop && tail?.pause()}
   />
@@ -354,7 +358,8 @@
           {#await loadPart(() => import('./Patterns.svelte')) then part}
             {#if part}<part.default
                 {query}
-                keep={(pattern, kept) => run(withLineFilter(query, kept ? '|>' : '!>', pattern))}
+                keep={(pattern, kept) =>
+                  parsed.use((syntax) => run(withLineFilter(syntax, kept ? '|>' : '!>', pattern)))}
               />{/if}
           {/await}
         {:else if view === 'differs'}

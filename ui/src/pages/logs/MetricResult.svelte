@@ -1,6 +1,7 @@
 <!-- Answer of a metric query over log lines. -->
 <script lang="ts">
   import { fetchGridFrame } from '../../api/gridSeries'
+  import { ParsedQuery } from '../../api/parsedQuery'
   import { seriesNames } from '../../api/series'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import SeriesView from '../../components/SeriesView.svelte'
@@ -19,7 +20,8 @@
 
   const grid = $derived(gridOf(route.range, niceStep(route.range, POINTS), route.zone))
   const answer = ask((signal) => fetchGridFrame('logql', query, grid, { signal, urgent: true }))
-  const { title, unit } = $derived(describeQuery(query, 'logql'))
+  const parsed = new ParsedQuery(() => query, 'logql')
+  const { title, unit } = $derived(describeQuery(parsed.last))
   const series = $derived.by(() => {
     const all = answer.data?.series ?? []
     const names = seriesNames(all.map((one) => one.labels))

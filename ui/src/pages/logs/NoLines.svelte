@@ -1,24 +1,29 @@
 <!-- Says what would help when a query finds nothing. -->
 <script lang="ts">
   import { fetchLogValues } from '../../api/loki'
+  import { ParsedQuery } from '../../api/parsedQuery'
+  import { parseQuery } from '../../api/syntax'
   import NewestData from '../../components/NewestData.svelte'
-  import { countQuery, parseLogQuery, selectorOf } from '../../language/logql'
+  import { countQuery, stageName, stagesOf } from '../../language/logql'
   import { query as ask } from '../../api/query.svelte'
   import NoData from '../../components/NoData.svelte'
+  import { edited, firstSelector, removal } from '../../language/syntax'
   import { route } from '../../state/route.svelte'
   import { fullCount } from '../../state/units'
 
   let { query, run }: { query: string; run: (query: string) => void } = $props()
 
+  const parsed = new ParsedQuery(() => query, 'logql')
   /** Lines without each of the stages, so that one sees which stage drops them. */
   const without = ask(async (signal) => {
-    const stages =
-      parseLogQuery(query)?.stages.filter((stage) => /^([|!][=~>]|!=|\|\s*\w+\s*[=!<>])/.test(stage.text)) ?? []
     const { startMs, endMs } = route.range
+    const syntax = await parseQuery(query, 'logql')
+    const stages = stagesOf(syntax).filter((stage) => stageName(stage) === '')
     const found = await Promise.all(
       stages.slice(0, 4).map(async (stage) => {
-        const text = (query.slice(0, stage.from).trimEnd() + ' ' + query.slice(stage.to).trimStart()).trim()
-        const values = await fetchLogValues(countQuery(text, endMs - startMs, []), endMs, { signal })
+        const text = edited(syntax, [removal(syntax, stage)])
+        const counted = countQuery(await parseQuery(text, 'logql'), endMs - startMs, [])
+        const values = await fetchLogValues(counted, endMs, { signal })
         return { stage: stage.text, text, count: values[0]?.value ?? 0 }
       }),
     )
@@ -36,7 +41,7 @@
       <button class="button small" onclick={() => run(text)}>Remove this filter</button>
     </p>
   {/each}
-  <NewestData kind="logs" selector={selectorOf(query)} />
+  {#if parsed.last.text === query}<NewestData kind="logs" selector={firstSelector(parsed.last)} />{/if}
 </div>
 
 <style>

@@ -3,9 +3,10 @@
   import { deployments } from '../../api/deployments.svelte'
   import { fetchLines, fetchPatterns, levelOf, type Level, type Line } from '../../api/loki'
   import { fetchFirstLine, isNew, versionOf } from '../../api/messages'
+  import { parseQuery } from '../../api/syntax'
   import Spark from '../../components/Spark.svelte'
   import Waiting from '../../components/Waiting.svelte'
-  import { selectorOf } from '../../language/logql'
+  import { firstSelector } from '../../language/syntax'
   import { templateOf } from '../../language/template'
   import { query as ask } from '../../api/query.svelte'
   import { route } from '../../state/route.svelte'
@@ -48,12 +49,7 @@
   }
 
   async function fromServer(signal: AbortSignal): Promise<Found> {
-    const { patterns, warnings } = await fetchPatterns(
-      selectorOf(query),
-      route.range,
-      niceStep(route.range, BARS),
-      signal,
-    )
+    const { patterns, warnings } = await fetchPatterns(query, route.range, niceStep(route.range, BARS), signal)
     const list = patterns.map(({ pattern, level, samples }) => ({
       pattern,
       level: levelOf(level),
@@ -82,8 +78,10 @@
   }
 
   const groups = ask(async (signal) => {
-    const isPlain = selectorOf(query).trim() === query.trim()
-    const { list, notes } = await (server.has('patterns') && isPlain ? fromServer(signal) : fromLines(signal))
+    // A request follows only the state that it reads before it waits.
+    void route.range
+    const isPlain = server.has('patterns') && (await parseQuery(query, 'logql')).children.length === 1
+    const { list, notes } = await (isPlain ? fromServer(signal) : fromLines(signal))
     return { notes, list: list.sort((a, b) => b.count - a.count).slice(0, SHOWN_MAX) }
   })
 
@@ -98,7 +96,7 @@
     const candidates = (groups.data?.list ?? []).filter((group) => group.times.findIndex(Boolean) >= FIRST_BAR)
     const found = candidates.slice(0, CHECKED_MAX).map(async ({ pattern, count }): Promise<[string, Line][]> => {
       const around = { startMs: range.startMs - lengthMs, endMs: range.endMs }
-      const first = await fetchFirstLine(selectorOf(query), pattern, around, signal)
+      const first = await fetchFirstLine(firstSelector(await parseQuery(query, 'logql')), pattern, around, signal)
       return first && isNew(first.ms, count, range) ? [[pattern, first]] : []
     })
     return new Map((await Promise.all(found)).flat())

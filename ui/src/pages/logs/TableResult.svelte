@@ -1,11 +1,12 @@
 <!-- Answer of a query with `| stats`. -->
 <script lang="ts">
   import { fetchLogTable, isCut, type LogTable } from '../../api/logTable'
+  import { ParsedQuery } from '../../api/parsedQuery'
   import { query as ask } from '../../api/query.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import SaveMenu from '../../components/SaveMenu.svelte'
   import Waiting from '../../components/Waiting.svelte'
-  import { linesOfRow, tableOrder, tableSortedBy } from '../../language/logqlTable'
+  import { linesOfRow, orderOf, sortedBy } from '../../language/logql'
   import { route } from '../../state/route.svelte'
   import ResultHeading from './ResultHeading.svelte'
 
@@ -13,7 +14,12 @@
 
   const answer = ask((signal) => fetchLogTable(query, route.range, signal))
   const table = $derived(answer.error ? undefined : answer.data)
-  const order = $derived(tableOrder(query) ?? { column: table?.statistics[0], descending: true })
+  const parsed = new ParsedQuery(() => query, 'logql')
+  const order = $derived(orderOf(parsed.last) ?? { column: table?.statistics[0], descending: true })
+
+  const sort = (column: string, descending: boolean) =>
+    parsed.use((syntax) => run(sortedBy(syntax, column, descending)))
+  const showLines = (by: string[], values: string[]) => parsed.use((syntax) => run(linesOfRow(syntax, by, values)))
 
   const fileColumns = ({ by, statistics, rows }: LogTable) => [
     ...by.map((title, at) => ({ title, cells: rows.map((row) => row.labels[at] ?? '') })),
@@ -38,7 +44,7 @@
             {@const isNumber = at >= table.by.length}
             {@const isSorted = order.column === column}
             <th class:number={isNumber}>
-              <button onclick={() => run(tableSortedBy(query, column, isSorted ? !order.descending : isNumber))}>
+              <button onclick={() => sort(column, isSorted ? !order.descending : isNumber)}>
                 {column}{isSorted ? (order.descending ? ' ↓' : ' ↑') : ''}
               </button>
             </th>
@@ -52,7 +58,7 @@
             {#each row.labels as value, column (column)}<td class="mono">{value}</td>{/each}
             {#each row.values as value, column (column)}<td class="number">{numberText(value)}</td>{/each}
             <td class="number">
-              <button class="dim" onclick={() => run(linesOfRow(query, table.by, row.labels))}>lines</button>
+              <button class="dim" onclick={() => showLines(table.by, row.labels)}>lines</button>
             </td>
           </tr>
         {/each}

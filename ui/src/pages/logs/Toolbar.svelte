@@ -2,12 +2,14 @@
 <script lang="ts">
   import { asApiError } from '../../api/client'
   import type { Line } from '../../api/loki'
+  import { ParsedQuery } from '../../api/parsedQuery'
   import ActionMenu from '../../components/ActionMenu.svelte'
   import AddToDashboard from '../../components/AddToDashboard.svelte'
   import AlertWhen from '../../components/AlertWhen.svelte'
   import Icon from '../../components/Icon.svelte'
   import PinButton from '../../components/PinButton.svelte'
-  import { selectorOf } from '../../language/logql'
+  import { isSorted } from '../../language/resultKind'
+  import { firstSelector } from '../../language/syntax'
   import { addShortcuts } from '../../state/keys.svelte'
   import { incomplete } from '../../state/incomplete.svelte'
   import { download, notice } from '../../state/notice.svelte'
@@ -15,7 +17,7 @@
   import { go, route } from '../../state/route.svelte'
   import { countText, fullCount } from '../../state/units'
   import type { Format } from './download'
-  import { allLines, isSorted } from './lines.svelte'
+  import { allLines } from './lines.svelte'
   import type { Tail } from './tail.svelte'
 
   interface Props {
@@ -52,6 +54,7 @@
     resume,
   }: Props = $props()
 
+  const parsed = new ParsedQuery(() => query, 'logql')
   const FORMATS: Record<Format, string> = { txt: 'text', json: 'JSON lines', csv: 'CSV' }
   const DOWNLOAD_MAX = 500_000
 
@@ -96,7 +99,10 @@
     {
       title: 'Fetch debug data',
       hint: 'Debug logs and unsampled spans of the last ten minutes, from the disks of agents',
-      run: async () => (await loadPart(() => import('../../api/fetchDetail')))?.fetchDetail(selectorOf(query)),
+      run: () =>
+        parsed.use(async (syntax) =>
+          (await loadPart(() => import('../../api/fetchDetail')))?.fetchDetail(firstSelector(syntax)),
+        ),
     },
     ...Object.entries(FORMATS).map(([format, name]) => ({
       title: `Download as ${name}`,

@@ -3,9 +3,10 @@
 import { asApiError, type ApiError } from '../../api/client'
 import { findLine, millisecondOf, withIds } from '../../api/lineId'
 import { fetchLines, type Line } from '../../api/loki'
+import { isSorted } from '../../language/resultKind'
 import { quoted } from '../../language/tokens'
 import type { TimeRange } from '../../state/time'
-import { isSorted, LINES_MAX } from './lines.svelte'
+import { LINES_MAX } from './lines.svelte'
 
 const PAGE = 100
 /** The server's default limit on the lines of a query. */

@@ -1,12 +1,11 @@
 import { expect, test } from 'vitest'
-import { filterValue, textFields, traceOf } from '../../api/lineFields'
+import { textFields, traceOf } from '../../api/lineFields'
 import type { Line } from '../../api/loki'
-import { withValue } from '../../language/logql'
 import { templateOf } from '../../language/template'
 import { csvCell } from '../../state/files'
 import { msOfNs } from '../../state/time'
 import { fileOf } from './download'
-import { prettyText, searchedTexts, segments, wrappedRows } from './line'
+import { prettyText, segments, wrappedRows } from './line'
 
 const line = (text: string, metadata: Record<string, string> = {}): Line => ({
   id: '1',
@@ -32,15 +31,6 @@ test('fields have the names that the parsers give them', () => {
   ])
 })
 
-test('filters have the source text of values', () => {
-  const fields = textFields(line('{"id":1823456789012345675,"id":2,"5xx":10.50,"a-b":{"c":["\\u00e4", 1.0]}}'))
-  expect(fields.map((field) => withValue('{a="b"}', field, filterValue(field, field.value), true))).toEqual([
-    '{a="b"} | json | id="1823456789012345675"',
-    '{a="b"} | json | _5xx="10.50"',
-    '{a="b"} | json a_b_c=`["a-b"]["c"]` | a_b_c=`["ä", 1.0]`',
-  ])
-})
-
 test('the trace of a line', () => {
   const id = 'a'.repeat(32)
   expect(traceOf(line('x', { trace_id: id, span_id: 'b' }))).toEqual({ traceId: id, spanId: 'b' })
@@ -49,7 +39,6 @@ test('the trace of a line', () => {
 })
 
 test('searched texts are marked in any case', () => {
-  expect(searchedTexts('{a="b"} |= "Time" |~ "(?i)out" != "x" |~ "a|b"')).toEqual(['Time', 'out'])
   expect(segments('a TIMEout b', ['time', 'b'])).toEqual([
     { text: 'a ', marked: false },
     { text: 'TIME', marked: true },

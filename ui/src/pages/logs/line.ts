@@ -2,22 +2,22 @@
 
 import { indentedJson, isJson } from '../../api/jsonText'
 import type { Line } from '../../api/loki'
-import { parseLogQuery, SEARCHED_LABEL } from '../../language/logql'
-import { tokenize, unquoted } from '../../language/tokens'
+import { SEARCHED_LABEL, stagesOf } from '../../language/logql'
+import { findAll, type Syntax } from '../../language/syntax'
 
 /** Texts for which a query filters, to mark them in the lines. */
-export function searchedTexts(query: string): string[] {
-  return (parseLogQuery(query)?.stages ?? []).flatMap(({ text }) => {
-    if (text.startsWith(`| ${SEARCHED_LABEL}=~`)) {
-      const word = /^\(\?is\)\.\*(.+)\.\*$/.exec(unquoted(tokenize(text).at(-1)?.text ?? '""'))?.[1]
+export function searchedTexts(syntax: Syntax): string[] {
+  return stagesOf(syntax).flatMap((stage) => {
+    const [operator, strings] = [stage.children[0]?.text, findAll(stage, 'string')]
+    if (stage.text.startsWith(`| ${SEARCHED_LABEL}=~`)) {
+      const word = /^\(\?is\)\.\*(.+)\.\*$/.exec(strings[0]?.value ?? '')?.[1]
       return word ? [word.replace(/\\(.)/g, '$1')] : []
     }
-    if (!/^\|[=~]/.test(text)) return []
-    return tokenize(text)
-      .filter((token) => token.type === 'string')
-      .map((token) => unquoted(token.text).replace(/^\(\?i\)/, ''))
-      .map((value) => (text.startsWith('|~') ? value.replace(/\\(.)/g, '$1') : value))
-      .filter((value) => value.length > 1 && !(text.startsWith('|~') && /[|*+?[\]]/.test(value)))
+    if (operator !== '|=' && operator !== '|~') return []
+    return strings
+      .map(({ value }) => value.replace(/^\(\?i\)/, ''))
+      .map((value) => (operator === '|~' ? value.replace(/\\(.)/g, '$1') : value))
+      .filter((value) => value.length > 1 && !(operator === '|~' && /[|*+?[\]]/.test(value)))
   })
 }
 

@@ -5,6 +5,7 @@ import { asApiError, type ApiError } from '../../api/client'
 import { withIds } from '../../api/lineId'
 import { fetchLines, type Line, type LinePage } from '../../api/loki'
 import { query, type Query } from '../../api/query.svelte'
+import { isSorted } from '../../language/resultKind'
 import type { TimeRange } from '../../state/time'
 import { fullCount } from '../../state/units'
 
@@ -22,8 +23,6 @@ export interface LineQuestion {
   /** Answer as far as the limits allow. */
   partial: boolean
 }
-
-export const isSorted = (text: string) => /\|\s*(sort\s+by|distinct)\b/.test(text)
 
 export class LineLoader {
   lines = $state.raw<Line[]>([])

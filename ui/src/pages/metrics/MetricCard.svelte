@@ -4,7 +4,7 @@
   import { seriesNames } from '../../api/series'
   import Chart from '../../components/Chart.svelte'
   import { isDashed, seriesColour } from '../../components/chartOptions'
-  import { queryFor, unitOf, type MetricKind } from '../../language/promql'
+  import { queryFor, unitOfMetric, type MetricKind } from '../../language/promql'
   import { query as ask } from '../../api/query.svelte'
   import { gridOf } from '../../state/grid'
   import { hrefHere, route } from '../../state/route.svelte'
@@ -27,7 +27,7 @@
     if (!isSeen) return undefined
     return fetchGridFrame('promql', query, gridOf(route.range, niceStep(route.range, POINTS), route.zone), { signal })
   })
-  const unit = $derived(answer.data?.hasHistograms ? undefined : unitOf(query))
+  const unit = $derived(answer.data?.hasHistograms ? undefined : unitOfMetric(name, kind === 'counter'))
   const kindText = $derived(answer.data?.hasHistograms ? 'count of a histogram' : kind === 'unknown' ? '' : kind)
   const count = $derived(answer.data?.series.length ?? 0)
   const names = $derived(seriesNames(answer.data?.series.map((one) => one.labels) ?? []))

@@ -1,6 +1,7 @@
 <!-- Metrics: find one, run several queries, compare with an earlier time. -->
 <script lang="ts">
   import { untrack } from 'svelte'
+  import { ParsedQuery } from '../../api/parsedQuery'
   import {
     expandRateInterval,
     fetchMetadata,
@@ -13,6 +14,7 @@
   import { asApiError } from '../../api/client'
   import { fetchTraceMarks } from '../../api/exemplars'
   import { seriesNames, type Labels } from '../../api/series'
+  import { parseLeniently } from '../../api/syntax'
   import AddToDashboard from '../../components/AddToDashboard.svelte'
   import AlertWhen from '../../components/AlertWhen.svelte'
   import PageBuilder from '../../components/builder/PageBuilder.svelte'
@@ -28,7 +30,7 @@
   import Waiting from '../../components/Waiting.svelte'
   import {
     byInterest,
-    firstSelector,
+    firstMetric,
     metricKind,
     queryFor,
     unitOf,
@@ -41,7 +43,8 @@
   } from '../../language/promql'
   import { promqlSteps } from '../../language/explainPromql'
   import { describeQuery } from '../../language/builder/describe'
-  import { quoted, tokenize } from '../../language/tokens'
+  import { firstSelector } from '../../language/syntax'
+  import { quoted } from '../../language/tokens'
   import { fetchGridFrame } from '../../api/gridSeries'
   import { earlierGrid, gridOf } from '../../state/grid'
   import { addShortcuts } from '../../state/keys.svelte'
@@ -78,9 +81,9 @@
     byInterest(await fetchMetricLabelValues('__name__', route.range, undefined, signal)),
   )
   const metadata = ask((signal) => fetchMetadata(signal))
-  const current = $derived(
-    tokenize(queries[0] ?? '').find((token) => token.type === 'word' && names.data?.includes(token.text))?.text ?? '',
-  )
+  const parsed = new ParsedQuery(() => queries[0] ?? '', 'promql')
+  const metric = $derived(firstMetric(parsed.last))
+  const current = $derived(names.data?.includes(metric) ? metric : '')
 
   const answer = ask((signal) => (queries.length > 0 ? load(signal) : undefined))
 
@@ -122,11 +125,12 @@
     })
     return { times: frames[0]?.now.times ?? [], series }
   })
-  const units = $derived(queries.map((query) => describeQuery(query, 'promql').unit))
+  const trees = ask(() => Promise.all(queries.map((query) => parseLeniently(query, 'promql'))))
+  const units = $derived(trees.data?.map((syntax) => describeQuery(syntax).unit) ?? [])
   /** Queries with different units share a plain axis. */
   const unit = $derived(new Set(units).size === 1 && !hasHistograms ? units[0] : undefined)
   const format = $derived(unitFormat(unit))
-  const marks = $derived(unitOf(queries[0] ?? '') === 's' ? (exemplars.data ?? []) : [])
+  const marks = $derived(unitOf(parsed.last) === 's' ? (exemplars.data ?? []) : [])
 
   $effect(() => {
     const asked = queries
@@ -173,7 +177,8 @@
 
   function keep(labels: Labels): void {
     const matchers = Object.entries(labels).filter(([name]) => name !== '__name__')
-    setFirst(withMatcher(queries[0] ?? '', matchers.map(([name, value]) => `${name}=${quoted(value)}`).join(', ')))
+    const added = matchers.map(([name, value]) => `${name}=${quoted(value)}`).join(', ')
+    parsed.use((syntax) => setFirst(withMatcher(syntax, added)))
   }
 
   $effect(() =>
@@ -237,7 +242,7 @@
     bind:wanted
     {current}
     {choose}
-    group={(label) => setFirst(withGrouping(queries[0] ?? '', label))}
+    group={(label) => parsed.use((syntax) => setFirst(withGrouping(syntax, label)))}
   />
   <section>
     {#if queries.length > 0}
@@ -315,7 +320,7 @@
               <p>A rate appears with the second sample of a series.</p>
             {/if}
             <NoData kind="metrics" />
-            <NewestData kind="metrics" selector={firstSelector(queries[0] ?? '')} />
+            <NewestData kind="metrics" selector={firstSelector(parsed.last)} />
           </div>
         {/if}
       </div>

@@ -1,29 +1,33 @@
 <!-- Compares spans: those in the chosen box and the others, or errors and the others. -->
 <script lang="ts">
   import { fetchFieldValues, type FieldValues, type Selection } from '../../api/fieldValues'
+  import { parseQuery } from '../../api/syntax'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import FieldDifferences from '../../components/FieldDifferences.svelte'
   import type { Box } from '../../components/Heatmap.svelte'
   import Waiting from '../../components/Waiting.svelte'
-  import { traceValue, withCondition, withoutStatus } from '../../language/traceql'
+  import { spansetOf, traceValue, withConditions, withoutStatus } from '../../language/traceql'
   import { query as ask } from '../../api/query.svelte'
   import { route } from '../../state/route.svelte'
 
   interface Props {
-    spanset: string
+    query: string
     box: Box | undefined
     keep: (condition: string) => void
   }
-  let { spanset, box, keep }: Props = $props()
+  let { query, box, keep }: Props = $props()
 
-  const sides = $derived.by((): { first: Selection; second: Selection; names: [string, string] } => {
+  async function sidesOf(
+    box: Box | undefined,
+  ): Promise<{ first: Selection; second: Selection; names: [string, string] }> {
     const { range } = route
+    const spanset = await parseQuery(spansetOf(await parseQuery(query, 'traceql')), 'traceql')
     if (!box) {
       // A query for errors alone has no other spans to compare with.
-      const all = withoutStatus(spanset)
+      const all = await parseQuery(withoutStatus(spanset), 'traceql')
       return {
-        first: { query: withCondition(all, 'status = error'), range },
-        second: { query: withCondition(all, 'status != error'), range },
+        first: { query: withConditions(all, ['status = error']), range },
+        second: { query: withConditions(all, ['status != error']), range },
         names: ['errors', 'other spans'],
       }
     }
@@ -34,12 +38,15 @@
       ...(Number.isFinite(box.high) ? [`duration > ${box.high}s`] : []),
     ]
     return {
-      first: { query: conditions.reduce(withCondition, spanset), range: box },
-      second: { query: outside.length > 0 ? withCondition(spanset, `(${outside.join(' || ')})`) : spanset, range },
+      first: { query: withConditions(spanset, conditions), range: box },
+      second: { query: withConditions(spanset, outside.length > 0 ? [`(${outside.join(' || ')})`] : []), range },
       names: ['selected spans', 'other spans'],
     }
+  }
+  const answer = ask(async (signal) => {
+    const { first, second, names } = await sidesOf(box)
+    return { ...(await fetchFieldValues('traces', first, second, signal)), names }
   })
-  const answer = ask((signal) => fetchFieldValues('traces', sides.first, sides.second, signal))
 
   function keepField(field: FieldValues, value: string, kept: boolean): void {
     const name = field.origin === 'intrinsic' ? field.name : `${field.origin}.${field.name}`
@@ -56,7 +63,7 @@
 {#if answer.error}<ErrorBox error={answer.error} retry={() => answer.again()} />{/if}
 {#if answer.data}<FieldDifferences
     answer={answer.data}
-    names={sides.names}
+    names={answer.data.names}
     except={box ? [] : ['status']}
     keep={keepField}
   />{/if}

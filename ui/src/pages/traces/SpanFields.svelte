@@ -1,6 +1,8 @@
 <!-- Attributes of the found spans with counts of their values. -->
 <script lang="ts">
+  import { ParsedQuery } from '../../api/parsedQuery'
   import { searchSpanValues } from '../../api/spanValues'
+  import { parseQuery } from '../../api/syntax'
   import { fetchTags } from '../../api/tempoTags'
   import ValueCounts from '../../components/ValueCounts.svelte'
   import { plainValue } from '../../language/builder/text'
@@ -9,16 +11,17 @@
   import { route } from '../../state/route.svelte'
 
   interface Props {
-    spanset: string
-    keep: (condition: string) => void
+    query: string
+    keep: (name: string, literal: string, isWanted: boolean) => void
   }
-  let { spanset, keep }: Props = $props()
+  let { query, keep }: Props = $props()
 
   const FIRST = ['resource.service.name', 'name', 'status', 'kind']
 
   let wanted = $state('')
   let toggled = $state.raw<Record<string, boolean>>({})
 
+  const parsed = new ParsedQuery(() => query, 'traceql')
   const tags = ask((signal) => fetchTags(route.range, signal))
   const groups = $derived.by(() => {
     const matching = (names: string[]) => names.filter((name) => name.toLowerCase().includes(wanted.toLowerCase()))
@@ -34,6 +37,12 @@
     ].filter((group) => group.names.length > 0)
   })
   const isOpen = (name: string) => toggled[name] ?? FIRST.slice(0, 3).includes(name)
+
+  async function counts(name: string, wanted: string, signal: AbortSignal) {
+    const { range } = route
+    const { others } = keptSpanValues(await parseQuery(query, 'traceql'), name)
+    return searchSpanValues(others, name, { wanted, range }, signal)
+  }
 </script>
 
 <aside aria-label="Fields">
@@ -52,16 +61,15 @@
             : name.replace(/^(resource|span|event|link|instrumentation)\./, '')}
         </button>
         {#if isOpen(name)}
-          {@const { kept, others } = keptSpanValues(spanset, name)}
+          {@const { kept } = keptSpanValues(parsed.last, name)}
           <ValueCounts
             {name}
-            load={({ wanted }: { wanted: string }, signal: AbortSignal) =>
-              searchSpanValues(others, name, { wanted, range: route.range }, signal)}
+            load={({ wanted }: { wanted: string }, signal: AbortSignal) => counts(name, wanted, signal)}
             kept={kept.map((literal) => plainValue(literal, 'traceql'))}
             colour={name === 'status'
               ? (value) => (value === 'error' ? 'var(--bar-error)' : 'var(--bar-info)')
               : undefined}
-            keep={({ literal }, isWanted) => keep(`${name} ${isWanted ? '=' : '!='} ${literal}`)}
+            keep={({ literal }, isWanted) => keep(name, literal, isWanted)}
           />
         {/if}
       {/each}

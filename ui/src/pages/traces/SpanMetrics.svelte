@@ -1,6 +1,7 @@
 <!-- Answer of a TraceQL metrics query. -->
 <script lang="ts">
-  import { fetchGridFrame } from '../../api/gridSeries'
+  import { fetchGridFrame, spanGridNote } from '../../api/gridSeries'
+  import { ParsedQuery } from '../../api/parsedQuery'
   import { query as ask } from '../../api/query.svelte'
   import { seriesNames } from '../../api/series'
   import AddToDashboard from '../../components/AddToDashboard.svelte'
@@ -19,8 +20,10 @@
   const POINTS = 240
 
   const grid = $derived(gridOf(route.range, niceStep(route.range, POINTS), route.zone))
+  const note = $derived(spanGridNote(grid))
   const answer = ask((signal) => fetchGridFrame('traceql', query, grid, { signal, urgent: true }))
-  const { title, unit } = $derived(describeQuery(query, 'traceql'))
+  const parsed = new ParsedQuery(() => query, 'traceql')
+  const { title, unit } = $derived(describeQuery(parsed.last))
   const series = $derived.by(() => {
     const all = answer.data?.series ?? []
     const names = seriesNames(all.map((one) => one.labels))
@@ -34,6 +37,7 @@
     <AddToDashboard queries={[query]} language="traceql" />
     <AlertWhen {query} language="traceql" />
   </div>
+  {#if note}<p class="dim">{note}</p>{/if}
   <Waiting query={answer} />
   {#if answer.error}<ErrorBox error={answer.error} retry={() => answer.again()} />
   {:else if answer.data && series.length > 0}

@@ -2,7 +2,9 @@
 <script lang="ts">
   import { untrack } from 'svelte'
   import { fetchDetail } from '../../api/fetchDetail'
+  import { ParsedQuery } from '../../api/parsedQuery'
   import { session } from '../../api/session.svelte'
+  import { parseQuery } from '../../api/syntax'
   import { fetchSearchCost, fetchSpanSeries, searchTraces, type FoundTrace } from '../../api/tempo'
   import { searchWords } from '../../api/wordSearch.svelte'
   import AddToDashboard from '../../components/AddToDashboard.svelte'
@@ -18,14 +20,15 @@
   import NoData from '../../components/NoData.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import { traceqlSteps } from '../../language/explainTraceql'
-  import { withListedCondition } from '../../language/builder/traceql'
+  import { withSpanValue } from '../../language/builder/traceql'
   import { isWords } from '../../language/logql'
+  import { isSpanMetric } from '../../language/resultKind'
   import {
-    isSpanMetric,
     serviceSelector,
     spanExceptionProbe,
     spansetOf,
     withCondition,
+    withConditions,
     wordsToSpanExceptionQuery,
     wordsToTraceQuery,
   } from '../../language/traceql'
@@ -54,7 +57,7 @@
     const asked = route.get('q').trim()
     return asked === '' ? '{ }' : isWords(asked) ? wordsToTraceQuery(asked) : asked
   })
-  const spanset = $derived(spansetOf(query))
+  const parsed = new ParsedQuery(() => query, 'traceql')
   const isMetric = $derived(isSpanMetric(query))
   const limit = $derived(Number(route.get('limit')) || PAGE)
   const box = $derived.by((): Box | undefined => {
@@ -68,8 +71,10 @@
   const durations = ask((signal) => (route.get('id') || isMetric ? undefined : loadDurations(signal)))
 
   async function loadDurations(signal: AbortSignal): Promise<HeatmapData> {
-    const stepS = niceStep(route.range, COLUMNS)
-    const frame = await fetchSpanSeries(`${spanset} | histogram_over_time(duration)`, route.range, stepS, { signal })
+    const { range } = route
+    const stepS = niceStep(range, COLUMNS)
+    const spanset = spansetOf(await parseQuery(query, 'traceql'))
+    const frame = await fetchSpanSeries(`${spanset} | histogram_over_time(duration)`, range, stepS, { signal })
     const rows = withEmptyRows(
       frame.series.map((one) => ({
         bound: Number(one.labels.__bucket),
@@ -129,8 +134,8 @@
       box.low > 0 ? `duration > ${box.low}s` : '',
       Number.isFinite(box.high) ? `duration <= ${box.high}s` : '',
     ]
-    const narrowed = conditions.filter(Boolean).reduce(withCondition, query)
-    go({ q: narrowed, from: Math.round(box.startMs), to: Math.round(box.endMs), box: null })
+    const range = { from: Math.round(box.startMs), to: Math.round(box.endMs) }
+    parsed.use((syntax) => go({ q: withConditions(syntax, conditions.filter(Boolean)), ...range, box: null }))
   }
 
   $effect(() => {
@@ -180,7 +185,7 @@
         change={(next) => run(next)}
       />
     </form>
-    <SpanFields {spanset} keep={(condition) => run(withListedCondition(query, condition))} />
+    <SpanFields {query} keep={(...value) => parsed.use((syntax) => run(withSpanValue(syntax, ...value)))} />
     {#if isMetric}<SpanMetrics {query} />{/if}
     <section hidden={isMetric}>
       <figure>
@@ -228,7 +233,7 @@
         </button>
         <button
           class="button small quiet"
-          onclick={() => fetchDetail(serviceSelector(query))}
+          onclick={() => parsed.use((syntax) => fetchDetail(serviceSelector(syntax)))}
           title="Unsampled spans and debug logs of the last ten minutes, from the disks of agents"
         >
           Fetch debug data
@@ -239,7 +244,7 @@
       {#if traces.error}<ErrorBox error={traces.error} retry={() => traces.again()} />{/if}
       <div class="body" class:waiting={traces.isAwaited}>
         {#if route.get('view') === 'differs'}
-          <Differs {spanset} {box} keep={(condition) => run(withCondition(query, condition))} />
+          <Differs {query} {box} keep={(condition) => parsed.use((syntax) => run(withCondition(syntax, condition)))} />
         {:else if sorted.length > 0}
           <table class="data">
             <thead>
@@ -284,7 +289,9 @@
             <NoData kind="traces" />
             <p>Nothing matches <code>{query}</code> in this range.</p>
             <NewestData kind="traces" />
-            {#if spanset !== '{ }'}<button class="button" onclick={() => run('')}>Show all traces</button>{/if}
+            {#if spansetOf(parsed.last) !== '{ }'}<button class="button" onclick={() => run('')}>
+                Show all traces
+              </button>{/if}
           </div>
         {/if}
       </div>
@@ -293,7 +300,7 @@
   {#if isExplained}
     <ExplainSteps
       {query}
-      steps={() => Promise.resolve(traceqlSteps(query))}
+      steps={() => parseQuery(query, 'traceql').then(traceqlSteps)}
       cost={costText}
       close={() => (isExplained = false)}
     />

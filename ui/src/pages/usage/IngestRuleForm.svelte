@@ -4,9 +4,12 @@
   import { isMap, parseDocument } from 'yaml'
   import { fetchLabelNames, fetchLabelValues } from '../../api/loki'
   import { fetchMetricLabels, fetchMetricLabelValues } from '../../api/prometheus'
+  import { query as ask } from '../../api/query.svelte'
+  import { parseLeniently } from '../../api/syntax'
   import { fetchTags, fetchTagValues } from '../../api/tempoTags'
   import MatcherRows from '../../components/MatcherRows.svelte'
   import { itemsOf } from '../../language/matcherRows'
+  import { LANGUAGES, type SignalName } from '../../language/resource'
   import { route } from '../../state/route.svelte'
   import { NAMES_FIELDS, readNames, readSelector, selectorText, type SelectorParts } from './ruleForm'
 
@@ -23,7 +26,7 @@
   const hidesValues = action === 'mask' || action === 'hash'
   const field = NAMES_FIELDS[action]
   const names = field && readNames(field, rule[field.key])
-  const firstParts = readSelector(signal, String(rule.selector ?? '{}'))
+  const parsed = ask(() => parseLeniently(String(rule.selector ?? '{}'), LANGUAGES[signal as SignalName]))
   const shown = [
     ...['name', 'description', 'signal', 'action', 'selector'],
     ...(action === 'sample' ? ['rate'] : []),
@@ -32,7 +35,7 @@
   ]
   const kept = Object.keys(rule).filter((key) => !shown.includes(key))
 
-  let parts = $state.raw(firstParts)
+  let parts = $derived(parsed.data && readSelector(signal, parsed.data))
   let kinds = $state.raw(Array.isArray(rule.values) ? rule.values.map(String) : [])
 
   function set(key: string, value: unknown): void {
@@ -95,7 +98,7 @@
           bind:rows={() => now.filters, (filters) => select({ ...now, filters })}
         />
       {/if}
-    {:else}
+    {:else if parsed.data || parsed.error}
       {@render textField('selector', `Selector of the ${signal} for “${action}”`)}
       <p class="dim">The form cannot show this selector as conditions, and keeps it unless you change its text.</p>
     {/if}

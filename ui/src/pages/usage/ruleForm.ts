@@ -1,7 +1,7 @@
 // The parts of an ingest rule that a form can show. Each is shown only if writing it back gives the same.
 
-import { rowsOf, rowText, type MatcherRow } from '../../language/matcherRows'
-import { tokenize } from '../../language/tokens'
+import { OPERATOR_WORDS, rowText, type MatcherRow } from '../../language/matcherRows'
+import { childrenOf, findAll, inside, splitAt, type Syntax, type SyntaxNode } from '../../language/syntax'
 
 export interface SelectorParts {
   /** Conditions on the labels of streams and series, or on the attributes of spans. */
@@ -25,21 +25,22 @@ export function selectorText(signal: string, { matchers, contains, filters }: Se
   return [`{${matchers.map(rowText).join(', ')}}`, ...stages].join(' ')
 }
 
-const STRING = String.raw`"(?:[^"\\]|\\.)*"`
-const SELECTOR = new RegExp(String.raw`^\s*\{((?:${STRING}|[^"}])*)\}\s*(?:\|=\s*(${STRING}))?([^]*)$`)
+const rowOf = ([name, operator, ...value]: SyntaxNode[]): MatcherRow => ({
+  name: name?.text ?? '',
+  operator: operator?.text ?? '',
+  value: value.map((node) => node.value).join(''),
+})
 
-/** The pieces of `text` between the characters of `separators` that stand outside of quotes. */
-const pieces = (text: string, separators: string) =>
-  (text.match(new RegExp(`(?:${STRING}|[^"${separators}])+`, 'g')) ?? []).filter((piece) => piece.trim() !== '')
-
-export function readSelector(signal: string, text: string): SelectorParts | undefined {
-  const [, inside, contains = '""', stages = ''] = SELECTOR.exec(text) ?? []
-  if (inside === undefined) return undefined
-  const [matchers, filters] = [rowsOf(pieces(inside, signal === 'traces' ? '&' : ',')), rowsOf(pieces(stages, '|'))]
-  if (!matchers || !filters) return undefined
-  const parts = { matchers, contains: contains.slice(1, -1).replace(/\\(.)/g, '$1'), filters }
-  const compact = (query: string) => tokenize(query).reduce((all, token) => all + token.text, '')
-  return compact(selectorText(signal, parts)) === compact(text) ? parts : undefined
+export function readSelector(signal: string, syntax: Syntax): SelectorParts | undefined {
+  const [selector, ...stages] = syntax.children
+  const rowsIn = (node?: SyntaxNode) => childrenOf(node, 'matcher').map(({ children }) => rowOf(children))
+  const matchers = signal === 'traces' ? splitAt(inside(selector), '&&').map(rowOf) : rowsIn(selector)
+  const parts = { matchers, contains: childrenOf(stages[0], 'string')[0]?.value ?? '', filters: stages.flatMap(rowsIn) }
+  const fitsFields =
+    matchers.every(({ operator }) => operator in OPERATOR_WORDS) &&
+    !findAll(syntax, 'string').some(({ value }) => /\p{Cc}/u.test(value))
+  const compact = (query: string) => query.replace(/\s/g, '')
+  return fitsFields && compact(selectorText(signal, parts)) === compact(syntax.text) ? parts : undefined
 }
 
 /** A key of an action that a form shows as a list of names. */

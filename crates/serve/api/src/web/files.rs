@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-77b4c1614082";
+pub const VERSION: &str = "v-e7c150597071";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
@@ -113,16 +113,18 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("lines.svelte.js", include_bytes!("files/lines.svelte.js")),
     ("logTable.js", include_bytes!("files/logTable.js")),
     ("logValues.js", include_bytes!("files/logValues.js")),
+    ("logql.js", include_bytes!("files/logql.js")),
     ("loki.js", include_bytes!("files/loki.js")),
     ("mutation.svelte.js", include_bytes!("files/mutation.svelte.js")),
     ("newest.js", include_bytes!("files/newest.js")),
     ("noise.js", include_bytes!("files/noise.js")),
     ("paletteEntries.js", include_bytes!("files/paletteEntries.js")),
+    ("parsedQuery.js", include_bytes!("files/parsedQuery.js")),
     ("prometheus.js", include_bytes!("files/prometheus.js")),
     ("promql.js", include_bytes!("files/promql.js")),
-    ("query.svelte.js", include_bytes!("files/query.svelte.js")),
     ("queryPanel.js", include_bytes!("files/queryPanel.js")),
     ("receiverForm.js", include_bytes!("files/receiverForm.js")),
+    ("resultKind.js", include_bytes!("files/resultKind.js")),
     ("rolldown-runtime.js", include_bytes!("files/rolldown-runtime.js")),
     ("routing.js", include_bytes!("files/routing.js")),
     ("savedView.js", include_bytes!("files/savedView.js")),

@@ -1,11 +1,14 @@
 <!-- How a panel is drawn: its kind, unit, scale, lines and legend. -->
 <script lang="ts">
+  import { query as ask } from '../../../api/query.svelte'
+  import { parseLeniently } from '../../../api/syntax'
+  import { LANGUAGES } from '../../../language/resource'
   import { calculationTitle, COMMON_CALCULATIONS } from '../calculations'
-  import { targetText, variablesOf, type Dashboard, type FieldSettings, type Panel } from '../model'
+  import { targetText, variablesOf, type Dashboard, type FieldSettings, type Panel, type Target } from '../model'
   import { PANEL_KINDS } from '../panels/kinds'
   import { countsPerStep } from '../queryPanel'
   import { UNIT_NAMES } from '../unitNames'
-  import { LANGUAGES, signalOf } from '../variables'
+  import { signalOf } from '../variables'
 
   let { panel = $bindable(), dashboard }: { panel: Panel; dashboard: Dashboard } = $props()
 
@@ -34,12 +37,14 @@
   const setLegend = (changes: Legend) => setOption('legend', { ...legend, ...changes })
   const numberOf = (text: string) => (text.trim() === '' || Number.isNaN(Number(text)) ? null : Number(text))
 
+  const languageOf = (target: Target) => LANGUAGES[signalOf(dashboard, target.datasource, panel.datasource)]
+  const trees = ask(
+    () => panel.targets && Promise.all(panel.targets.map((one) => parseLeniently(targetText(one), languageOf(one)))),
+  )
+
   function setType(type: string): void {
     panel.type = type
-    const isCount = panel.targets?.every((target) => {
-      const language = LANGUAGES[signalOf(dashboard, target.datasource, panel.datasource)]
-      return countsPerStep({ text: targetText(target), language })
-    })
+    const isCount = trees.data?.every(countsPerStep)
     if (isSingle && isCount && !panel.options?.reduceOptions) setOption('reduceOptions', { calcs: ['sum'] })
   }
 
@@ -81,6 +86,19 @@
       />
     </label>
   {/each}
+  {#if panel.type === 'timeseries' && panel.targets?.every((target) => languageOf(target) === 'promql')}
+    <label>
+      Each step shows
+      <select
+        class="input"
+        bind:value={() => panel.trefoilValue ?? '', (kind) => (panel.trefoilValue = kind || undefined)}
+      >
+        <option value="">its last value</option>
+        <option value="min">its minimum</option>
+        <option value="max">its maximum</option>
+      </select>
+    </label>
+  {/if}
   {#if isSingle}
     <label>
       Value <select

@@ -1,8 +1,11 @@
 <!-- Queries of a panel with their legends. -->
 <script lang="ts">
+  import { showParseError } from '../../../api/parsedQuery'
+  import { parseLeniently } from '../../../api/syntax'
   import QueryBuilder from '../../../components/builder/QueryBuilder.svelte'
   import Editor from '../../../components/Editor.svelte'
   import type { Language } from '../../../language/joins'
+  import { LANGUAGES } from '../../../language/resource'
   import { targetText as textOf, type Dashboard, type Panel, type Target } from '../model'
   import { followQuery, setQueryText, SOURCES } from '../queryPanel'
   import { interpolate, signalOf, type Values } from '../variables'
@@ -12,10 +15,11 @@
     dashboard: Dashboard
     values: Values
     run: () => void
+    /** Resolves when the title, unit and legends have followed all changes in the builders, in their order. */
+    following: Promise<void> | undefined
   }
-  let { panel = $bindable(), dashboard, values, run }: Props = $props()
+  let { panel = $bindable(), dashboard, values, run, following = $bindable() }: Props = $props()
 
-  const LANGUAGES = { metrics: 'promql', logs: 'logql', traces: 'traceql' } as const
   const FORMATS = { time_series: 'Time series', table: 'Table', heatmap: 'Heatmap buckets' }
 
   const languageOf = (target: Target) => LANGUAGES[signalOf(dashboard, target.datasource, panel.datasource)]
@@ -36,7 +40,12 @@
         panel.targets?.length === 1 ? { type: SOURCES[language] } : { type: 'mixed', uid: '-- Mixed --' }
     }
     setQueryText(target, { text, language })
-    followQuery(panel, target, before, { text, language })
+    const edited = panel
+    following = Promise.all([
+      parseLeniently(before.text, before.language),
+      parseLeniently(text, language),
+      following,
+    ]).then(([old, next]) => followQuery(edited, target, old, next), showParseError)
     coverRange(target)
   }
 

@@ -1,11 +1,15 @@
 <!-- The list of the page Logs. A line opens with its fields; its context and its filters lead to that page. -->
 <script lang="ts">
+  import { showParseError } from '../../../api/parsedQuery'
+  import { query as ask } from '../../../api/query.svelte'
+  import { parseQuery } from '../../../api/syntax'
   import Dialog from '../../../components/Dialog.svelte'
   import { sortedBy, withValue } from '../../../language/logql'
+  import { isSorted } from '../../../language/resultKind'
+  import type { Syntax } from '../../../language/syntax'
   import { href, open } from '../../../state/route.svelte'
   import { searchedTexts } from '../../logs/line'
   import LineDetail from '../../logs/LineDetail.svelte'
-  import { isSorted } from '../../logs/lines.svelte'
   import LogList from '../../logs/LogList.svelte'
   import type { PanelLine } from '../queries'
   import type { PanelProps } from './kinds'
@@ -18,6 +22,7 @@
   let cursorId = $state('')
 
   const queries = $derived([...new Set(found.map((line) => line.query))])
+  const trees = ask(() => Promise.all(queries.map((query) => parseQuery(query, 'logql'))))
   const lines = $derived.by(() => {
     const order = panel.options?.sortOrder
     if (queries.some(isSorted) || (queries.length < 2 && !order)) return found
@@ -30,6 +35,9 @@
 
   const inLogs = (params: Record<string, string>) =>
     href('logs', { from: Math.floor(range.startMs), to: Math.ceil(range.endMs), ...params })
+
+  const openEdited = (query: string, edit: (syntax: Syntax) => string) =>
+    parseQuery(query, 'logql').then((syntax) => open(inLogs({ q: edit(syntax) })), showParseError)
 
   function onkeydown(event: KeyboardEvent): void {
     const distance = { ArrowDown: 1, ArrowUp: -1, Enter: 0 }[event.key]
@@ -53,12 +61,12 @@
       {columns}
       {cursor}
       wrap={panel.options?.wrapLogMessage === true || innerWidth < 720}
-      searched={queries.flatMap(searchedTexts)}
+      searched={trees.data?.flatMap(searchedTexts) ?? []}
       pick={({ id }) => {
         cursorId = id
         opened = cursor
       }}
-      sort={(column) => open(inLogs({ q: sortedBy(queries[0] ?? '', column) }))}
+      sort={(column) => openEdited(queries[0] ?? '', (syntax) => sortedBy(syntax, column))}
     />
   </div>
 {/if}
@@ -71,7 +79,7 @@
       link={location.origin + inLogs({ q: query, open: id })}
       {close}
       showContext={() => open(inLogs({ q: query, context: id }))}
-      keep={(field, value, kept) => open(inLogs({ q: withValue(query, field, value, kept) }))}
+      keep={(field, value, kept) => openEdited(query, (syntax) => withValue(syntax, field, value, kept))}
       toggleColumn={(name) =>
         (columns = columns.includes(name) ? columns.filter((one) => one !== name) : [...columns, name])}
     />

@@ -1,1 +1,1 @@
-import{$n as e,Ln as t,dr as n,zn as r}from"./app.js";import i from"./AddData.js";var a=r(`<div class="page svelte-13jd5av"><!></div>`);function o(r){var o=a(),s=e(o);i(s,{}),n(o),t(r,o)}export{o as default};
+import{An as e,On as t,Wn as n,nr as r}from"./app.js";import i from"./AddData.js";var a=e(`<div class="page svelte-13jd5av"><!></div>`);function o(e){var o=a(),s=n(o);i(s,{}),r(o),t(e,o)}export{o as default};

@@ -1,1 +1,1 @@
-import{st as e}from"./app.js";var t=t=>e(`cluster/disks`,{},{signal:t});export{t};
+import{Q as e}from"./app.js";var t=t=>e(`cluster/disks`,{},{signal:t});export{t};

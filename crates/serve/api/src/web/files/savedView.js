@@ -1,1 +1,1 @@
-import{Bt as e,Lt as t,X as n,ot as r}from"./app.js";import{i}from"./documents.js";async function a(a){try{let{content:n}=await i(`view`,a);t(`${e}ui/${n.address}`)}catch(e){n.show(`The view could not be opened: ${r(e).message}`)}}export{a as t};
+import{At as e,Dt as t,U as n,Z as r}from"./app.js";import{i}from"./documents.js";async function a(a){try{let{content:n}=await i(`view`,a);t(`${e}ui/${n.address}`)}catch(e){n.show(`The view could not be opened: ${r(e).message}`)}}export{a as t};

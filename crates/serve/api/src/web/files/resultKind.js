@@ -1,0 +1,1 @@
+import{l as e}from"./app.js";var t=(t,n)=>e(t).some((e,t,r)=>r[t-1]?.text===`|`&&n(e.text.toLowerCase())&&r[t+1]&&r[t+1]?.type!==`operator`),n=t=>{let n=e(t)[0];return n!==void 0&&n.text!==`{`&&/[({]/.test(t)},r=e=>t(e,e=>e===`stats`),i=e=>t(e,e=>e===`sort`||e===`distinct`),a=e=>t(e,e=>e===`rate`||e.endsWith(`_over_time`));export{r as i,i as n,a as r,n as t};
