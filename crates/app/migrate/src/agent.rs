@@ -386,6 +386,7 @@ pub fn load(sources: Sources<'_>) -> Result<AgentFile> {
     (file.unset, file.has_remote_parts) = (unset, has_remote_parts);
     if !components.is_empty() {
         file.is_translated = true;
+        alloy::point_at_own_port(&mut file.config);
         // Report the effects of the file's components. The agent's keys were generated, so the user would not find them in the
         // file.
         file.effects = components;

@@ -192,6 +192,8 @@ pub fn translate(chart: Chart, file: &Value) -> TranslatedValues {
     volumes::complete(&mut translated);
     objects::complete(file, &mut translated);
     remainder::find_harmless(file, &mut translated.effects);
+    remainder::refuse_lost_retention(file, &mut translated.effects);
+    translated.notes.extend(crate::limits::unapplied_retention(&translated.values["config"]));
     exposure::judge(file, &mut translated);
     needs::judge(&mut translated);
     recognition::judge(file, &mut translated);

@@ -331,5 +331,28 @@ fn keep_backend(file: &mut Value, backend: &str) {
     }
 }
 
+/// Gives the translated `file` of a Tempo its default of no span metrics, which a Collector may already make. Returns a note if
+/// that default applies.
+pub(crate) fn keep_span_metrics_off(file: &mut Value) -> Option<String> {
+    tree::at(file, SPAN_PROCESSORS).is_none().then(|| {
+        tree::set(file, SPAN_PROCESSORS, Value::Array(Vec::new()));
+        format!(
+            "Span metrics are off, as in the original. For the service map and for request rates, set {SPAN_PROCESSORS} to \
+             [service-graphs, span-metrics], unless a collector generates them."
+        )
+    })
+}
+
+/// Warns if a server that runs from the translated `file` of a Tempo generates span metrics that Tempo did not.
+pub(crate) fn added_span_metrics(file: &Value) -> Option<String> {
+    tree::at(file, SPAN_PROCESSORS).is_none().then(|| {
+        "span metrics are on, although Tempo generates none with this file; if a collector generates them, calls count twice unless \
+         you set overrides.defaults.metrics_generator.processors to []"
+            .to_owned()
+    })
+}
+
+const SPAN_PROCESSORS: &str = "limits_config.metrics_generator_processors";
+
 #[cfg(test)]
 mod tests;

@@ -106,6 +106,7 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
     let shared_limits = config.shared_limits(sources.available_bytes, &is_set);
     let derived_limits = derive_limits(&mut config, product, sources.available_bytes, &is_set);
     storage::apply(&mut config, &file)?;
+    notes.extend(storage::overridden_stores(&config)?);
     storage::check_backend(&file, &config)?;
     if let Some(path) = sources.file.filter(|_| matches!(product, Product::Tempo | Product::Mimir)) {
         // The translation no longer has the name of the backend.
@@ -116,6 +117,8 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
     config.limits_config.drop_labels.extend(dropped.filter(|name| !name.is_empty()).map(str::to_owned));
     limits::check(&mut config.limits_config)?;
     limits::check_retention(&config)?;
+    notes.extend(limits::unapplied_retention(&file));
+    notes.extend(product::added_span_metrics(&file).filter(|_| product == Product::Tempo));
     let unmapped = crate::policies::warnings(&config.limits_config);
     warnings.extend(unmapped.iter().map(|warning| format!("limits_config.{warning}")));
     if config.ruler.external_labels.is_empty() {

@@ -47,6 +47,35 @@ pub fn apply(config: &mut Config, file: &Value) -> Result<()> {
     }
 }
 
+/// Returns a warning for each bucket in `storage_config` that another one of its kind overrides. Loki prefers the former, but a
+/// server that changed its bucket would lose its data.
+///
+/// # Errors
+/// A [`RefusedKey`] if only the overridden section asks for an encryption.
+pub fn overridden_stores(config: &Config) -> Result<Vec<String>> {
+    let (used, legacy) = (&config.common.storage, &config.storage_config);
+    if !used.s3.bucketnames.is_empty()
+        && legacy.aws.encryption()?.is_some()
+        && used.s3.encryption()?.is_none()
+    {
+        let reason = "objects would not be encrypted, because another section configures the bucket; move the key there";
+        return Err(RefusedKey::error("storage_config.aws.sse", reason));
+    }
+    let buckets = [
+        ("aws", &legacy.aws.bucketnames, &used.s3.bucketnames),
+        ("azure", &legacy.azure.container_name, &used.azure.container_name),
+        ("gcs", &legacy.gcs.bucket_name, &used.gcs.bucket_name),
+    ];
+    let overridden =
+        buckets.into_iter().filter(|(_, named, used)| !named.is_empty() && !used.is_empty() && named != used);
+    let warning = |(store, named, used)| {
+        format!(
+            "storage_config.{store} has no effect: it names the bucket {named:?}, but data is stored in {used:?}; keep one of them"
+        )
+    };
+    Ok(overridden.map(warning).collect())
+}
+
 /// Checks that the blocks go to an object store if `file` chooses one with the key of Tempo, Mimir or Cortex.
 ///
 /// # Errors

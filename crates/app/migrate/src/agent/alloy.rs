@@ -24,6 +24,7 @@ use super::translation::Translation;
 use crate::effect::{KeyEffect, not_needed, refused, used_as};
 use anyhow::Result;
 use modules::Modules;
+pub(super) use scrape::point_at_own_port;
 use std::collections::HashMap;
 use std::path::Path;
 pub use syntax::{Block, parse};

@@ -2,8 +2,8 @@
 
 use super::config_text::ConfigText;
 use super::tables::{self, CHART_SETS, LIFTED, OLD_STORES, OPEN_TO_ALL_PODS, STORES};
-use super::{Chart, TranslatedValues, is_within, items, texts};
-use crate::effect::{KeyEffect, ignored, not_needed, used_as};
+use super::{Chart, TranslatedValues, is_in_folder, is_within, items, texts};
+use crate::effect::{KeyEffect, ignored, not_needed, refused, used_as};
 use crate::product::{self, Product};
 use crate::tree::{self, is_empty, merge, take};
 use crate::walk::Translation;
@@ -19,6 +19,15 @@ pub const UNREAD_STORE: KeyEffect =
     ignored("this way to name a store is not translated; name the store in the value bucket");
 
 const LISTEN_ADDRESSES: [&str; 2] = ["server.http_listen_address", "server.grpc_listen_address"];
+
+/// Folders in which the original charts put the runtime overrides of their values. Those values are translated.
+const RUNTIME_FOLDERS: [&str; 5] =
+    ["/etc/loki/runtime-config", "/var/loki-distributed-runtime", "/var/mimir", "/runtime-config", "/conf"];
+
+const OWN_RUNTIME_FILE: KeyEffect = refused(
+    "Trefoil's chart has its own runtime file, so tenants would lose the limits and retention periods in this one; copy its content \
+     into the value runtimeConfig, and remove the key",
+);
 
 const TEMPO_RETENTION: &str = "compactor.compaction.block_retention";
 
@@ -73,6 +82,9 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
         || has_expansion_key(&original)
     {
         unescape_dollars(&mut own);
+    }
+    if chart.product() == Product::Tempo {
+        translated.notes.extend(product::keep_span_metrics_off(&mut own));
     }
     lift(own, translated);
 }
@@ -209,11 +221,21 @@ fn effect_of_own_key(key: &str, own: &Value) -> KeyEffect {
         } else {
             not_needed("pods listen on all their IPv4 and IPv6 addresses")
         }
+    } else if key == "runtime_config.file" && tree::text(own, key).is_some_and(has_own_runtime_file) {
+        OWN_RUNTIME_FILE
     } else if CHART_SETS.iter().any(|path| is_within(key, path)) {
         SET_BY_CHART
     } else {
         KeyEffect::UsedAs(format!("config.{key}").into())
     }
+}
+
+fn has_own_runtime_file(files: &str) -> bool {
+    // Two charts write their own name into the folder.
+    let is_of_chart = |file: &str| {
+        file.starts_with("/var/{{") || RUNTIME_FOLDERS.iter().any(|folder| is_in_folder(file, folder))
+    };
+    files.split(',').any(|file| !file.is_empty() && !is_of_chart(file.trim()))
 }
 
 fn is_expansion_flag((path, text): &(String, &str)) -> bool {

@@ -1,11 +1,14 @@
 //! Values that are not translated. One is harmless only if it is known by name or asks for nothing; any other needs attention.
 
 use super::TranslatedValues;
-use crate::effect::{Effects, KeyEffect, ignored, not_needed};
+use crate::effect::{Effects, KeyEffect, ignored, not_needed, refused};
 use crate::review::is_unset;
 use crate::tree;
 use crate::walk::{Table, Translation, Walk};
 use serde_json::Value;
+
+/// Lists whose default has items, so that an empty one is a setting.
+const LISTS_WITH_DEFAULTS: [&str; 2] = ["group_by", "metrics_generator_processors"];
 
 /// Effect of a value that is in no table.
 pub const UNKNOWN: KeyEffect = ignored("not translated; see whether Trefoil's chart has a value for it");
@@ -65,7 +68,9 @@ pub fn remove_unset(section: &mut Value) {
     }
     let Value::Object(keys) = section else { return remove_nulls(section) };
     keys.values_mut().for_each(remove_unset);
-    keys.retain(|_, value| !tree::is_empty(value));
+    keys.retain(|key, value| {
+        !tree::is_empty(value) || value.is_array() && LISTS_WITH_DEFAULTS.contains(&key.as_str())
+    });
 }
 
 /// Whether `section` has `enabled: false`.
@@ -96,6 +101,23 @@ pub fn find_harmless(file: &Value, effects: &mut Effects) {
             *effect = not_needed("it is off");
         } else if *effect == UNKNOWN && PACKAGING.split('|').any(|known| known == name) {
             *effect = not_needed("Trefoil's chart decides it");
+        }
+    }
+}
+
+/// Rejects the untranslated values of `file` that have a retention period, which would otherwise be lost with a mere remark.
+pub fn refuse_lost_retention(file: &Value, effects: &mut Effects) {
+    let is_period = |path: &String| {
+        ["retention_period", "block_retention", "retention_stream"].iter().any(|key| path.ends_with(key))
+    };
+    for (path, effect) in effects.iter_mut().filter(|(_, effect)| *effect == UNKNOWN) {
+        if is_period(path)
+            || tree::at(file, path).is_some_and(|value| tree::paths(value).iter().any(is_period))
+        {
+            *effect = refused(
+                "a retention at this place is not translated, so data would not be kept as intended; move it to the limits of the \
+                 configuration or to the runtime overrides, or remove it",
+            );
         }
     }
 }

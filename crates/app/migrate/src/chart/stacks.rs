@@ -394,6 +394,10 @@ pub fn prometheus_stack(file: &Value) -> TranslatedValues {
 fn add_defaults(file: &Value, translated: &mut TranslatedValues) {
     let values = &mut translated.values;
     tree::set(values, "agent.enabled", true.into());
+    // The original has only metrics, and its volume is sized for them.
+    for part in ["logs", "events", "otlp"] {
+        tree::set(values, &format!("agent.{part}.enabled"), false.into());
+    }
     // The operator reads the secrets of monitors everywhere, and Prometheus keeps samples for ten days.
     tree::set(values, "agent.operator.secretNamespaces", json!(["ALL"]));
     tree::set_default(values, "config.limits_config.compactor_blocks_retention_period", "10d".into());

@@ -12,6 +12,13 @@ use crate::effect::{Effects, KeyEffect, not_needed, refused, used_as};
 use crate::tree::{self, is_empty, take};
 use serde_json::{Map, Value, json};
 
+/// Keys of the configuration that name a folder of rules.
+const RULE_FOLDERS: [&str; 3] = [
+    "ruler.storage.local.directory",
+    "ruler_storage.local.directory",
+    "common.storage.filesystem.rules_directory",
+];
+
 /// Translates `file`, which has values for `chart`.
 pub fn translate(chart: Chart, file: &Value) -> TranslatedValues {
     let mut translated = TranslatedValues::new(chart);
@@ -46,6 +53,7 @@ pub fn translate(chart: Chart, file: &Value) -> TranslatedValues {
     remainder::walk(&table, &rows, &rest, &mut translated);
     pods::remove_switched_off(&mut translated);
     complete_bucket(file, &mut translated);
+    keep_default_sidecar(file, &mut translated);
     remove_folders_of_chart(&mut translated);
     if translated.values.get("rules").is_some() && tree::is_true(&translated.values, "sidecar.rules.enabled")
     {
@@ -166,6 +174,16 @@ fn has_unread_store(effects: &Effects) -> bool {
     effects.iter().any(|(path, effect)| *effect == configuration::UNREAD_STORE && names_store(path))
 }
 
+/// The chart `loki` collects rules with a sidecar by default. They take effect if its ruler reads the folder of that sidecar.
+fn keep_default_sidecar(file: &Value, translated: &mut TranslatedValues) {
+    let written = tree::text(file, "sidecar.rules.folder").unwrap_or("/rules");
+    let mut read = RULE_FOLDERS.iter().filter_map(|key| tree::text(&translated.values["config"], key));
+    let is_default = translated.chart == Chart::Loki && tree::at(file, "sidecar.rules.enabled").is_none();
+    if is_default && read.any(|folder| is_in_folder(written, folder)) {
+        tree::set(&mut translated.values, "sidecar.rules.enabled", true.into());
+    }
+}
+
 /// Removes keys of the configuration that name files which the other chart has mounted. Trefoil's chart names its own.
 fn remove_folders_of_chart(translated: &mut TranslatedValues) {
     let values = &mut translated.values;
@@ -177,11 +195,7 @@ fn remove_folders_of_chart(translated: &mut TranslatedValues) {
             .any(|(key, folder)| key.ends_with(".mountPath") && is_in_folder(folder, path))
             || volumes::provides(values, "", path)
     };
-    for key in [
-        "ruler.storage.local.directory",
-        "ruler_storage.local.directory",
-        "common.storage.filesystem.rules_directory",
-    ] {
+    for key in RULE_FOLDERS {
         let key = format!("config.{key}");
         if tree::text(values, &key).is_some_and(|folder| has_rules || !mounted(values, folder)) {
             take(values, &key);

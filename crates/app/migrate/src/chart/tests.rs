@@ -495,3 +495,61 @@ fn a_volume_does_not_take_the_place_of_a_store_that_is_not_translated() {
     let file = parse("loki: {config: {storage_config: {aws: {s3: 's3://eu-west-1/logs'}}}}");
     assert!(translate(Chart::LokiStack, &file).lacks_bucket());
 }
+
+#[test]
+fn a_translation_collects_and_generates_only_what_the_original_did() {
+    let processors = "config.limits_config.metrics_generator_processors";
+    let ruler = "loki: {rulerConfig: {storage: {type: local, local: {directory: /rules}}}}";
+    for (chart, file, path, expected) in [
+        (Chart::PrometheusStack, "{}", "agent.logs.enabled", "false"),
+        (Chart::PrometheusStack, "{}", "agent.events.enabled", "false"),
+        (
+            Chart::PrometheusStack,
+            "alertmanager: {config: {route: {group_by: []}}}",
+            "alertmanager.route.group_by",
+            "[]",
+        ),
+        (Chart::Tempo, "{}", processors, "[]"),
+        (Chart::TempoDistributed, "{}", processors, "[]"),
+        (
+            Chart::Tempo,
+            "tempo: {metricsGenerator: {enabled: true}}",
+            processors,
+            "[service-graphs, span-metrics]",
+        ),
+        (Chart::Loki, "{}", "sidecar", "null"),
+        (Chart::Loki, ruler, "sidecar.rules.enabled", "true"),
+        (
+            Chart::Loki,
+            &format!("{ruler}\nsidecar: {{rules: {{folder: /rules/fake}}}}"),
+            "sidecar.rules.enabled",
+            "true",
+        ),
+        (
+            Chart::Loki,
+            &format!("{ruler}\nsidecar: {{rules: {{enabled: false}}}}"),
+            "sidecar.rules.enabled",
+            "false",
+        ),
+    ] {
+        let values = translate(chart, &parse(file)).values;
+        let expected = parse(&format!("value: {expected}"));
+        assert_eq!(tree::at(&values, path), tree::at(&expected, "value"), "{chart} {file}");
+    }
+}
+
+#[test]
+fn no_retention_is_dropped() {
+    for (file, is_refused) in [
+        ("loki: {structuredConfig: {runtime_config: {file: /etc/tenants/limits.yaml}}}", true),
+        (
+            "loki: {structuredConfig: {runtime_config: {file: /etc/loki/runtime-config/runtime-config.yaml}}}",
+            false,
+        ),
+        ("limits_config: {retention_period: 720h}", true),
+        ("loki: {limits_config: {retention_period: 720h}}", false),
+    ] {
+        let effects = translate(Chart::Loki, &parse(file)).effects;
+        assert_eq!(crate::effect::check(&effects).is_err(), is_refused, "{file}: {effects:?}");
+    }
+}

@@ -130,6 +130,10 @@ pub fn combine(sources: &[Source], variables: &Variables, notes: &mut Notes) -> 
         merger.add_section("", &settings, source, &defaults);
     }
     let mut merged = merger.merged;
+    if sources.iter().any(|source| source.product == Product::Tempo) {
+        notes.summary.extend(product::keep_span_metrics_off(&mut merged));
+    }
+    notes.attention.extend(crate::limits::unapplied_retention(&merged));
     open_receivers(sources, &mut merged);
     limit_apis(sources, &mut merged, notes);
     let storing = sources.iter().filter(|source| source.stores_data()).count();

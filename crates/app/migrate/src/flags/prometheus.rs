@@ -25,6 +25,12 @@ const KEYS: &[(&str, &str)] = &[
     ("storage.tsdb.retention", "limits_config.compactor_blocks_retention_period"),
 ];
 
+/// Values of `--enable-feature`, with the keys that they turn on.
+const FEATURES: [(&str, &str); 2] = [
+    ("native-histograms", "global.scrape_native_histograms"),
+    ("extra-scrape-metrics", "global.extra_scrape_metrics"),
+];
+
 /// Beginnings of flags about parts that Trefoil does not have, or has always on.
 const WITHOUT_EFFECT: &[&str] = &[
     "web.console.",
@@ -83,8 +89,9 @@ pub fn settings(flag: &str, value: &str) -> Option<Vec<(String, String)>> {
             vec![set("common.path_prefix", &path), set("ruler.prefer_promql", "true")]
         }
         "enable-feature" => {
-            let native = value.split(',').any(|feature| feature.trim() == "native-histograms");
-            native.then(|| set("global.scrape_native_histograms", "true")).into_iter().collect()
+            let features =
+                FEATURES.iter().filter(|(name, _)| value.split(',').any(|feature| feature.trim() == *name));
+            features.map(|(_, key)| set(key, "true")).collect()
         }
         flag if WITHOUT_EFFECT.iter().any(|start| flag.trim_start_matches("no-").starts_with(start)) => {
             Vec::new()

@@ -180,3 +180,28 @@ fn types_of_blocked_queries_are_a_list_or_a_text_with_commas() {
     let error = format!("{:#}", parse("{a: b}").unwrap_err());
     assert!(error.contains("blocked_queries[0].types"), "{error}");
 }
+
+#[test]
+fn a_setting_that_depends_on_another_one_names_it() {
+    let (switch, retention) = ("compactor.retention_enabled", "limits_config: {retention_period: 744h}");
+    let stores = |name: &str| {
+        format!(
+            "common: {{storage: {{gcs: {{bucket_name: a}}}}}}\nstorage_config: {{gcs: {{bucket_name: {name}}}}}"
+        )
+    };
+    let tempo = "storage: {trace: {backend: local}}";
+    for (text, name, is_named) in [
+        (retention, switch, true),
+        (&format!("{retention}\ncompactor: {{retention_enabled: true}}"), switch, false),
+        (&stores("b"), "storage_config.gcs", true),
+        (&stores("a"), "storage_config.gcs", false),
+        (tempo, "processors", true),
+        (
+            &format!("{tempo}\noverrides: {{defaults: {{metrics_generator: {{processors: []}}}}}}"),
+            "processors",
+            false,
+        ),
+    ] {
+        assert_eq!(load_on_host(text, &[]).notes.concat().contains(name), is_named, "{text}");
+    }
+}

@@ -470,7 +470,7 @@ fn rules_and_configurations_that_another_product_has_stored_get_a_warning() {
 #[test]
 fn a_flag_that_overrides_set_gets_a_warning() {
     let key = "limits_config.compactor_blocks_retention_period";
-    let flags = [format!("{key}=90d")];
+    let flags = [format!("{key}=90d"), "compactor.retention_enabled=true".to_owned()];
     let notes =
         |set: String| load(Sources { set: &[set], flags: &flags, ..Sources::default() }).unwrap().notes;
     assert!(notes(format!("{key}=400d"))[0].starts_with(&format!("--set {key} has no effect")));

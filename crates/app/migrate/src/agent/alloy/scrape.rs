@@ -13,6 +13,10 @@ use config::scrape::ScrapeConfig;
 use model::PerSignal;
 use serde_json::{Map, Value, json};
 
+/// The job and the address of `prometheus.exporter.self`, until the command line is known.
+const SELF_JOB: &str = "integrations/self";
+const DEFAULT_SELF_ADDRESS: &str = "127.0.0.1:9080";
+
 type Next = PerSignal<Vec<String>>;
 
 const NO_EXPORTER: KeyEffect = refused(
@@ -32,8 +36,8 @@ pub fn add(block: &Block, values: &Values<'_>, next: Next, network: &mut Network
         let mut has_self = false;
         for (id, exporter) in exporters.iter().filter_map(|id| values.find(id)) {
             if exporter.name == "prometheus.exporter.self" {
-                let labels = json!({"job": "integrations/self", "instance": values.hostname()});
-                static_configs.push(json!({"targets": ["127.0.0.1:9080"], "labels": labels}));
+                let labels = json!({"job": SELF_JOB, "instance": values.hostname()});
+                static_configs.push(json!({"targets": [DEFAULT_SELF_ADDRESS], "labels": labels}));
                 has_self = true;
             } else if let Some(mut exporter) = exporters::section(exporter, values) {
                 if let Some(section) = exporter.section.as_object_mut() {
@@ -152,4 +156,21 @@ fn target_group(target: &Value, scrape: &Keys) -> Value {
         scrape.refuse("targets", "each target needs the label __address__");
     }
     json!({"targets": [address], "labels": labels})
+}
+
+/// Points the targets of `prometheus.exporter.self` at the address on which the agent listens with `config`.
+pub fn point_at_own_port(config: &mut agent_config::AgentConfig) {
+    let port = config.server.http_listen_port;
+    let address = match config.server.http_listen_address.trim_matches(['[', ']']) {
+        "" | "0.0.0.0" | "::" => format!("127.0.0.1:{port}"),
+        host if host.contains(':') => format!("[{host}]:{port}"),
+        host => format!("{host}:{port}"),
+    };
+    for group in config.prometheus.scrape_configs.iter_mut().flat_map(|job| &mut job.static_configs) {
+        if group.targets == [DEFAULT_SELF_ADDRESS]
+            && group.labels.iter().any(|(name, value)| name == "job" && value == SELF_JOB)
+        {
+            group.targets = vec![address.clone()];
+        }
+    }
 }
