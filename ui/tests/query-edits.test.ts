@@ -65,6 +65,7 @@ describe('values by clicks', () => {
     [label, '{b="1"}', 'x', false, '{b="1", a!="x"}'],
     [label, '{b="1", a!="x"}', 'y', false, '{b="1", a!~"x|y"}'],
     [label, '{a!="x", b="1"}', 'x', true, '{b="1", a="x"}'],
+    [label, '{pod=~".+"}', 'x', true, '{pod=~".+", a="x"}'],
     [label, '{a=~".+"}', 'x', true, '{a="x"}'],
     [label, '{service_name=~".+"} |= "q"', 'x', true, '{a="x"} |= "q"'],
     [label, ALL_STREAMS, 'x', true, '{a="x"}'],

@@ -187,7 +187,8 @@ export function withValue(syntax: Syntax, field: FieldName, value: string, keep:
   const opposite = own.find(({ keeps, values }) => keeps !== keep && values?.includes(value))
   const same = own.find(({ keeps }) => keeps === keep)
   // The selector that stands for everything gives way to a real one.
-  const all = filters.find((one) => keep && one.keeps && !one.values && ['.+', '.*'].includes(one.value))
+  const wide = filters.filter((one) => keep && one.keeps && !one.values && ['.+', '.*'].includes(one.value))
+  const all = wide.find(({ name }) => name === field.name || ALL_MATCHER.startsWith(`${name}=`))
   const added = filterText(field.name, keep, [value])
   const edits = [insertion(endOfLines(syntax), missingParser(syntax, field))]
   if (opposite) edits.push(...changed(syntax, opposite, opposite.values?.filter((one) => one !== value) ?? []))

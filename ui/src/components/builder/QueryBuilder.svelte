@@ -1,7 +1,7 @@
 <!-- Builds one query by mouse, or a formula over several. -->
 <script lang="ts">
   import { untrack, type ComponentProps } from 'svelte'
-  import { query as ask } from '../../api/query.svelte'
+  import { askParser } from '../../api/parsedQuery'
   import { parseLeniently } from '../../api/syntax'
   import {
     formulaProblem,
@@ -45,7 +45,7 @@
    * text could not tell two equal operands apart, and lacks those that the arithmetic does not use yet.
    */
   let view = $state.raw<View>()
-  const reading = ask((signal) => {
+  const reading = askParser((signal) => {
     const asked = { text, language }
     if (untrack(() => view?.text === text && view.language === language)) return undefined
     return parseLeniently(text, language).then((syntax) => {
@@ -82,60 +82,70 @@
   }
 </script>
 
-{#if formula}
-  {@const { operands, arithmetic } = formula}
-  <div class="formula" role="group" aria-label={label}>
-    {#each operands as operand, at (at)}
-      <b>{LETTERS[at]}</b>
-      <ModelBuilder
-        {...builder}
-        {language}
-        model={operand}
-        label="Operand {LETTERS[at]}"
-        isOperand
-        change={(next) => write(withOperand(formula, at, next))}
-      />
-    {/each}
-    <b>=</b>
-    <div class="row wrap">
-      <input
-        class="input mono"
-        aria-label="Formula"
-        value={arithmetic}
-        {onkeydown}
-        onchange={(event) => write({ operands, arithmetic: event.currentTarget.value.toUpperCase() })}
-        {@attach (input) => input.setCustomValidity(problem)}
-      />
-      {#if operands.length < LETTERS.length}
-        <button
-          type="button"
-          class="button quiet small"
-          onclick={() => write({ arithmetic, operands: [...operands, ...operands.slice(-1)] })}
-        >
-          <Icon name="plus" size={12} />Query {LETTERS[operands.length]}
+<!-- A click on the model of the previous text would undo the newest change. -->
+<div style:display="contents" inert={reading.loading && view !== undefined}>
+  {#if formula}
+    {@const { operands, arithmetic } = formula}
+    <div class="formula" role="group" aria-label={label}>
+      {#each operands as operand, at (at)}
+        <b>{LETTERS[at]}</b>
+        <ModelBuilder
+          {...builder}
+          {language}
+          model={operand}
+          label="Operand {LETTERS[at]}"
+          isOperand
+          change={(next) => write(withOperand(formula, at, next))}
+        />
+      {/each}
+      <b>=</b>
+      <div class="row wrap">
+        <input
+          class="input mono"
+          aria-label="Formula"
+          value={arithmetic}
+          {onkeydown}
+          onchange={(event) => write({ operands, arithmetic: event.currentTarget.value.toUpperCase() })}
+          {@attach (input) => input.setCustomValidity(problem)}
+        />
+        {#if operands.length < LETTERS.length}
+          <button
+            type="button"
+            class="button quiet small"
+            onclick={() => write({ arithmetic, operands: [...operands, ...operands.slice(-1)] })}
+          >
+            <Icon name="plus" size={12} />Query {LETTERS[operands.length]}
+          </button>
+        {/if}
+        <button type="button" class="button quiet small" onclick={() => operands[0] && writeModel(operands[0])}>
+          Keep only A
         </button>
-      {/if}
-      <button type="button" class="button quiet small" onclick={() => operands[0] && writeModel(operands[0])}>
-        Keep only A
-      </button>
-      {#if note}<span class="level-warn" role="status">{note}</span>{/if}
+        {#if note}<span class="level-warn" role="status">{note}</span>{/if}
+      </div>
     </div>
-  </div>
-{:else}
-  <ModelBuilder {...builder} {language} {label} {model} change={writeModel} combine={(first) => write(ratioOf(first))}>
-    {#snippet lead()}
-      {#if choosesSignal}
-        <select class="input" aria-label="Signal" bind:value={() => language, chooseSignal}>
-          {#each Object.entries(SIGNALS) as [value, title] (value)}<option {value}>{title}</option>{/each}
-        </select>
-      {/if}
-      {#if reading.error}<p class="level-warn">The builder cannot read the query: {reading.error.message}</p>
-      {:else if view?.language === language && !model}<p class="dim">
-          The builder cannot show this query, and leaves it as it is.
-        </p>{/if}
-    {/snippet}
-  </ModelBuilder>
-{/if}
+  {:else}
+    <ModelBuilder
+      {...builder}
+      {language}
+      {label}
+      {model}
+      change={writeModel}
+      combine={(first) => write(ratioOf(first))}
+    >
+      {#snippet lead()}
+        {#if choosesSignal}
+          <select class="input" aria-label="Signal" bind:value={() => language, chooseSignal}>
+            {#each Object.entries(SIGNALS) as [value, title] (value)}<option {value}>{title}</option>{/each}
+          </select>
+        {/if}
+        {#if reading.error}<p class="level-warn">The builder cannot read the query: {reading.error.message}</p>
+        {:else if view?.language === language && !model}<p class="dim">
+            The builder cannot show this query, and leaves it as it is.
+          </p>{/if}
+      {/snippet}
+    </ModelBuilder>
+  {/if}
+</div>
 
 <style>
   .formula {

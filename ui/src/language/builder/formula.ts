@@ -2,7 +2,7 @@
 
 import { inside, splitAt, textOf, type Syntax, type SyntaxNode } from '../syntax'
 import { tokenize } from '../tokens'
-import { canGroup, hasWindow, SERVICE, type QueryModel } from './model'
+import { canGroup, hasWindow, SERVICE, type Filter, type QueryModel } from './model'
 import { readQuery, writeQuery } from './text'
 
 export interface Formula {
@@ -75,14 +75,25 @@ export function ratioOf(model: QueryModel): Formula {
   return { operands: [part, whole], arithmetic: 'A / B' }
 }
 
-/** The formula with one query changed. The others take its groups, by which series are matched, and follow the window of A. */
+const isOnVariable = ({ origin, values }: Filter) => origin === 'label' && values.some((value) => /^"?\$/.test(value))
+const variableFilters = (model?: QueryModel) => JSON.stringify(model?.filters.filter(isOnVariable))
+
+/**
+ * The formula with one query changed. The others take its groups, by which series are matched. They follow the window of A and its
+ * filters on variables, unless they have their own.
+ */
 export function withOperand(formula: Formula, at: number, changed: QueryModel): Formula {
   const before = formula.operands[at]
   const followed = (model: QueryModel) => {
     const window = at === 0 && hasWindow(changed) && model.window === before?.window ? changed.window : model.window
     const regroups = model.groupBy.join() !== changed.groupBy.join() && [model, changed].every(canGroup)
     const groups = regroups && { groupBy: changed.groupBy, parser: model.parser || changed.parser }
-    return { ...model, window, ...groups }
+    const own = variableFilters(model)
+    const refilters = at === 0 && own === variableFilters(before) && own !== variableFilters(changed)
+    const filters = refilters
+      ? [...changed.filters.filter(isOnVariable), ...model.filters.filter((filter) => !isOnVariable(filter))]
+      : model.filters
+    return { ...model, window, filters, ...groups }
   }
   return { ...formula, operands: formula.operands.map(followed).with(at, changed) }
 }

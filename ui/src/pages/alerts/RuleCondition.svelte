@@ -23,9 +23,18 @@
   const countsSpans = $derived(syntax.language === 'traceql' && readQuery(syntax)?.aggregation === 'count')
   const fires = $derived(parts?.firesWithoutData ?? null)
 
+  let isTyped = false
+
   function change(value: number | null | undefined, nextScale: number): void {
+    isTyped = true
     scale = nextScale
     expression.compare({ threshold: typeof value === 'number' ? scaled(value, nextScale) : undefined })
+  }
+
+  /** A unit completes a number that was just typed. It only converts the threshold that the rule already has. */
+  function chooseUnit(nextScale: number): void {
+    if (isTyped) change(typed, nextScale)
+    else scale = nextScale
   }
 </script>
 
@@ -50,7 +59,7 @@
       bind:value={() => typed, (value) => change(value, scale)}
     />
     {#if names.length > 1}
-      <select class="input" aria-label="Unit" bind:value={() => scale, (next) => change(typed, next)}>
+      <select class="input" aria-label="Unit" bind:value={() => scale, chooseUnit}>
         {#each Object.entries(scales) as [name, value] (name)}<option {value}>{name}</option>{/each}
       </select>
     {:else}{countsSpans ? 'spans in 5 minutes' : names[0]}{/if}
@@ -66,7 +75,7 @@
     {:else}
       <select class="input" bind:value={() => expression.choice ?? fires, (choice) => expression.compare({ choice })}>
         <option value={true}>fire</option>
-        <option value={false}>do not fire</option>
+        <option value={false}>{parts?.testsAbsence ? 'as the query says' : 'do not fire'}</option>
       </select>
     {/if}
   </label>

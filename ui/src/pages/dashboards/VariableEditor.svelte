@@ -69,7 +69,15 @@
 
   function addLabel({ value, type }: { value: string; type: string }): void {
     const query = `label_values(${value})`
-    add(value.replace(/\W/g, '_'), { query, datasource: { type }, multi: true, includeAll: true, sort: 1 })
+    // Without a pattern for All, an alert from a panel would watch only the values of today.
+    add(value.replace(/\W/g, '_'), {
+      query,
+      datasource: { type },
+      multi: true,
+      includeAll: true,
+      allValue: '.+',
+      sort: 1,
+    })
   }
 
   function move(distance: -1 | 1): void {

@@ -1,6 +1,7 @@
 // Panels that suit their queries: title, type, unit and legend.
 
 import { describeQuery } from '../../language/builder/describe'
+import { readFormula } from '../../language/builder/formula'
 import { readQuery } from '../../language/builder/text'
 import type { Language } from '../../language/joins'
 import type { Syntax } from '../../language/syntax'
@@ -24,6 +25,9 @@ export function setQueryText(target: Target, { text, language }: PanelQueryText)
   target[language === 'traceql' ? 'query' : 'expr'] = text
 }
 
+/** The shortest step that suits a query. A ratio of the few log lines in some seconds jumps between its extremes. */
+const intervalOf = (syntax: Syntax) => (syntax.language === 'logql' && readFormula(syntax) ? '1m' : null)
+
 export function panelFor(dashboard: Dashboard, queries: Syntax[], language: Language): Panel {
   const described = queries.map(describeQuery)
   const datasource = { type: SOURCES[language] }
@@ -35,8 +39,10 @@ export function panelFor(dashboard: Dashboard, queries: Syntax[], language: Lang
   })
   // Queries with different units share a plain axis.
   const unit = described.every((one) => one.unit === described[0]?.unit) ? described[0]?.unit : undefined
+  const interval = queries.map(intervalOf).find(Boolean)
   return {
     ...newPanel(dashboard),
+    ...(interval && { interval }),
     title: described[0]?.title,
     type: described[0]?.panelType ?? 'timeseries',
     datasource,
@@ -54,6 +60,8 @@ export function followQuery(panel: Panel, target: Target, before: Syntax, after:
   // Only a panel of logs shows lines, and it shows nothing else.
   const cannotShow = old.panelType !== next.panelType && [panel.type, next.panelType].includes('logs')
   if (panel.type === old.panelType || cannotShow) panel.type = next.panelType
+  if ((panel.interval ?? null) === intervalOf(before) && intervalOf(before) !== intervalOf(after))
+    panel.interval = intervalOf(after)
   const defaults = panel.fieldConfig?.defaults
   if (defaults?.unit === old.unit && next.unit !== old.unit)
     panel.fieldConfig = { ...panel.fieldConfig, defaults: { ...defaults, unit: next.unit } }

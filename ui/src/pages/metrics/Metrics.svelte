@@ -1,7 +1,7 @@
 <!-- Metrics: find one, run several queries, compare with an earlier time. -->
 <script lang="ts">
   import { untrack } from 'svelte'
-  import { ParsedQuery } from '../../api/parsedQuery'
+  import { askParser, ParsedQuery } from '../../api/parsedQuery'
   import {
     expandRateInterval,
     fetchMetadata,
@@ -125,8 +125,8 @@
     })
     return { times: frames[0]?.now.times ?? [], series }
   })
-  const trees = ask(() => Promise.all(queries.map((query) => parseLeniently(query, 'promql'))))
-  const units = $derived(trees.data?.map((syntax) => describeQuery(syntax).unit) ?? [])
+  const trees = askParser(() => Promise.all(queries.map((query) => parseLeniently(query, 'promql'))))
+  const units = $derived(trees.error ? [] : (trees.data?.map((syntax) => describeQuery(syntax).unit) ?? []))
   /** Queries with different units share a plain axis. */
   const unit = $derived(new Set(units).size === 1 && !hasHistograms ? units[0] : undefined)
   const format = $derived(unitFormat(unit))

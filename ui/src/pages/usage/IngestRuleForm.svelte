@@ -26,7 +26,7 @@
   const hidesValues = action === 'mask' || action === 'hash'
   const field = NAMES_FIELDS[action]
   const names = field && readNames(field, rule[field.key])
-  const parsed = ask(() => parseLeniently(String(rule.selector ?? '{}'), LANGUAGES[signal as SignalName]))
+  const parsed = ask(() => parseLeniently(String(document.get('selector') ?? '{}'), LANGUAGES[signal as SignalName]))
   const shown = [
     ...['name', 'description', 'signal', 'action', 'selector'],
     ...(action === 'sample' ? ['rate'] : []),

@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-e7c150597071";
+pub const VERSION: &str = "v-c772de58106f";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
