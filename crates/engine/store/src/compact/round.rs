@@ -26,7 +26,7 @@ pub struct MaintenanceShare {
 /// The days that some maintenance covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DayScope {
-    /// Those that this process owns.
+    /// The days that this process owns.
     Own,
     /// All of them, whoever owns them.
     All,
