@@ -19,10 +19,6 @@
   config: 'loki\.source\.kubernetes_events'
   fields: line
   text: ' \Z'
-- name: Lines without a readable time
-  config: '(?s)stage\.labels.*stage\.timestamp(?![^}]*"skip")'
-  records: '"line": .*"time": ("now"|\d+0000000[1-9])'
-  fields: time
 - name: Nanoseconds of syslog messages
   config: '(?s)loki\.source\.syslog.*use_incoming_timestamp'
   records: '"time": \d{19}'

@@ -58,16 +58,13 @@ pub struct ConfigSource {
 }
 
 impl ConfigSource {
-    /// Checks the files that `paths` name now, and warns of each path without any.
+    /// Checks the files that `paths` name now.
     ///
     /// # Errors
     /// An invalid pattern, and a configuration among the files.
     pub fn check_paths(&self) -> Result<()> {
         for path in self.paths.iter().filter(|path| *path != "-") {
             let files = agent::dry_run::files_at(&absolute(path))?;
-            if files.is_empty() {
-                tracing::warn!(%path, "no log file matches this path yet; check its spelling");
-            }
             if let Some(file) = files.iter().find(|file| migrate::agent::is_configuration(file)) {
                 anyhow::bail!(
                     "the argument {path:?} would send the configuration {file} as a log, with its credentials; \
@@ -323,11 +320,11 @@ fn found_sources(labels: &Map<String, Value>) -> Vec<Value> {
     }
     if is_there(&POD_FOLDER) {
         let stages = json!([{"cri": {"docker_fallback": true}}, {"static_labels": with_job("pods")}]);
-        jobs.push(json!({"job_name": "pods", "kubernetes_sd_configs": [{}], "pipeline_stages": stages}));
+        jobs.push(json!({"job_name": "pods", "kubernetes_sd_configs": [{}], "find_times": true, "pipeline_stages": stages}));
     }
     if is_there(&DOCKER_FOLDER) {
         let stages = json!([{"static_labels": with_job("docker")}]);
-        jobs.push(json!({"job_name": "docker", "docker_sd_configs": [{}], "pipeline_stages": stages}));
+        jobs.push(json!({"job_name": "docker", "docker_sd_configs": [{}], "find_times": true, "pipeline_stages": stages}));
     }
     jobs
 }

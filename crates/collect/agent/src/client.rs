@@ -14,6 +14,7 @@ mod prometheus;
 mod report;
 mod request;
 mod target_report;
+mod working_targets;
 
 pub use grpc::retry_seconds;
 pub use otlp::halves;
@@ -39,11 +40,11 @@ use otlp::{OtlpFormat, Transport};
 use parking_lot::Mutex;
 use prometheus::PrometheusExporter;
 use request::{Request, requests};
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
+use working_targets::WorkingTargets;
 
 /// Longest time for a small request. A busy server gets more time with each attempt, because it would never answer otherwise.
 const TIMEOUT_MAX: Duration = Duration::from_secs(60);
@@ -53,8 +54,6 @@ const REASON_BYTES_MAX: usize = 500;
 const SPLIT_LINES_MIN: u64 = 100;
 /// Smallest text of a request to a slow server.
 const SLOW_BATCH_BYTES: usize = 16 << 10;
-/// Most pairs of address and tenant that are remembered as working. Senders may choose the tenants.
-const WORKING_TARGETS_MAX: usize = 10_000;
 
 /// Names of signals in settings.
 const LOGS: &str = "logs";
@@ -96,8 +95,7 @@ pub struct Client {
     batch_bytes: AtomicUsize,
     /// Whether the server has accepted lines as backfill after it had rejected them in an ordinary push.
     takes_old_lines: AtomicBool,
-    /// Pairs of address and tenant that have accepted a request since this client started.
-    working_targets: Mutex<BTreeSet<(String, String)>>,
+    working_targets: WorkingTargets,
     detail_work: DetailWork,
 }
 
@@ -250,13 +248,13 @@ impl Client {
             format,
             channel: (format.transport == Transport::Grpc).then(|| Channel::new(config)),
             addresses,
+            working_targets: WorkingTargets::open(outbox.directory()),
             outbox,
             metrics: ClientMetrics::new(registry, &host),
             status: Arc::new(Mutex::new(status)),
             facts,
             batch_bytes: AtomicUsize::new(batch_bytes_max(config)),
             takes_old_lines: AtomicBool::new(false),
-            working_targets: Mutex::default(),
             detail_work: DetailWork::default(),
         })
     }
@@ -456,12 +454,11 @@ impl Client {
     fn meaning(&self, request: &Request<'_>, answer: &Answer) -> Attempt<Outcome> {
         let unwanted = || Attempt::Last(Outcome::Unwanted { status: answer.status, text: answer.text() });
         // A gateway may answer 404 for an unknown tenant, whose data must not block that of the others.
-        let target = (request.target(&self.addresses).to_string(), request.tenant().to_owned());
-        let has_worked = self.working_targets.lock().contains(&target);
+        let (url, tenant) = (request.target(&self.addresses).as_str(), request.tenant());
         match answer.verdict() {
             Verdict::Accepted => {
-                if self.working_targets.lock().len() < WORKING_TARGETS_MAX {
-                    self.working_targets.lock().insert(target);
+                if self.part == OutboxPart::Signals {
+                    self.working_targets.insert(url, tenant);
                 }
                 let is_otlp = request.is_otlp(self.addresses.line_protocol);
                 let rejected = self.format.rejected_rows(&answer.body).filter(|_| is_otlp);
@@ -475,7 +472,14 @@ impl Client {
             Verdict::Blocked => unwanted(),
             Verdict::Limited if self.config.drop_rate_limited_batches => unwanted(),
             // A server for logs alone never takes metrics. At an address that has worked, a proxy answers for a server that is down.
-            Verdict::Unknown if self.part == OutboxPart::Signals && !has_worked => unwanted(),
+            Verdict::Unknown if self.part == OutboxPart::Signals => {
+                let Some(file) = self.working_targets.proof(url, tenant) else { return unwanted() };
+                let (reason, file) = (answer.reason(), file.display());
+                self.note_failure(&format!(
+                    "{reason}; if this address is gone for good, remove {file} and restart the agent"
+                ));
+                Attempt::Again(answer.wanted_pause())
+            }
             // A wrong token or path can be put right while lines wait.
             Verdict::Unknown | Verdict::Denied | Verdict::Limited | Verdict::Busy => {
                 self.note_failure(&answer.reason());

@@ -308,6 +308,7 @@ impl Agent {
     pub fn status(&self) -> AgentStatus {
         AgentStatus {
             sources: self.facts.sources.all(),
+            unmatched_patterns: self.facts.sources.unmatched(),
             clients: self.clients.lock().iter().map(|client| client.lock().clone()).collect(),
             outbox_bytes: self.outbox.bytes(),
             scrapes: self.facts.sources.scrapers.list(),

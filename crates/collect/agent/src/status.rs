@@ -4,7 +4,7 @@ use crate::targets::Scrapers;
 use model::labels::GoQuoted;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::sync::Arc;
 use wire::targets::TargetList;
@@ -23,7 +23,12 @@ pub struct AgentStatus {
     /// Scrape jobs and their targets.
     #[serde(default)]
     pub scrapes: TargetList,
+    #[serde(default)]
+    pub unmatched_patterns: UnmatchedPatterns,
 }
+
+/// For each job, its patterns that match no log file.
+pub type UnmatchedPatterns = BTreeMap<String, BTreeSet<String>>;
 
 /// State of a source.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -36,6 +41,9 @@ pub struct SourceStatus {
     pub lines: u64,
     /// Bytes since the agent was started.
     pub bytes: u64,
+    /// Lines since the agent was started that were longer than the limit of the source.
+    #[serde(default)]
+    pub truncated_lines: u64,
     /// Bytes that are still to be read; `None` where that is unknown.
     pub lag_bytes: Option<u64>,
     /// Time of the last line, Unix nanoseconds; 0 before the first one.
@@ -77,6 +85,7 @@ pub struct ClientStatus {
 #[derive(Clone, Debug, Default)]
 pub struct SourceRegistry {
     sources: Arc<Mutex<BTreeMap<(String, String), SourceStatus>>>,
+    unmatched: Arc<Mutex<UnmatchedPatterns>>,
     /// The sources that scrape, with their targets.
     pub scrapers: Scrapers,
 }
@@ -100,6 +109,21 @@ impl SourceRegistry {
 
     pub fn remove_job(&self, job: &str) {
         self.sources.lock().retain(|(other, _), _| other != job);
+        self.unmatched.lock().remove(job);
+    }
+
+    /// Replaces the patterns of `job` that match no log file, and returns the new ones.
+    pub fn set_unmatched(&self, job: &str, patterns: BTreeSet<String>) -> BTreeSet<String> {
+        let mut unmatched = self.unmatched.lock();
+        let new = &patterns - &unmatched.remove(job).unwrap_or_default();
+        if !patterns.is_empty() {
+            unmatched.insert(job.to_owned(), patterns);
+        }
+        new
+    }
+
+    pub fn unmatched(&self) -> UnmatchedPatterns {
+        self.unmatched.lock().clone()
     }
 
     /// The address of a port that could not be opened.

@@ -59,7 +59,7 @@ settings! {
         /// Encoding of files, such as `windows-1252`. Empty: detected.
         encoding: String = String::new(),
         /// Detect the timestamp in each line, in any position and format, and join stack traces. Otherwise lines get the time at which they
-        /// are read, unless a stage sets it.
+        /// are read, unless a stage sets it. Lines of containers keep the time of their runtime.
         find_times: bool = false,
         /// Skip the existing content of files that the agent finds in its first search.
         start_at_end: bool = false,
@@ -214,7 +214,7 @@ settings! {
         use_incoming_timestamp: bool = false,
         /// Send the whole message instead of its text.
         use_rfc5424_message: bool = false,
-        /// Maximum length of a message over TCP, 8KB by default. Longer messages are truncated without a warning.
+        /// Maximum length of a message over TCP, 8KB by default. Longer messages are truncated, which the status counts.
         max_message_length: ByteSize = ByteSize(8192),
         /// `raw` keeps everything behind the priority as the line. With `rfc5424` or `rfc3164`, both formats and Cisco's are recognised.
         syslog_format: String = "rfc5424".to_owned(),

@@ -174,7 +174,7 @@ settings! {
         fallback_formats: Vec<String> = Vec::new(),
         /// Time zone for timestamps without one. Empty: UTC.
         location: String = String::new(),
-        /// Fallback if a timestamp cannot be parsed: `fudge` uses the previous line's timestamp plus a nanosecond, `skip` uses the time of
+        /// Fallback if a timestamp cannot be parsed: `fudge` uses the stream's previous timestamp plus a nanosecond, `skip` uses the time of
         /// reading.
         action_on_failure: String = "fudge".to_owned(),
     }

@@ -3,7 +3,7 @@
 use super::{Flush, Stage, StageContext};
 use crate::entry::{Entry, SourceId};
 use base::Clock;
-use base::unit::SECOND_NS;
+use base::unit::{MINUTE_NS, Period, SECOND_NS};
 use jiff::tz::TimeZone;
 use logfile::TimeSettings;
 use logfile::continuation::begins_trace;
@@ -18,61 +18,122 @@ const JOIN_NS_MAX: i64 = 10 * SECOND_NS;
 const ENTRY_BYTES_MAX: usize = 256 << 10;
 /// Lines without any time after which a source has none.
 const LINES_WITHOUT_TIME_MAX: usize = 500;
+/// Lines that stay this far behind the clock probably have another time zone.
+const LAG_NS_MAX: i64 = 25 * MINUTE_NS;
+/// Time in which the lag of a backlog shrinks noticeably, and that of new lines does not.
+const LAG_WATCH_NS: i64 = 10 * SECOND_NS;
 
 /// Gives lines their own times, or that of reading them if the source has no times.
 pub struct FindTimes {
     clock: Clock,
+    /// Whether an earlier stage has unwrapped the lines of a container runtime. They keep its times, which have a zone.
+    follows_runtime: bool,
     sources: HashMap<SourceId, SourceTimes>,
 }
 
 #[derive(Default)]
 struct SourceTimes {
-    times: LiveTimes,
-    /// Lines from which the times were learned.
-    learned_lines: usize,
+    output: LearnedTimes,
+    /// A container's standard error, which often has another format.
+    error_output: LearnedTimes,
     /// The last entry, which may go on.
     open: Option<OpenEntry>,
+    /// The time of reading and the lag of the line with which later lags are compared.
+    watched_lag: Option<(i64, i64)>,
+    has_warned_of_lag: bool,
+}
+
+#[derive(Default)]
+struct LearnedTimes {
+    times: LiveTimes,
+    /// Lines from which the times were learned.
+    line_count: usize,
+}
+
+impl LearnedTimes {
+    fn learn(&mut self, lines: &[&str], is_past: bool, now_ns: i64) {
+        if self.times.has_times() || self.line_count >= LINES_WITHOUT_TIME_MAX {
+            return;
+        }
+        let settings =
+            TimeSettings { zone: TimeZone::system(), order: None, first_year: None, latest_ns: now_ns };
+        self.times.learn(lines.iter().map(|line| line.as_bytes()), &settings);
+        self.line_count += lines.len();
+        if is_past {
+            lines.iter().for_each(|line| self.times.skip(line.as_bytes(), now_ns));
+        }
+    }
+}
+
+impl SourceTimes {
+    /// Gives `entry` its time, and warns once if the times of the source do not fit the clock.
+    fn set_time(&mut self, entry: &mut Entry, now_ns: i64) {
+        const FIX: &str = "if the log is written in another time zone, set TZ for the agent or use a timestamp stage with a location";
+        let times = &mut self.output.times;
+        let has_warned = times.has_time_ahead();
+        entry.ts_ns = times.next(entry.line.as_bytes(), now_ns);
+        if times.has_time_ahead() && !has_warned {
+            let file = entry.labels.get("filename");
+            tracing::warn!(
+                file,
+                "timestamps of a log are ahead of the clock, so its lines get the time of reading; {FIX}"
+            );
+        }
+        let lag_ns = now_ns.saturating_sub(entry.ts_ns);
+        if lag_ns > LAG_NS_MAX && !self.has_warned_of_lag && self.is_lag_steady(lag_ns, now_ns) {
+            self.has_warned_of_lag = true;
+            let (file, lag) = (entry.labels.get("filename"), Period(lag_ns / MINUTE_NS * MINUTE_NS));
+            tracing::warn!(file, %lag, "new lines of a log have old timestamps, so alerts may miss them; {FIX}");
+        }
+    }
+
+    fn is_lag_steady(&mut self, lag_ns: i64, now_ns: i64) -> bool {
+        let (since_ns, earlier_lag_ns) = *self.watched_lag.get_or_insert((now_ns, lag_ns));
+        if (lag_ns - earlier_lag_ns).abs() > LAG_WATCH_NS / 2 {
+            self.watched_lag = Some((now_ns, lag_ns));
+            return false;
+        }
+        now_ns - since_ns >= LAG_WATCH_NS
+    }
 }
 
 struct OpenEntry {
     entry: Entry,
     is_in_trace: bool,
+    is_error_output: bool,
     begun_ns: i64,
     changed_ns: i64,
 }
 
 impl FindTimes {
-    pub fn new(context: &StageContext) -> Self {
-        Self { clock: context.clock.clone(), sources: HashMap::new() }
+    pub fn new(context: &StageContext, follows_runtime: bool) -> Self {
+        Self { clock: context.clock.clone(), follows_runtime, sources: HashMap::new() }
     }
 }
 
 impl Stage for FindTimes {
     fn learn(&mut self, source: SourceId, lines: &[&str], is_past: bool) {
-        if lines.is_empty() {
-            return;
-        }
-        let known = self.sources.entry(source).or_default();
-        if known.times.has_times() || known.learned_lines >= LINES_WITHOUT_TIME_MAX {
-            return;
-        }
-        let now_ns = self.clock.now_ns();
-        let settings =
-            TimeSettings { zone: TimeZone::system(), order: None, first_year: None, latest_ns: now_ns };
-        known.times.learn(lines.iter().map(|line| line.as_bytes()), &settings);
-        known.learned_lines += lines.len();
-        if is_past {
-            lines.iter().for_each(|line| known.times.skip(line.as_bytes(), now_ns));
+        if !lines.is_empty() && !self.follows_runtime {
+            self.sources.entry(source).or_default().output.learn(lines, is_past, self.clock.now_ns());
         }
     }
 
     fn apply(&mut self, mut entry: Entry) -> Option<Entry> {
+        if self.follows_runtime {
+            self.sources.entry(entry.source).or_default();
+        }
         let Some(source) = self.sources.get_mut(&entry.source) else { return Some(entry) };
         let (line, now_ns) = (entry.line.as_bytes(), self.clock.now_ns());
+        let is_error_output = self.follows_runtime && entry.labels.get("stream") == Some("stderr");
+        let learned = if is_error_output { &mut source.error_output } else { &mut source.output };
+        if self.follows_runtime {
+            learned.learn(&[&entry.line], false, now_ns);
+        }
         if let Some(open) = &mut source.open
+            && open.is_error_output == is_error_output
             && open.entry.line.len() + line.len() < ENTRY_BYTES_MAX
             && (open.is_in_trace || now_ns.saturating_sub(open.begun_ns) < JOIN_NS_MAX)
-            && source.times.continues(open.entry.line.as_bytes(), line, open.is_in_trace)
+            && learned.times.continues(open.entry.line.as_bytes(), line, open.is_in_trace)
         {
             open.is_in_trace |= begins_trace(line);
             open.entry.line.push('\n');
@@ -80,20 +141,15 @@ impl Stage for FindTimes {
             open.changed_ns = now_ns;
             return None;
         }
-        let has_warned = source.times.has_time_ahead();
-        entry.ts_ns = source.times.next(line, now_ns);
-        if source.times.has_time_ahead() && !has_warned {
-            tracing::warn!(
-                file = entry.labels.get("filename"),
-                "timestamps of a log are ahead of the clock, so its lines get the time of reading; if the log is written in \
-                 another time zone, set TZ for the agent or use a timestamp stage with a location"
-            );
+        let (has_times, is_in_trace) = (learned.times.has_times(), begins_trace(line));
+        if !self.follows_runtime {
+            source.set_time(&mut entry, now_ns);
         }
-        if !source.times.has_times() {
+        // A line must not overtake an open entry of the other output, because the position stays before that.
+        if !has_times && source.open.is_none() {
             return Some(entry);
         }
-        let is_in_trace = begins_trace(line);
-        let new = OpenEntry { entry, is_in_trace, begun_ns: now_ns, changed_ns: now_ns };
+        let new = OpenEntry { entry, is_in_trace, is_error_output, begun_ns: now_ns, changed_ns: now_ns };
         source.open.replace(new).map(|finished| finished.entry)
     }
 
@@ -119,5 +175,22 @@ impl Stage for FindTimes {
 
     fn kept_from(&self, source: SourceId) -> Option<u64> {
         self.sources.get(&source)?.open.as_ref().map(|open| open.entry.offset)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_lag_of_new_lines_is_steady() {
+        // In each second of the clock, the times of the lines advance by this many seconds.
+        for (speed, is_steady) in [(0, false), (1, true), (2, false), (50, false)] {
+            let mut source = SourceTimes::default();
+            let mut times_ns = (0..60).map(|second| second * SECOND_NS);
+            let found = times_ns
+                .any(|now_ns| source.is_lag_steady(120 * MINUTE_NS + now_ns - speed * now_ns, now_ns));
+            assert_eq!(found, is_steady, "{speed}");
+        }
     }
 }

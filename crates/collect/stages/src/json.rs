@@ -11,6 +11,8 @@ use std::sync::Arc;
 
 /// Reason for lines that are no JSON object.
 const MALFORMED: &str = "malformed_json";
+/// Most operators and opening brackets of an expression. The library calls itself for each, and has no limit.
+const OPERATORS_MAX: usize = 64;
 
 /// The stage `json`.
 pub struct Json {
@@ -83,6 +85,14 @@ impl Expression {
     fn parse(text: &str) -> Result<Self> {
         if let Some(path) = simple_path(text) {
             return Ok(Self::Path(path));
+        }
+        let operator_count = text.matches(['(', '[', '{', '!', '&', '|', '.', '*', '<', '>', '=']).count();
+        if operator_count > OPERATORS_MAX {
+            return Err(Error::invalid(format!(
+                "the expression that begins with {:?} has {operator_count} operators and brackets, and the limit is \
+                 {OPERATORS_MAX}; divide it among several stages",
+                crate::entry::start_of(text, 40)
+            )));
         }
         let expression = jmespath::compile(text);
         expression.map(Self::Other).map_err(|error| Error::invalid(format!("expression {text:?}: {error}")))

@@ -162,11 +162,15 @@ impl Pipeline {
             return Ok(Self { stages: vec![Box::new(operators)], end: End::All });
         }
         let mut pipeline = Self::parse(&config.pipeline_stages, context)?;
-        if config.find_times {
-            pipeline.find_times(context);
-        }
-        if !config.docker_sd_configs.is_empty() {
+        let has_containers = !config.docker_sd_configs.is_empty();
+        if has_containers {
             pipeline.insert_first("docker", context)?;
+        }
+        let unwraps = |stage: &Value| stage.get("cri").or(stage.get("docker")).is_some();
+        if config.find_times && (has_containers || config.pipeline_stages.first().is_some_and(unwraps)) {
+            pipeline.stages.insert(1, Box::new(find::FindTimes::new(context, true)));
+        } else if config.find_times {
+            pipeline.find_times(context);
         }
         Ok(pipeline)
     }
@@ -195,7 +199,7 @@ impl Pipeline {
 
     /// Finds times, and joins stack traces, before all other stages.
     pub fn find_times(&mut self, context: &StageContext) {
-        self.stages.insert(0, Box::new(find::FindTimes::new(context)));
+        self.stages.insert(0, Box::new(find::FindTimes::new(context, false)));
     }
 
     /// Adds a stage without settings before all others.

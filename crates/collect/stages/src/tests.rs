@@ -610,3 +610,63 @@ fn an_applications_own_field_log_is_no_part_of_a_line() {
     let line = r#"{"log":"{\"log\":\"text\"}\n","stream":"stdout"}"#;
     assert_eq!(run("[{docker: {}}, {docker: {}}]", line).unwrap().line, "text");
 }
+
+#[test]
+fn a_text_gives_the_same_entries_from_a_file_and_from_a_container() {
+    const RUNTIME_TIME: &str = "2026-12-20T10:00:00Z";
+    let entries = [
+        "2026-12-20 09:59:57 INFO started",
+        "2026-12-20 09:59:58 ERROR x\njava.lang.Exception: y\n\tat a.b(c)\nCaused by: java.io.IOException\n\t... 3 more",
+        "2026-12-20 09:59:59 ERROR z\nTraceback (most recent call last):\n  File \"a.py\", line 1\nValueError: 1",
+        "panic: out of range\n\ngoroutine 1 [running]:\nmain.main()\n\t/a.go:3",
+    ];
+    let docker = |line: &str| {
+        serde_json::json!({"log": format!("{line}\n"), "stream": "stderr", "time": RUNTIME_TIME}).to_string()
+    };
+    type Wrap = fn(&str) -> String;
+    let jobs: [(&str, Wrap); 4] = [
+        ("", str::to_owned),
+        ("docker_sd_configs: [{}]", docker),
+        ("pipeline_stages: [{docker: {}}]", docker),
+        ("pipeline_stages: [{cri: {}}]", |line| format!("{RUNTIME_TIME} stdout F {line}")),
+    ];
+    for (job, wrap) in jobs {
+        let config = config::yaml::from_str(&format!("find_times: true\n{job}")).unwrap();
+        let (mut pipeline, mut found) = (Pipeline::of_job(&config, &context()).unwrap(), Vec::new());
+        for line in entries.iter().flat_map(|entry| entry.lines()).map(wrap) {
+            pipeline.learn(0, &[&line], false);
+            pipeline.process(entry(&line), &mut found);
+        }
+        pipeline.flush(Flush::All, &mut found);
+        assert_eq!(Vec::from_iter(found.iter().map(|entry| entry.line.as_str())), entries, "{job}");
+        assert!(job.is_empty() || found.iter().all(|entry| entry.ts_ns == NOW_NS), "{job}");
+    }
+}
+
+#[test]
+fn no_nesting_of_a_json_expression_overflows_the_stack() {
+    let forms = [
+        ("(", ")"),
+        ("[", "]"),
+        ("{a: ", "}"),
+        ("!", ""),
+        ("not_null(", ")"),
+        ("", "[]"),
+        ("", "|@"),
+        ("*.", ""),
+    ];
+    for (before, after) in forms {
+        for depth in [32, 64, 20_000] {
+            let expression = format!("{}a{}", before.repeat(depth), after.repeat(depth));
+            match Pipeline::parse(
+                &[serde_json::json!({"json": {"expressions": {"x": expression}}})],
+                &context(),
+            ) {
+                Ok(mut pipeline) => assert!(pipeline.apply(entry(r#"{"a":1}"#)).is_some()),
+                Err(error) => {
+                    assert!(depth > 32 && error.to_string().contains("the limit is 64"), "{error}")
+                }
+            }
+        }
+    }
+}

@@ -1,12 +1,13 @@
 //! `timestamp`: sets the time of lines by an extracted value.
 
 use super::{Stage, StageContext};
-use crate::entry::{Entry, SourceId};
+use crate::entry::Entry;
 use agent_config::TimestampStageConfig;
 use base::unit::{DAY_NS, SECOND_NS};
 use base::{Clock, Error, Result};
 use jiff::tz::TimeZone;
 use jiff::{Timestamp as Instant, Zoned};
+use model::Labels;
 use std::collections::HashMap;
 
 /// Layouts that have a name.
@@ -22,16 +23,16 @@ const LAYOUTS: &[(&str, &str)] = &[
     ("RFC3339", "2006-01-02T15:04:05Z07:00"),
     ("RFC3339Nano", "2006-01-02T15:04:05.999999999Z07:00"),
 ];
-/// Sources whose last time is remembered.
-const SOURCES_MAX: usize = 10_000;
+/// Streams whose last time is remembered.
+const STREAMS_MAX: usize = 10_000;
 
 /// The stage `timestamp`.
 pub struct Timestamp {
     source: String,
     formats: Vec<Format>,
     zone: TimeZone,
-    /// Time of the last line of each source; `None` unless lines whose time cannot be parsed get this time.
-    last: Option<HashMap<SourceId, i64>>,
+    /// Time of the last line of each stream; `None` unless lines whose time cannot be parsed get this time.
+    last: Option<HashMap<Labels, i64>>,
     clock: Clock,
 }
 
@@ -84,12 +85,12 @@ impl Stage for Timestamp {
             return Some(entry);
         };
         if let Some(ts_ns) = found {
-            if last.len() >= SOURCES_MAX {
+            if last.len() >= STREAMS_MAX {
                 last.clear();
             }
-            last.insert(entry.source, ts_ns);
+            last.insert(entry.labels.build(), ts_ns);
             entry.ts_ns = ts_ns;
-        } else if let Some(ts_ns) = last.get_mut(&entry.source) {
+        } else if let Some(ts_ns) = last.get_mut(&entry.labels.build()) {
             *ts_ns = ts_ns.saturating_add(1);
             entry.ts_ns = *ts_ns;
         }

@@ -36,6 +36,15 @@ fn print_status(status: &AgentStatus, now_ns: i64) {
     let colors = Colors::stdout();
     let rows = status.sources.iter().map(|source| source_row(source, now_ns)).collect();
     print_table(&["job", "source", "lines", "last line", "to read", "error"], rows);
+    for source in status.sources.iter().filter(|source| source.truncated_lines > 0) {
+        let SourceStatus { job, name, truncated_lines, .. } = source;
+        println!("{}", colors.error(&format!("{job}: {name} has truncated {truncated_lines} of its lines")));
+    }
+    for (job, patterns) in &status.unmatched_patterns {
+        for pattern in patterns {
+            println!("{}", colors.error(&format!("{job}: no log file matches {pattern}")));
+        }
+    }
     println!();
     print_scrapes(&status.scrapes);
     for client in &status.clients {

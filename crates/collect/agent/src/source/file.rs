@@ -6,6 +6,8 @@
 mod containers;
 mod decoder;
 mod folders;
+mod known;
+mod listings;
 mod names;
 mod old;
 mod pods;
@@ -33,6 +35,8 @@ use crate::stage::Flush;
 use agent_config::{LogSourceConfig, TargetConfig};
 use base::Result;
 use folders::FolderWatch;
+use known::KnownPositions;
+use listings::Listings;
 use logfile::Encoding;
 use logfile::content::{Content, detect};
 use position::FileId;
@@ -82,9 +86,6 @@ pub struct FileTimes {
     pub search: Duration,
 }
 
-/// Identity of a file with the path of its log. Numbers of removed files are given to files of other logs.
-type FileKey = (FileId, PathBuf);
-
 /// Follows the files of a job.
 pub struct FileFollower {
     job: Arc<Job>,
@@ -99,8 +100,10 @@ pub struct FileFollower {
     logs: BTreeMap<PathBuf, Log>,
     /// Spacers of the logs whose files were opened.
     spacers: HashMap<PathBuf, LogSpacer>,
-    /// Positions of all files that were ever read.
-    known: HashMap<FileKey, FilePosition>,
+    /// The log that last opened each file. Closed files stay until the next search.
+    opened_by: HashMap<FileId, PathBuf>,
+    known: KnownPositions,
+    listings: Listings,
     /// Positions in the `legacy_positions_file` of the job.
     legacy: OldPositions,
     /// The highest `order` among the known positions.
@@ -183,14 +186,16 @@ impl FileFollower {
             "" => None,
             name => Some(name.parse()?),
         };
-        let known = job.positions("file").into_iter().filter_map(|(key, text)| {
-            let position: FilePosition = serde_json::from_str(&text).ok()?;
-            let id = FileId::parse(key.split(KEY_SEPARATOR).next()?)?;
-            Some(((id, position.path.clone()), position))
-        });
-        let known: HashMap<FileKey, FilePosition> = known.collect();
+        let mut known = KnownPositions::default();
+        for (key, text) in job.positions("file") {
+            let id = key.split(KEY_SEPARATOR).next().and_then(FileId::parse);
+            if let (Some(id), Ok(position)) = (id, serde_json::from_str(&text)) {
+                known.insert(id, position);
+            }
+        }
+        let last_order = known.all().map(|(_, position)| position.order).max();
         let mut legacy = OldPositions::default();
-        if known.is_empty() && !config.legacy_positions_file.is_empty() {
+        if last_order.is_none() && !config.legacy_positions_file.is_empty() {
             legacy.add(Path::new(&config.legacy_positions_file));
         }
         // The Collector, too, ignores `start_at` once it has stored positions: a file without one is new.
@@ -205,7 +210,9 @@ impl FileFollower {
             skipped_until_ns: skips_old_text.then_some(i64::MAX),
             logs: BTreeMap::new(),
             spacers: HashMap::new(),
-            last_order: known.values().map(|position| position.order).max().unwrap_or(0),
+            last_order: last_order.unwrap_or(0),
+            opened_by: HashMap::new(),
+            listings: Listings::default(),
             last_ns: 0,
             known,
             buffer: ReadBuffer::default(),
@@ -250,7 +257,7 @@ impl FileFollower {
         self.since_ns = self.since_ns.saturating_sub(START_NS_MAX);
         // If the job has run with other settings, `start_at_end` skips only the files that existed then. Newer files are read in full.
         let searched_ns = known.values().filter_map(|text| text.parse().ok());
-        let last_ns = searched_ns.chain(self.known.values().map(|position| position.read_ns)).max();
+        let last_ns = searched_ns.chain(self.known.all().map(|(_, position)| position.read_ns)).max();
         self.skipped_until_ns = self.skipped_until_ns.map(|until_ns| last_ns.unwrap_or(until_ns));
         // Positions of other settings have no meaning.
         let mut positions: Vec<_> =
@@ -263,9 +270,9 @@ impl FileFollower {
     async fn forget_old_files(&mut self) {
         let oldest_ns = self.forgotten_ns();
         let old =
-            self.known.extract_if(|_, position| position.read_ns < oldest_ns && !position.path.exists());
-        let positions: Vec<_> =
-            old.map(|((id, path), _)| (position_key(&self.job, id, &path), String::new())).collect();
+            self.known.all().filter(|(_, position)| position.read_ns < oldest_ns && !position.path.exists());
+        let old: Vec<_> = old.map(|(id, position)| (id, position.path.clone())).collect();
+        let positions: Vec<_> = old.iter().filter_map(|(id, path)| self.forget_position(*id, path)).collect();
         if !positions.is_empty() {
             self.job.deliver(Delivery { positions, ..Delivery::default() }).await;
         }
@@ -308,6 +315,7 @@ impl FileFollower {
             log.next_look = if has_read { Instant::now() } else { Instant::now() + pause };
             self.logs.insert(path, log);
         }
+        self.listings = Listings::default();
         has_more
     }
 
@@ -422,7 +430,7 @@ impl FileFollower {
             return Ok(());
         }
         if names::is_packed(path) {
-            let offset = match self.known_position(id, path) {
+            let offset = match self.known.get(id, path) {
                 Some(known) => known.offset,
                 None => self.start_of_compressed(path, &file, &log.labels)?,
             };
@@ -448,7 +456,7 @@ impl FileFollower {
         log.current = Some(file);
         if offset == 0 {
             let is_replaced =
-                self.last_position(path).is_some_and(|(last_id, last)| last_id != id && last.offset > 0);
+                self.known.last_of_log(path).is_some_and(|(last_id, last)| last_id != id && last.offset > 0);
             let has_known_text = self.open_unread(path, log).await.has_known_text;
             if is_replaced && !has_known_text && log.rotated.is_empty() {
                 tracing::warn!(
@@ -458,7 +466,7 @@ impl FileFollower {
                 );
             }
         }
-        if (self.skipped_until_ns.is_some() || (offset > 0 && self.known_position(id, path).is_none()))
+        if (self.skipped_until_ns.is_some() || (offset > 0 && self.known.get(id, path).is_none()))
             && let Some(file) = &mut log.current
         {
             // Otherwise a restart before the first new line would begin at the start.
@@ -468,33 +476,24 @@ impl FileFollower {
         Ok(())
     }
 
-    /// The newest position in the files of a log.
-    fn last_position(&self, path: &Path) -> Option<(FileId, &FilePosition)> {
-        let of_log = self.known.iter().filter(|((_, log), _)| log == path);
-        let last = of_log.max_by_key(|(_, position)| (position.order, position.read_ns));
-        last.map(|((id, _), position)| (*id, position))
-    }
-
     /// Opens rotated files of a log with text that was not read.
     async fn open_unread(&mut self, path: &Path, log: &mut Log) -> RotationSummary {
         let Some(current) = &log.current else { return RotationSummary::default() };
         let Some(file) = current.reader.file() else { return RotationSummary::default() };
-        let others = self.logs.values().flat_map(Log::files).map(|file| (file.id, None));
         let own = log.rotated.iter().map(|file| (file.id, file.reader.file()));
         let damaged = log.damaged.iter().map(|id| (*id, None));
-        // With a pattern such as `*.log*`, a rotated file can have been read under its own name.
-        let known =
-            self.known.iter().filter(|((_, log), _)| log == path || names::is_rotated_path(path, log));
-        let mut known: Vec<_> = known.map(|((id, _), position)| (*id, position)).collect();
+        let mut known: Vec<_> = self.known.of_log(path).chain(self.known.of_rotations(path)).collect();
         known.sort_by_key(|(_, position)| (position.order, position.read_ns));
         // Without a position, all content since the job's first search is unread, including the files into which the log was
         // rotated.
-        let since_ns = self.last_position(path).map(|(_, position)| position.read_ns);
-        let origin = names::origin(path);
+        let since_ns = self.known.last_of_log(path).map(|(_, position)| position.read_ns);
+        let origin = self.listings.origin(path);
         let state = LogState {
             path: &origin,
             current: (current.id, file),
-            open: own.chain(others).chain(damaged).collect(),
+            open: own.chain(damaged).collect(),
+            is_open_elsewhere: &|id| self.is_open(id),
+            listings: &self.listings,
             known,
             since_ns: since_ns.unwrap_or_else(|| self.since_ns.max(self.forgotten_ns())),
             encoding: self.encoding,
@@ -504,16 +503,12 @@ impl FileFollower {
         let mut positions = Vec::new();
         // Old positions are removed first, because a new file can reuse the inode of a removed one.
         for from in found.moved.iter().map(|moved| moved.from).filter(|from| *from != current) {
-            if self.known.remove(&(from, path.to_owned())).is_some() {
-                positions.push((position_key(&self.job, from, path), String::new()));
-            }
+            positions.extend(self.forget_position(from, path));
         }
         for moved in found.moved {
-            positions.extend(self.note_position(
-                moved.to,
-                path,
-                FilePosition { path: path.to_owned(), ..moved.position },
-            ));
+            positions.extend(
+                self.note_position(moved.to, FilePosition { path: path.to_owned(), ..moved.position }),
+            );
         }
         if !positions.is_empty() {
             // These positions must be stored before a position in the new content of the current file replaces the previous one.
@@ -542,11 +537,12 @@ impl FileFollower {
     }
 
     fn open_file(&mut self, path: &Path, id: FileId, reader: FileReader) -> OpenFile {
+        self.opened_by.insert(id, path.to_owned());
         self.begin_spacing(path);
         let source = self.next_source;
         self.next_source += 1;
         // A position at another offset is that of an earlier text, and must be replaced even if the new text is equally long.
-        let known_offset = self.known_position(id, path).map(|known| known.offset);
+        let known_offset = self.known.get(id, path).map(|known| known.offset);
         let stored_offset = known_offset.filter(|offset| *offset == reader.offset()).unwrap_or(u64::MAX);
         let lag_bytes = reader.lag_bytes();
         self.job
@@ -572,7 +568,7 @@ impl FileFollower {
         if let Some(spacer) = self.spacers.get_mut(path) {
             return spacer.begin_file();
         }
-        let mark = self.last_position(path).and_then(|(_, position)| position.spacing);
+        let mark = self.known.last_of_log(path).and_then(|(_, position)| position.spacing);
         self.spacers.insert(path.to_owned(), LogSpacer::new(mark));
     }
 
@@ -583,12 +579,10 @@ impl FileFollower {
         }
     }
 
-    fn known_position(&self, id: FileId, path: &Path) -> Option<&FilePosition> {
-        self.known.get(&(id, path.to_owned()))
-    }
-
+    /// Whether a log has the file open, apart from the one whose turn it is.
     fn is_open(&self, id: FileId) -> bool {
-        self.logs.values().flat_map(Log::files).any(|file| file.id == id)
+        let log = self.opened_by.get(&id).and_then(|path| self.logs.get(path));
+        log.is_some_and(|log| log.files().any(|file| file.id == id))
     }
 
     /// Passes the complete lines of `text` through the stages and to the outbox. Returns whether there were any.
@@ -689,14 +683,19 @@ impl FileFollower {
         self.last_order += 1;
         position.order = self.last_order;
         position.spacing = self.spacers.get(&file.path).and_then(LogSpacer::mark);
-        self.note_position(file.id, &file.path, position)
+        self.note_position(file.id, position)
     }
 
-    /// Notes the position in the file `id` of the log at `path`, and returns it for the outbox.
-    fn note_position(&mut self, id: FileId, path: &Path, position: FilePosition) -> Option<(String, String)> {
-        let text = serde_json::to_string(&position).ok()?;
-        self.known.insert((id, path.to_owned()), position);
-        Some((position_key(&self.job, id, path), text))
+    /// Notes the position in the file `id`, and returns it for the outbox.
+    fn note_position(&mut self, id: FileId, position: FilePosition) -> Option<(String, String)> {
+        let stored = (position_key(&self.job, id, &position.path), serde_json::to_string(&position).ok()?);
+        self.known.insert(id, position);
+        Some(stored)
+    }
+
+    /// Forgets a position, and returns its removal for the outbox.
+    fn forget_position(&mut self, id: FileId, path: &Path) -> Option<(String, String)> {
+        self.known.remove(id, path).then(|| (position_key(&self.job, id, path), String::new()))
     }
 
     /// Delivers the last lines of a file, which stages may have kept.

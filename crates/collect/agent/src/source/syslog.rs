@@ -138,12 +138,27 @@ impl Receiver {
             return input.take_messages(buffer, is_final);
         }
         let mut messages = framing.take_messages(buffer);
+        if framing.truncated_count > 0 {
+            self.note_truncated(std::mem::take(&mut framing.truncated_count));
+        }
         if is_final {
             messages.extend(
                 Some(String::from_utf8_lossy(buffer).trim().to_owned()).filter(|text| !text.is_empty()),
             );
         }
         messages
+    }
+
+    fn note_truncated(&self, count: u64) {
+        self.job.sources.update(&self.job.name, &self.config.listen_address, |source| {
+            if source.truncated_lines == 0 {
+                tracing::warn!(
+                    job = %self.job.name, limit = %self.config.max_message_length,
+                    "a syslog message is truncated; raise max_message_length, and see `trefoil agent status` for the count"
+                );
+            }
+            source.truncated_lines += count;
+        });
     }
 
     fn messages_of_datagram(&self, datagram: &[u8]) -> Vec<String> {

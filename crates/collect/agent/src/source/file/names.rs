@@ -1,18 +1,12 @@
 //! Tells by their names which files may be rotated ones.
 
-use super::position::FileId;
-use std::collections::BTreeSet;
-use std::ffi::OsString;
-use std::fs;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 
 /// Extensions of compressed files.
 const PACKED: &[&str] = &[".gz", ".xz", ".zst", ".bz2", ".lz4"];
-/// Rotated files of one log that are looked at.
-const FILES_MAX: usize = 1000;
-/// Subfolders in which rotated files are looked for.
-const FOLDERS_MAX: usize = 100;
+/// Characters between the name of a log and the number or date of a rotation.
+const SEPARATORS: [char; 3] = ['.', '-', '_'];
 /// Fewest digits of a date. Shorter numbers count rotations.
 const DATE_DIGITS_MIN: usize = 6;
 
@@ -22,47 +16,32 @@ pub fn is_packed(path: &Path) -> bool {
     PACKED.iter().any(|extension| name.ends_with(extension))
 }
 
-/// The number of a rotated log like `app.log.3.gz`; the newest one has the lowest.
-pub fn number_of(path: &Path) -> Option<u64> {
-    let name = path.file_name()?.to_str()?;
-    let (_, number) = unpacked(name).rsplit_once('.')?;
-    // Longer ones are dates, of which the newest is the highest.
-    number.parse().ok().filter(|_| number.len() < DATE_DIGITS_MIN)
+/// Sorts the rotated files of the log at `path` as most loggers name them, the oldest first: dates and the counters behind them rise,
+/// and a counter alone falls. Log4j 2 lets that rise too, so this decides only where the times of files cannot.
+pub fn customary_order(path: &Path, other: &Path) -> Vec<i64> {
+    let [name, other] = [path, other].map(|path| path.file_name().unwrap_or_default().to_string_lossy());
+    let mark = mark_of(&name, &other).unwrap_or_default();
+    let numbers = mark.split(|c: char| !c.is_ascii_digit()).filter_map(|digits| digits.parse::<i64>().ok());
+    let sign = if is_date(mark) { 1 } else { -1 };
+    numbers.map(|number| sign * number).collect()
 }
 
-/// The path beside which the log at `path` is rotated. Docker rotates the target of a pod's link.
-pub fn origin(path: &Path) -> PathBuf {
-    let is_link = path.is_symlink() && rotated_names(path).is_empty();
-    is_link.then(|| fs::canonicalize(path).ok()).flatten().unwrap_or_else(|| path.to_owned())
+fn is_date(mark: &str) -> bool {
+    mark.bytes().filter(u8::is_ascii_digit).count() >= DATE_DIGITS_MIN
 }
 
-fn rotated_names(path: &Path) -> BTreeSet<OsString> {
-    let (Some(directory), Some(name)) = (path.parent(), path.file_name()) else { return BTreeSet::new() };
-    let name = name.to_string_lossy();
-    let names = fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.file_name());
-    names.filter(|other| is_rotated_name(&name, &other.to_string_lossy())).take(FILES_MAX).collect()
-}
-
-/// Paths into which the log at `path` may have been rotated. With `has_history`, also those in the folders beside it, as with
-/// logrotate's `olddir`. A folder with a file of the log's name belongs to another log.
-pub fn rotated_paths(path: &Path, has_history: bool) -> Vec<PathBuf> {
-    let mut places = vec![path.to_owned()];
-    if has_history && let (Some(directory), Some(name)) = (path.parent(), path.file_name()) {
-        let entries = fs::read_dir(directory).into_iter().flatten().flatten();
-        let folders = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
-        let others = folders.map(|folder| folder.path().join(name)).filter(|other| !other.exists());
-        places.extend(others.take(FOLDERS_MAX).collect::<BTreeSet<_>>());
-    }
-    let paths_beside = |place: &PathBuf| -> Vec<PathBuf> {
-        rotated_names(place).into_iter().map(|name| place.with_file_name(name)).collect()
-    };
-    places.iter().flat_map(paths_beside).take(FILES_MAX).collect()
-}
-
-/// Whether the file `id` has one of the names into which the log at `path` is rotated.
-pub fn is_rotated(path: &Path, id: FileId) -> bool {
-    let mut files = rotated_names(path).into_iter().map(|name| fs::metadata(path.with_file_name(name)));
-    files.any(|metadata| metadata.is_ok_and(|metadata| FileId::of(&metadata) == id))
+/// The paths of all logs that may have become the file at `other`: the inverse of [`is_rotated_path`].
+pub fn logs_before(other: &Path) -> Vec<PathBuf> {
+    let full_name = other.file_name().unwrap_or_default().to_string_lossy();
+    let name = unpacked(&full_name);
+    let extension = name.rfind('.').map_or("", |at| &name[at..]);
+    let stems = name.match_indices(SEPARATORS).map(|(at, _)| &name[..at]);
+    let mut logs: Vec<String> =
+        stems.flat_map(|stem| [stem.to_owned(), format!("{stem}{extension}")]).collect();
+    logs.retain(|log| is_rotated_name(log, &full_name));
+    logs.sort();
+    logs.dedup();
+    logs.into_iter().map(|log| other.with_file_name(log)).collect()
 }
 
 /// Whether the log at `path` may have become the file at `other`.
@@ -86,7 +65,7 @@ fn mark_of<'a>(name: &str, other: &'a str) -> Option<&'a str> {
         let (stem, extension) = name.rsplit_once('.')?;
         other.strip_prefix(stem)?.strip_suffix(extension)?.strip_suffix('.')
     })?;
-    let mark = added.strip_prefix(['.', '-', '_'])?.trim_start_matches(['.', '-', '_']);
+    let mark = added.strip_prefix(SEPARATORS)?.trim_start_matches(SEPARATORS);
     let is_number = |c: char| c.is_ascii_digit() || matches!(c, '.' | '-' | '_' | ':' | 'T' | 'Z' | '+');
     let is_mark =
         mark == "old" || (mark.starts_with(|c: char| c.is_ascii_digit()) && mark.chars().all(is_number));
@@ -104,8 +83,8 @@ pub fn doubtful_scheme(path: &Path, other: &Path) -> Option<PathBuf> {
     let (name, other_name) = (path.file_name()?.to_string_lossy(), other.file_name()?.to_string_lossy());
     let mark = mark_of(&name, &other_name)?;
     let is_address = mark.parse::<Ipv4Addr>().is_ok();
-    let is_date = mark.bytes().filter(u8::is_ascii_digit).count() >= DATE_DIGITS_MIN;
-    let is_clear = !is_address && (is_date || mark == "old" || other_name.starts_with(&format!("{name}.")));
+    let is_clear =
+        !is_address && (is_date(mark) || mark == "old" || other_name.starts_with(&format!("{name}.")));
     let scheme = || other.with_file_name(unpacked(&other_name).replace(|c: char| c.is_ascii_digit(), ""));
     (!is_clear || path.parent() != other.parent()).then(scheme)
 }

@@ -1,6 +1,7 @@
 //! Finds rotated files that were not read to their end: renamed, copied or compressed ones.
 
-use super::names::{doubtful_scheme, is_packed, is_rotated_path, number_of, rotated_paths};
+use super::listings::Listings;
+use super::names::{customary_order, doubtful_scheme, is_packed, is_rotated_path};
 use super::position::{FileId, FilePosition, HEAD_BYTES, modified_ns, unix_ns};
 use super::reader::FileReader;
 use logfile::Encoding;
@@ -23,6 +24,9 @@ pub struct LogState<'a> {
     pub current: (FileId, &'a File),
     /// Rotated files that are read now. Compressed ones have no file here.
     pub open: Vec<(FileId, Option<&'a File>)>,
+    /// Whether another log reads a file now.
+    pub is_open_elsewhere: &'a dyn Fn(FileId) -> bool,
+    pub listings: &'a Listings,
     /// Positions in files of the log, oldest first.
     pub known: Vec<(FileId, &'a FilePosition)>,
     /// If no rotated file has known content, the files that were modified since this time count as unread. In Unix nanoseconds.
@@ -67,6 +71,8 @@ struct Sibling {
     id: FileId,
     length: u64,
     modified: SystemTime,
+    /// The latest time at which its text can have been written.
+    written: SystemTime,
     /// Part that was read, as far as it is known.
     read: Option<ReadPart>,
     head: OnceCell<Vec<u8>>,
@@ -115,7 +121,7 @@ impl LogState<'_> {
                 (Some(ReadPart::Until(offset)), _) => offset,
                 // Files before the newest one that was read are older than the job.
                 (None, Some(last)) if at < last => continue,
-                (None, None) if sibling.modified <= since => continue,
+                (None, None) if sibling.written <= since => continue,
                 (None, _) if self.is_copy_of_current(&sibling) => continue,
                 (None, _) => 0,
             };
@@ -140,7 +146,7 @@ impl LogState<'_> {
             };
             sibling.id == self.current.0 || own.iter().any(is_in)
         };
-        let mut siblings = siblings(self.path, !own.is_empty());
+        let mut siblings = siblings(self.listings, self.path, !own.is_empty());
         let mut proven = HashSet::new();
         for sibling in &siblings {
             let scheme = doubtful_scheme(self.path, &sibling.path);
@@ -153,7 +159,11 @@ impl LogState<'_> {
         let lacks_own_text = siblings.iter().any(is_doubtful) && !siblings.iter().any(has_own_text);
         siblings
             .retain(|sibling| !is_doubtful(sibling) || (lacks_own_text && self.has_ended_unseen(sibling)));
-        without_copies(siblings)
+        oldest_first(self.path, without_copies(siblings))
+    }
+
+    fn is_open(&self, id: FileId) -> bool {
+        self.open.iter().any(|(open, _)| *open == id) || (self.is_open_elsewhere)(id)
     }
 
     /// Whether `sibling` lies beside the log, is not followed under its own name, and was last written between the last read and the
@@ -169,8 +179,7 @@ impl LogState<'_> {
     /// Assigns positions to the files in which they are, and returns the others, whose texts have moved.
     fn assign_positions(&self, siblings: &mut [Sibling]) -> Vec<(FileId, &FilePosition)> {
         for sibling in siblings.iter_mut() {
-            let is_open = self.open.iter().any(|(id, _)| *id == sibling.id);
-            sibling.read = is_open.then_some(ReadPart::Open);
+            sibling.read = self.is_open(sibling.id).then_some(ReadPart::Open);
         }
         let mut elsewhere = Vec::new();
         for (id, position) in &self.known {
@@ -185,10 +194,7 @@ impl LogState<'_> {
                 sibling.read = Some(ReadPart::Open);
             }
         }
-        elsewhere.retain(|(id, position)| {
-            let is_open = self.open.iter().any(|(open, _)| open == id);
-            !is_open && !self.is_unmoved(*id, position)
-        });
+        elsewhere.retain(|(id, position)| !self.is_open(*id) && !self.is_unmoved(*id, position));
         elsewhere
     }
 
@@ -248,7 +254,7 @@ impl Sibling {
         let file = File::open(&path).ok()?;
         let metadata = file.metadata().ok().filter(Metadata::is_file)?;
         let (id, length, modified) = (FileId::of(&metadata), metadata.len(), metadata.modified().ok()?);
-        Some(Self { path, file, id, length, modified, read: None, head: OnceCell::new() })
+        Some(Self { path, file, id, length, modified, written: modified, read: None, head: OnceCell::new() })
     }
 
     /// Whether `position`, which was stored for the same inode, belongs to this file. The content of a compressed file is not
@@ -339,15 +345,15 @@ fn read_start(text: &mut dyn Read, start: &mut [u8]) -> usize {
     length
 }
 
-/// Opens the [`rotated_paths`] of a log. While names change, the folder is looked at again: otherwise a file could be missing, or be
+/// Opens the [`Listings::rotated_paths`] of a log. While names change, the folder is looked at again: otherwise a file could be missing, or be
 /// there twice.
-fn siblings(path: &Path, has_history: bool) -> Vec<Sibling> {
+fn siblings(listings: &Listings, path: &Path, has_history: bool) -> Vec<Sibling> {
     let open = || -> Vec<Sibling> {
-        rotated_paths(path, has_history).into_iter().filter_map(Sibling::open).collect()
+        listings.rotated_paths(path, has_history).into_iter().filter_map(Sibling::open).collect()
     };
     let mut siblings = open();
     for _ in 0..LOOKS_MAX {
-        let paths = rotated_paths(path, has_history);
+        let paths = listings.rotated_paths(path, has_history);
         let is_same = |(path, sibling): (&PathBuf, &Sibling)| {
             sibling.path == *path && fs::metadata(path).is_ok_and(|now| FileId::of(&now) == sibling.id)
         };
@@ -360,18 +366,28 @@ fn siblings(path: &Path, has_history: bool) -> Vec<Sibling> {
     siblings
 }
 
-/// Leaves out compressed files whose original is still there: they are not complete. Sorts the others, the oldest first.
+/// Leaves out compressed files whose original is still there: they are not complete.
 fn without_copies(siblings: Vec<Sibling>) -> Vec<Sibling> {
     let originals: HashSet<PathBuf> = siblings.iter().map(|sibling| sibling.path.clone()).collect();
     let is_complete = |path: &Path| !is_packed(path) || !originals.contains(&path.with_extension(""));
-    let mut siblings: Vec<Sibling> =
-        siblings.into_iter().filter(|sibling| is_complete(&sibling.path)).collect();
-    // Some programs give a compressed file the time of its compression, so names are the better order where they have one.
-    let numbers: Option<Vec<u64>> = siblings.iter().map(|sibling| number_of(&sibling.path)).collect();
-    match numbers {
-        Some(_) => siblings.sort_by_key(|sibling| std::cmp::Reverse(number_of(&sibling.path))),
-        None => siblings.sort_by_key(|sibling| sibling.modified),
+    siblings.into_iter().filter(|sibling| is_complete(&sibling.path)).collect()
+}
+
+/// Sorts the rotated files of the log at `path` by the times of their last writes, because loggers count in either direction.
+///
+/// An archive can have the time of its compression, which some programs delay until the next rotation. So its text is also older than
+/// the plain file that follows it by name.
+fn oldest_first(path: &Path, mut siblings: Vec<Sibling>) -> Vec<Sibling> {
+    siblings.sort_by_cached_key(|sibling| customary_order(path, &sibling.path));
+    let mut next_plain = None;
+    for sibling in siblings.iter_mut().rev() {
+        if is_packed(&sibling.path) {
+            sibling.written = next_plain.map_or(sibling.written, |next| sibling.written.min(next));
+        } else {
+            next_plain = Some(sibling.written);
+        }
     }
+    siblings.sort_by_key(|sibling| sibling.written);
     siblings
 }
 
@@ -389,7 +405,16 @@ mod tests {
         let current = (FileId::of(&file.metadata().unwrap()), &file);
         let unread = || {
             let (open, known) = (Vec::new(), Vec::new());
-            let state = LogState { path: &path, current, open, known, since_ns: 0, encoding: None };
+            let state = LogState {
+                path: &path,
+                current,
+                open,
+                known,
+                is_open_elsewhere: &|_| false,
+                listings: &Listings::default(),
+                since_ns: 0,
+                encoding: None,
+            };
             state.rotated_files().unread.into_iter().map(|unread| unread.path).collect::<Vec<_>>()
         };
         // Rotated twice before it was read. The older archive was never read either.

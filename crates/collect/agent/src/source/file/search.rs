@@ -1,7 +1,9 @@
 //! Keeps the logs of a follower in step with the files that its targets name.
 
+use super::position::FileId;
 use super::targets::{RemovedFile, Targets};
 use super::{FileFollower, Log};
+use std::collections::HashSet;
 use std::io;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -20,7 +22,10 @@ impl FileFollower {
     /// Adds logs that are new, and forgets logs whose files are gone.
     pub(super) fn search(&mut self) {
         self.folders.note_search();
-        let found = self.targets.find();
+        let (found, unmatched) = self.targets.search();
+        for pattern in self.job.sources.set_unmatched(&self.job.name, unmatched) {
+            tracing::warn!(job = %self.job.name, path = %pattern, "no log file matches this path yet; check its spelling");
+        }
         self.folders.watch(self.targets.folders(&found));
         let now = Instant::now();
         for (path, labels) in &found {
@@ -51,13 +56,15 @@ impl FileFollower {
             is_kept
         });
         self.spacers.retain(|path, _| self.logs.contains_key(path));
+        let open: HashSet<FileId> = self.logs.values().flat_map(Log::files).map(|file| file.id).collect();
+        self.opened_by.retain(|id, _| open.contains(id));
     }
 
     /// Fails if the missing file at `path` is a link that was never read. Links of logs that were read dangle during a rotation, and
     /// after their container is removed.
     pub(super) fn check_link(&self, path: &Path, log: &Log) -> io::Result<()> {
         match std::fs::read_link(path) {
-            Ok(target) if log.rotated.is_empty() && self.last_position(path).is_none() => {
+            Ok(target) if log.rotated.is_empty() && self.known.last_of_log(path).is_none() => {
                 Err(io::Error::other(format!(
                     "it is a link to {}, which does not exist; in a container, mount that folder at the same path",
                     target.display()

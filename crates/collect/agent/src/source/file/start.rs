@@ -16,25 +16,25 @@ impl FileFollower {
         file: &File,
         imported: Option<u64>,
     ) -> Option<u64> {
-        let own = self.known.iter().filter(|((other, _), _)| *other == id).map(|(_, position)| position);
-        let own = own.filter(|position| !position.is_older_than(file) && position.matches(file));
+        let own =
+            self.known.of_file(id).filter(|position| !position.is_older_than(file) && position.matches(file));
         if let Some(position) = own.max_by_key(|position| position.offset) {
             return Some(position.offset);
         }
         // On a restored file system the inodes differ, so the content is compared. Short content alone is not enough, because a
         // new log can begin with the same text.
-        let last = self.last_position(path);
+        let last = self.known.last_of_log(path);
         if let Some((last_id, position)) = last
             && position.matches(file)
             && (position.is_unique() || position::modified_ns(file) == position.read_ns)
-            && !names::is_rotated(&names::origin(path), last_id)
+            && !self.listings.is_rotated(&self.listings.origin(path), last_id)
         {
             return Some(position.offset);
         }
         // A copy of a log that is about to be truncated is not a new log. For a path that was followed before, only its newest
         // position is compared.
         let is_newest = |position: &FilePosition| {
-            self.last_position(&position.path).is_some_and(|(_, newest)| newest == position)
+            self.known.last_of_log(&position.path).is_some_and(|(_, newest)| newest == position)
         };
         let length = file.metadata().map_or(0, |metadata| metadata.len());
         // Two live logs can begin with the same header, but a copy is never longer than an original that is not cut yet.
@@ -45,11 +45,10 @@ impl FileFollower {
                 .is_none_or(|original| length <= original.len())
         };
         let is_copy = |position: &&FilePosition| {
-            names::is_rotated_path(&position.path, path)
-                && position.matches(file)
-                && (last.is_none() || (is_newest(position) && fits_into(position)))
+            position.matches(file) && (last.is_none() || (is_newest(position) && fits_into(position)))
         };
-        match self.known.values().find(is_copy) {
+        let originals = names::logs_before(path).into_iter().flat_map(|log| self.known.of_log(&log));
+        match originals.map(|(_, position)| position).find(is_copy) {
             Some(position) if self.logs.get(&position.path).is_some_and(|log| log.current.is_some()) => None,
             Some(position) => Some(position.offset),
             None if last.is_some() => Some(0),
@@ -72,7 +71,7 @@ impl FileFollower {
             return self.take_over_compressed(path, file, labels);
         }
         let mut offset = 0;
-        for known in self.known.values().filter(|known| known.path.parent() == path.parent()) {
+        for (_, known) in self.known.all().filter(|(_, known)| known.path.parent() == path.parent()) {
             let is_same_log = known.is_unique() || names::is_rotated_path(&known.path, path);
             if is_same_log
                 && known.offset > offset

@@ -33,7 +33,7 @@ impl FileFollower {
         file: &File,
         labels: &FileLabels,
     ) -> Option<u64> {
-        if self.known.keys().any(|(known, log)| *known == id || log == path) {
+        if self.known.of_file(id).next().is_some() || self.known.last_of_log(path).is_some() {
             return None;
         }
         let place = match self.old_position(path, labels) {
@@ -47,7 +47,7 @@ impl FileFollower {
                 let position = FilePosition::in_file(path, &rotated, offset).ok()?;
                 self.last_order += 1;
                 let position = FilePosition { order: self.last_order, ..position };
-                let positions = self.note_position(id, path, position).into_iter().collect();
+                let positions = self.note_position(id, position).into_iter().collect();
                 self.job.deliver(Delivery { positions, ..Delivery::default() }).await;
             }
             OldPlace::Gone => tracing::warn!(
@@ -141,7 +141,7 @@ impl FileFollower {
 
     /// Opens the plain rotated files of a log that have no position, the oldest first.
     fn unknown_rotations(&self, path: &Path) -> Vec<(PathBuf, File)> {
-        let origin = names::origin(path);
+        let origin = self.listings.origin(path);
         let open = |other: PathBuf| {
             if names::is_packed(&other)
                 || names::doubtful_scheme(&origin, &other).is_some()
@@ -151,9 +151,10 @@ impl FileFollower {
             }
             let file = File::open(&other).ok()?;
             let id = FileId::of(&file.metadata().ok()?);
-            self.known.keys().all(|(known, _)| *known != id).then_some((other, file))
+            self.known.of_file(id).next().is_none().then_some((other, file))
         };
-        let mut files: Vec<_> = names::rotated_paths(&origin, false).into_iter().filter_map(open).collect();
+        let mut files: Vec<_> =
+            self.listings.rotated_paths(&origin, false).into_iter().filter_map(open).collect();
         files.sort_by_cached_key(|(_, file)| position::modified_ns(file));
         files
     }

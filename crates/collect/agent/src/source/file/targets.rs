@@ -28,7 +28,7 @@ const PATH_EXCLUDE: &str = "__path_exclude__";
 /// Files in deeper folders are not found.
 const DEPTH_MAX: usize = 8;
 /// More files are a mistake, such as a whole disk.
-const FILES_MAX: usize = 20_000;
+const FILES_MAX: usize = 100_000;
 /// Files in log folders that are no text logs. They may be empty, so their content does not tell.
 const IGNORED_FILES: &[&str] = &["README", "btmp", "wtmp", "faillog", "lastlog"];
 
@@ -166,16 +166,24 @@ impl Targets {
 
     /// The files that are there now.
     pub fn find(&self) -> FoundFiles {
-        let mut found = self.matching_files();
+        self.search().0
+    }
+
+    /// Returns the files, and the patterns of `static_configs` and `file_sd_configs` that match none.
+    pub(super) fn search(&self) -> (FoundFiles, BTreeSet<String>) {
+        let mut unmatched = BTreeSet::new();
+        let mut found = self.matching_files(&mut unmatched);
         if let Some(ordering) = self.filelog().and_then(|filelog| filelog.ordering.as_ref()) {
             let selected = ordering.select(found.keys());
             found.retain(|path, _| selected.contains(path));
         }
-        found
+        (found, unmatched)
     }
 
-    fn matching_files(&self) -> FoundFiles {
+    fn matching_files(&self, unmatched: &mut BTreeSet<String>) -> FoundFiles {
         let mut found = FoundFiles::new();
+        // Containers without a log file are usual.
+        let expects_files = self.pods.is_empty() && self.containers.is_empty();
         for (stream, mut labels) in self.groups().into_iter().flat_map(streams_of) {
             let are_pending = labels.get(LABELS_PENDING).is_some();
             if !Relabeling::apply_to(&self.relabelings, &mut labels) {
@@ -189,7 +197,9 @@ impl Targets {
                     continue;
                 }
             };
-            for path in self.files_of(&pattern) {
+            let paths = self.files_of(&pattern);
+            unmatched.extend((expects_files && paths.is_empty()).then_some(pattern));
+            for path in paths {
                 if found.len() >= FILES_MAX {
                     tracing::warn!(job = %self.config.job_name, "there are more than {FILES_MAX} files; the others are left out");
                     return found;

@@ -1,4 +1,5 @@
 mod rotation;
+mod schemes;
 mod take_over;
 
 use super::position::FilePosition;
@@ -545,4 +546,18 @@ fn a_spacing_mark_is_stored_as_two_numbers() {
     let stored = serde_json::to_value(&position).unwrap();
     assert_eq!(stored["spacing"], serde_json::json!([100, 7]));
     assert_eq!(serde_json::from_value::<FilePosition>(stored).unwrap(), position);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pattern_is_in_the_status_until_it_matches() {
+    let mut logs = Logs::new();
+    logs.append("a.log", "1\n");
+    let groups = ["a.log", "b*.log"].map(|name| serde_json::json!({"labels": {"__path__": logs.path(name)}}));
+    logs.start_job(serde_json::json!({"static_configs": groups}));
+    logs.lines(1).await;
+    assert_eq!(logs.context.sources.unmatched()["test"], [logs.path("b*.log").display().to_string()].into());
+    logs.append("b1.log", "2\n");
+    logs.lines(1).await;
+    assert!(logs.context.sources.unmatched().is_empty());
+    logs.stop().await;
 }

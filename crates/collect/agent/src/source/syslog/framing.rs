@@ -17,12 +17,14 @@ pub struct Framing {
     excess: Excess,
     /// The byte that ends a message of the format `raw`, which need not begin with a priority.
     raw_delimiter: Option<u8>,
+    /// Number of messages that were truncated.
+    pub truncated_count: u64,
 }
 
 impl Framing {
     /// Messages that are longer than `bytes_max` are truncated.
     pub fn new(bytes_max: usize) -> Self {
-        Self { bytes_max: bytes_max.max(1), excess: Excess::None, raw_delimiter: None }
+        Self { bytes_max: bytes_max.max(1), excess: Excess::None, raw_delimiter: None, truncated_count: 0 }
     }
 
     /// Frames messages of any content, which have a length in front or end with `delimiter`.
@@ -71,13 +73,16 @@ impl Framing {
                     rest[..digits].iter().fold(0, |length, digit| length * 10 + usize::from(digit - b'0'));
                 let text = rest[digits + 1..].get(..length.min(self.bytes_max))?;
                 self.excess = Excess::Bytes(length - text.len());
+                self.truncated_count += u64::from(length > text.len());
                 Some((text, digits + 1 + text.len()))
             }
             _ => {
                 if let Some(end) = self.message_end(rest) {
+                    self.truncated_count += u64::from(end > self.bytes_max);
                     return Some((&rest[..end.min(self.bytes_max)], end + 1));
                 }
-                let text = rest.get(..self.bytes_max)?;
+                let text = rest.get(..self.bytes_max).filter(|text| text.len() < rest.len())?;
+                self.truncated_count += 1;
                 self.excess = Excess::RestOfLine;
                 Some((text, rest.len()))
             }
@@ -104,6 +109,7 @@ mod tests {
         buffer.extend_from_slice(b"123456789x\n");
         assert_eq!(framing.take_messages(&mut buffer), ["<5>123456789", "x"]);
         assert_eq!(framing.take_messages(&mut vec![b'a'; 1000]), ["a".repeat(100)]);
+        assert_eq!(framing.truncated_count, 1);
     }
 
     proptest::proptest! {
@@ -115,7 +121,9 @@ mod tests {
                 messages.extend(framing.take_messages(&mut buffer));
                 assert!(buffer.len() <= 16 + super::DIGITS_MAX);
             }
-            assert_eq!(messages, Framing::new(16).take_messages(&mut stream.into_bytes()));
+            let mut whole = Framing::new(16);
+            assert_eq!(messages, whole.take_messages(&mut stream.into_bytes()));
+            assert_eq!(framing.truncated_count, whole.truncated_count);
         }
     }
 }

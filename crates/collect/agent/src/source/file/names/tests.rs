@@ -1,15 +1,30 @@
 use super::*;
 
 #[test]
-fn numbers_tell_the_order_of_rotated_files() {
-    for (name, number) in [
-        ("app.log.3.gz", Some(3)),
-        ("app.log.12", Some(12)),
-        ("app.log.20261220", None),
-        ("app-3.log", None),
-        ("app.log.old", None),
+fn names_have_a_customary_order() {
+    for names in [
+        ["app.log.12.gz", "app.log.3.gz", "app.log.1"],
+        ["app.log.2026-12-20.9.gz", "app.log.2026-12-20.10.gz", "app.log.2026-12-21.0"],
+        ["app-20261219.log", "app-20261220.log.gz", "app-20270101.log"],
     ] {
-        assert_eq!(number_of(Path::new(name)), number, "{name}");
+        let order = names.map(|name| customary_order(Path::new("app.log"), Path::new(name)));
+        assert!(order.is_sorted_by(|older, newer| older < newer), "{names:?}");
+    }
+}
+
+proptest::proptest! {
+    #[test]
+    fn the_logs_before_a_file_are_those_that_may_become_it(
+        stem in "a([._-][1b]){0,2}",
+        mark in "[._-]{0,2}(1|1-2|2[.]1|old|b|)",
+        extension in "|[.]log|[.]1",
+        packing in "|[.]gz",
+    ) {
+        let log = PathBuf::from(format!("/l/{stem}{extension}"));
+        for other in [format!("/l/{stem}{extension}{mark}{packing}"), format!("/l/{stem}{mark}{extension}{packing}")] {
+            let other = Path::new(&other);
+            assert_eq!(logs_before(other).contains(&log), is_rotated_path(&log, other), "{other:?}");
+        }
     }
 }
 

@@ -1,0 +1,135 @@
+//! Looks for the rotated files of a log in its folder. The logs of a large folder share one listing.
+
+use super::names::logs_before;
+use super::position::{FileId, unix_ns};
+use base::unit::SECOND_NS;
+use std::cell::RefCell;
+use std::collections::{BTreeSet, HashMap};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+use std::time::{Duration, Instant};
+
+/// Rotated files of one log that are looked at.
+const FILES_MAX: usize = 1000;
+/// Subfolders in which rotated files are looked for.
+const FOLDERS_MAX: usize = 100;
+/// A folder with fewer entries is listed anew for each question.
+const SHARED_ENTRIES_MIN: usize = 32;
+/// Longest step of the times of a file system that has fractions of seconds, and of one that has none.
+const FINE_TICK: Duration = Duration::from_millis(20);
+const COARSE_TICK: Duration = Duration::from_secs(2);
+
+#[derive(Default)]
+struct Listing {
+    /// The files into which each log may have been rotated.
+    rotations: HashMap<PathBuf, BTreeSet<PathBuf>>,
+    subfolders: BTreeSet<PathBuf>,
+    entry_count: usize,
+}
+
+impl Listing {
+    fn read(folder: &Path) -> Self {
+        let mut listing = Self::default();
+        for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+            let path = entry.path();
+            for log in logs_before(&path) {
+                listing.rotations.entry(log).or_default().insert(path.clone());
+            }
+            if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+                listing.subfolders.insert(path);
+            }
+            listing.entry_count += 1;
+        }
+        listing
+    }
+}
+
+/// A large folder, since its last change.
+struct UnchangedFolder {
+    modified_ns: i64,
+    /// A change before this moment could have left `modified_ns` as it was.
+    settled: Instant,
+    /// A listing that began after `settled`.
+    listing: Option<Rc<Listing>>,
+}
+
+/// Listings of large folders. Some file systems keep no times of folders, so these must not outlive one turn through the logs.
+#[derive(Default)]
+pub struct Listings(RefCell<HashMap<PathBuf, UnchangedFolder>>);
+
+impl Listings {
+    /// The path beside which the log at `path` is rotated. Docker rotates the target of a pod's link.
+    pub fn origin(&self, path: &Path) -> PathBuf {
+        let is_link = path.is_symlink() && self.rotations(path).is_empty();
+        is_link.then(|| fs::canonicalize(path).ok()).flatten().unwrap_or_else(|| path.to_owned())
+    }
+
+    /// Paths into which the log at `path` may have been rotated. With `has_history`, also those in the folders beside it, as with
+    /// logrotate's `olddir`. A folder with a file of the log's name belongs to another log.
+    pub fn rotated_paths(&self, path: &Path, has_history: bool) -> Vec<PathBuf> {
+        let mut places = vec![path.to_owned()];
+        if has_history && let Some(name) = path.file_name() {
+            let listing = self.around(path);
+            let others = listing.subfolders.iter().map(|folder| folder.join(name));
+            places.extend(others.filter(|other| !other.exists()).take(FOLDERS_MAX));
+        }
+        places.iter().flat_map(|place| self.rotations(place)).take(FILES_MAX).collect()
+    }
+
+    /// Whether the file `id` has one of the names into which the log at `path` is rotated.
+    pub fn is_rotated(&self, path: &Path, id: FileId) -> bool {
+        self.rotations(path).iter().flat_map(fs::metadata).any(|metadata| FileId::of(&metadata) == id)
+    }
+
+    fn rotations(&self, path: &Path) -> Vec<PathBuf> {
+        let listing = self.around(path);
+        let mut paths: Vec<&PathBuf> = listing.rotations.get(path).into_iter().flatten().collect();
+        if paths.len() > FILES_MAX {
+            // Unread text is in the newest files.
+            paths.sort_by_cached_key(|path| fs::metadata(path).and_then(|file| file.modified()).ok());
+            paths.drain(..paths.len() - FILES_MAX);
+            paths.sort();
+        }
+        paths.into_iter().cloned().collect()
+    }
+
+    /// The current listing of the folder of `path`.
+    fn around(&self, path: &Path) -> Rc<Listing> {
+        let folder = path.parent().unwrap_or(path);
+        let Ok(modified_ns) = fs::metadata(folder).and_then(|folder| folder.modified()).map(unix_ns) else {
+            return Rc::default();
+        };
+        let (mut folders, now) = (self.0.borrow_mut(), Instant::now());
+        let read = || Rc::new(Listing::read(folder));
+        if let Some(known) = folders.get_mut(folder).filter(|known| known.modified_ns == modified_ns) {
+            return if now < known.settled { read() } else { known.listing.get_or_insert_with(read).clone() };
+        }
+        let listing = read();
+        if listing.entry_count >= SHARED_ENTRIES_MIN {
+            let settled = now + if modified_ns % SECOND_NS == 0 { COARSE_TICK } else { FINE_TICK };
+            folders.insert(folder.to_owned(), UnchangedFolder { modified_ns, settled, listing: None });
+        }
+        listing
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shared_listing_misses_no_change() {
+        let (folder, listings) = (tempfile::tempdir().unwrap(), Listings::default());
+        let log = folder.path().join("a.log");
+        for count in 1..4 * SHARED_ENTRIES_MIN {
+            fs::write(folder.path().join(format!("a.log.{count}")), "").unwrap();
+            assert_eq!(listings.rotations(&log).len(), count);
+            if count % SHARED_ENTRIES_MIN == 0 {
+                let settled = listings.0.borrow()[folder.path()].settled;
+                std::thread::sleep(settled.saturating_duration_since(Instant::now()));
+                assert!(Rc::ptr_eq(&listings.around(&log), &listings.around(&log)));
+            }
+        }
+    }
+}
