@@ -150,6 +150,9 @@ test('a threshold is typed with a unit, and changes only the comparison that giv
   await page.getByRole('button', { name: /^ErrorLogged/ }).waitFor()
   for (const name of ['More about Too slow', 'Edit']) await button(page, name).click()
   expect(await page.getByLabel('Threshold').inputValue()).toBe('2')
+  await page.getByLabel('Unit').selectOption('ms')
+  expect(await page.getByLabel('Threshold').inputValue(), 'a unit converts the stored threshold').toBe('2000')
+  await page.getByLabel('Unit').selectOption('1')
   // The server answers only after Save, which must not store the old expression.
   const held: Route[] = []
   await page.route('**/rule_condition', (route) => void held.push(route))

@@ -36,7 +36,23 @@ test('a refresh waits for slow answers, and neither cancels a query nor dims a p
   const [held, cancelled]: [Route[], string[]] = [[], []]
   await page.route(QUERY, (route) => void held.push(route))
   page.on('requestfailed', (request) => QUERY.test(request.url()) && cancelled.push(request.url()))
+  // A busy browser draws a new panel late, and no refresh may begin before that.
+  await page.addInitScript(() => {
+    window.IntersectionObserver = class extends IntersectionObserver {
+      override observe(target: Element): void {
+        addEventListener('drawn', () => super.observe(target))
+      }
+    }
+  })
+  let variableRequests = 0
+  page.on('request', (request) => (variableRequests += Number(request.url().includes('/job/values'))))
   await page.goto(`${dashboard}&kiosk&refresh=5s`)
+  await panelOf(page, 'Clock').waitFor()
+  const requestsBefore = variableRequests
+  await page.clock.runFor(12_000)
+  await page.evaluate(() => dispatchEvent(new Event('drawn')))
+  await expect.poll(() => held.length).toBe(1)
+  expect(variableRequests).toBe(requestsBefore)
   for (let round = 0; round < 3; round += 1) {
     await expect.poll(() => held.length).toBe(round + 1)
     await page.clock.runFor(12_000)

@@ -1,6 +1,7 @@
 <!-- A panel with its title. The title opens its query in the page of its signal. -->
 <script lang="ts">
   import { untrack } from 'svelte'
+  import { activeQueries } from '../../api/activity'
   import { fetchTraceMarks } from '../../api/exemplars'
   import { INTEGRATION_TAG } from '../../api/integrations'
   import { query as ask } from '../../api/query.svelte'
@@ -202,8 +203,12 @@
   ])
 
   function watch(element: HTMLElement): () => void {
+    // The first query waits for the browser's next frame. A refresh that began in this gap would cancel it.
+    const firstFrame = { loading: true, data: undefined, error: undefined }
+    activeQueries.add(firstFrame)
     const observer = new IntersectionObserver(
       (entries) => {
+        activeQueries.delete(firstFrame)
         if (!entries.some((entry) => entry.isIntersecting)) return
         isSeen = true
         observer.disconnect()
@@ -211,7 +216,10 @@
       { rootMargin: '200px' },
     )
     observer.observe(element)
-    return () => observer.disconnect()
+    return () => {
+      activeQueries.delete(firstFrame)
+      observer.disconnect()
+    }
   }
 </script>
 

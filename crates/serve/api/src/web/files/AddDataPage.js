@@ -1,1 +1,1 @@
-import{An as e,On as t,Wn as n,nr as r}from"./app.js";import i from"./AddData.js";var a=e(`<div class="page svelte-13jd5av"><!></div>`);function o(e){var o=a(),s=n(o);i(s,{}),r(o),t(e,o)}export{o as default};
+import{Gn as e,jn as t,kn as n,rr as r}from"./app.js";import i from"./AddData.js";var a=t(`<div class="page svelte-13jd5av"><!></div>`);function o(t){var o=a(),s=e(o);i(s,{}),r(o),n(t,o)}export{o as default};

@@ -1,1 +1,1 @@
-import{Q as e}from"./app.js";var t=t=>e(`cluster/disks`,{},{signal:t});export{t};
+import{$ as e}from"./app.js";var t=t=>e(`cluster/disks`,{},{signal:t});export{t};

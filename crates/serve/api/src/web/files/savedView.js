@@ -1,1 +1,1 @@
-import{At as e,Dt as t,U as n,Z as r}from"./app.js";import{i}from"./documents.js";async function a(a){try{let{content:n}=await i(`view`,a);t(`${e}ui/${n.address}`)}catch(e){n.show(`The view could not be opened: ${r(e).message}`)}}export{a as t};
+import{Ot as e,Q as t,U as n,jt as r}from"./app.js";import{i}from"./documents.js";async function a(a){try{let{content:t}=await i(`view`,a);e(`${r}ui/${t.address}`)}catch(e){n.show(`The view could not be opened: ${t(e).message}`)}}export{a as t};
