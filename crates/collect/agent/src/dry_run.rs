@@ -56,7 +56,7 @@ fn run_receiver(targets: &Targets, mut pipeline: Pipeline, visit: &mut dyn FnMut
             .flat_map(|record| as_lines(&record))
             .for_each(&mut *visit);
     };
-    for path in targets.find().keys().filter(|path| is_present(path)) {
+    for path in targets.find_and_warn().keys().filter(|path| is_present(path)) {
         let read = read_records(filelog, path, now_ns, &mut |record| {
             let entry =
                 Entry { record: Some(record), ..Entry::new(now_ns, String::new(), &Labels::default()) };
@@ -103,7 +103,8 @@ fn run_job(job: &LogSourceConfig, graph: &Graph, visit: &mut dyn FnMut(Entry)) -
         of_all.add(None, Labels::from_pairs(labels.iter()));
         read(&of_all, &open)?;
     }
-    for (path, labels) in Targets::new(job)?.find().into_iter().filter(|(path, _)| is_present(path)) {
+    for (path, labels) in Targets::new(job)?.find_and_warn().into_iter().filter(|(path, _)| is_present(path))
+    {
         let read_bytes = Arc::new(AtomicU64::new(0));
         read(&labels, &|visit| logfile::open(&path, encoding, &read_bytes, visit).map(drop))?;
     }

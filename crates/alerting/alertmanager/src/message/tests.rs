@@ -138,10 +138,16 @@ fn values_are_short_and_a_long_list_says_that_it_is_cut() {
     let values = [0.0, 3.0, -0.5, 9999.0, 12_340.0, f64::INFINITY];
     assert_eq!(format("{{ range .Alerts }}{{ .Value }} {{ end }}", &values), "0 3 -0.5 9999 12.34k +Inf ");
     let slack = "{{ template \"slack.default.text\" . }}";
-    assert_eq!(format(slack, &[0.0]), "*Rule0* · host=a\nSummary 0\nValue: 0\nhttp://trefoil/graph/0\n");
+    assert_eq!(
+        format(slack, &[0.0]),
+        "*Rule0* · host=a\nSummary 0\nValue: 0\n<http://trefoil/graph/0|Open on trefoil>\n"
+    );
     assert!(!format(slack, &[1.0; 10]).contains("Not all"));
     let text = format(slack, &[1.0; 11]);
-    assert!(text.ends_with("graph/9\n\nNot all alerts are listed: 11 firing, 0 resolved\n"), "{text}");
+    assert!(
+        text.ends_with("graph/9|Open on trefoil>\n\nNot all alerts are listed: 11 firing, 0 resolved\n"),
+        "{text}"
+    );
 }
 
 #[test]

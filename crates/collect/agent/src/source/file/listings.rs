@@ -1,6 +1,6 @@
 //! Looks for the rotated files of a log in its folder. The logs of a large folder share one listing.
 
-use super::names::logs_before;
+use super::names::{is_rotated_path, logs_before};
 use super::position::{FileId, unix_ns};
 use base::unit::SECOND_NS;
 use std::cell::RefCell;
@@ -29,11 +29,12 @@ struct Listing {
 }
 
 impl Listing {
-    fn read(folder: &Path) -> Self {
+    /// `logs_of` returns the logs of interest that may have become a file.
+    fn read(folder: &Path, logs_of: impl Fn(&Path) -> Vec<PathBuf>) -> Self {
         let mut listing = Self::default();
         for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
             let path = entry.path();
-            for log in logs_before(&path) {
+            for log in logs_of(&path) {
                 listing.rotations.entry(log).or_default().insert(path.clone());
             }
             if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
@@ -94,16 +95,22 @@ impl Listings {
         paths.into_iter().cloned().collect()
     }
 
-    /// The current listing of the folder of `path`.
+    /// A current listing of the folder of `path`. Only a shared one has the rotations of other logs, which cost more to find.
     fn around(&self, path: &Path) -> Rc<Listing> {
         let folder = path.parent().unwrap_or(path);
         let Ok(modified_ns) = fs::metadata(folder).and_then(|folder| folder.modified()).map(unix_ns) else {
             return Rc::default();
         };
         let (mut folders, now) = (self.0.borrow_mut(), Instant::now());
-        let read = || Rc::new(Listing::read(folder));
+        let own_log = |other: &Path| Vec::from_iter(is_rotated_path(path, other).then(|| path.to_owned()));
+        let read = || Rc::new(Listing::read(folder, own_log));
+        let read_all = || Rc::new(Listing::read(folder, logs_before));
         if let Some(known) = folders.get_mut(folder).filter(|known| known.modified_ns == modified_ns) {
-            return if now < known.settled { read() } else { known.listing.get_or_insert_with(read).clone() };
+            return if now < known.settled {
+                read()
+            } else {
+                known.listing.get_or_insert_with(read_all).clone()
+            };
         }
         let listing = read();
         if listing.entry_count >= SHARED_ENTRIES_MIN {

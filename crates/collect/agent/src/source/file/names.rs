@@ -47,9 +47,8 @@ pub fn logs_before(other: &Path) -> Vec<PathBuf> {
 /// Whether the log at `path` may have become the file at `other`.
 pub fn is_rotated_path(path: &Path, other: &Path) -> bool {
     let names = path.file_name().zip(other.file_name());
-    path.parent() == other.parent()
-        && names
-            .is_some_and(|(name, other)| is_rotated_name(&name.to_string_lossy(), &other.to_string_lossy()))
+    names.is_some_and(|(name, other)| is_rotated_name(&name.to_string_lossy(), &other.to_string_lossy()))
+        && path.parent() == other.parent()
 }
 
 /// Whether a log called `name` may have become `other`: `app.log.1`, `app.log-20261220.gz`, `app-2026-12-20.log`, `app.1.log`,

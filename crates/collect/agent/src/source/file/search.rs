@@ -23,9 +23,7 @@ impl FileFollower {
     pub(super) fn search(&mut self) {
         self.folders.note_search();
         let (found, unmatched) = self.targets.search();
-        for pattern in self.job.sources.set_unmatched(&self.job.name, unmatched) {
-            tracing::warn!(job = %self.job.name, path = %pattern, "no log file matches this path yet; check its spelling");
-        }
+        self.targets.warn_of_unmatched(&self.job.sources.set_unmatched(&self.job.name, unmatched));
         self.folders.watch(self.targets.folders(&found));
         let now = Instant::now();
         for (path, labels) in &found {

@@ -180,6 +180,19 @@ impl Targets {
         (found, unmatched)
     }
 
+    /// Like [`Self::find`] for a single search, which warns of each pattern without a match.
+    pub(crate) fn find_and_warn(&self) -> FoundFiles {
+        let (found, unmatched) = self.search();
+        self.warn_of_unmatched(&unmatched);
+        found
+    }
+
+    pub(super) fn warn_of_unmatched(&self, patterns: &BTreeSet<String>) {
+        for path in patterns {
+            tracing::warn!(job = %self.config.job_name, %path, "no log file matches this path yet; check its spelling");
+        }
+    }
+
     fn matching_files(&self, unmatched: &mut BTreeSet<String>) -> FoundFiles {
         let mut found = FoundFiles::new();
         // Containers without a log file are usual.

@@ -101,6 +101,7 @@ const PARAMS: &[(&str, &str)] = &[
     ("/v1/export", r#"query={app="shop"}"#),
     ("/newest", "signal=logs"),
     ("/blind_selectors", "language=promql&query=up"),
+    ("/syntax", "language=promql&query=up"),
     ("", "query=up&match[]=up&label_names[]=job&service=shop"),
 ];
 
