@@ -179,9 +179,21 @@ fn keep_default_sidecar(file: &Value, translated: &mut TranslatedValues) {
     let written = tree::text(file, "sidecar.rules.folder").unwrap_or("/rules");
     let mut read = RULE_FOLDERS.iter().filter_map(|key| tree::text(&translated.values["config"], key));
     let is_default = translated.chart == Chart::Loki && tree::at(file, "sidecar.rules.enabled").is_none();
-    if is_default && read.any(|folder| is_in_folder(written, folder)) {
+    let Some(folder) = read.find(|folder| is_default && is_in_folder(written, folder)) else { return };
+    if is_mounted(&translated.values, folder) {
+        let note = format!(
+            "ConfigMaps with the label loki_rule are not collected, because rules are mounted in {folder}; mount those too."
+        );
+        translated.notes.push(note);
+    } else {
         tree::set(&mut translated.values, "sidecar.rules.enabled", true.into());
     }
+}
+
+/// Whether a volume provides the folder `path`, or a part of it.
+fn is_mounted(values: &Value, path: &str) -> bool {
+    texts(values, "").iter().any(|(key, folder)| key.ends_with(".mountPath") && is_in_folder(folder, path))
+        || volumes::provides(values, "", path)
 }
 
 /// Removes keys of the configuration that name files which the other chart has mounted. Trefoil's chart names its own.
@@ -189,15 +201,9 @@ fn remove_folders_of_chart(translated: &mut TranslatedValues) {
     let values = &mut translated.values;
     let has_rules = tree::is_true(values, "sidecar.rules.enabled") || !is_empty(&values["rules"]);
     let has_receivers = !is_empty(&values["alertmanager"]);
-    let mounted = |values: &Value, path: &str| {
-        texts(values, "")
-            .iter()
-            .any(|(key, folder)| key.ends_with(".mountPath") && is_in_folder(folder, path))
-            || volumes::provides(values, "", path)
-    };
     for key in RULE_FOLDERS {
         let key = format!("config.{key}");
-        if tree::text(values, &key).is_some_and(|folder| has_rules || !mounted(values, folder)) {
+        if tree::text(values, &key).is_some_and(|folder| has_rules || !is_mounted(values, folder)) {
             take(values, &key);
             mark_set_by_chart(&mut translated.effects, &key);
         }

@@ -553,3 +553,18 @@ fn no_retention_is_dropped() {
         assert_eq!(crate::effect::check(&effects).is_err(), is_refused, "{file}: {effects:?}");
     }
 }
+
+#[test]
+fn the_default_sidecar_does_not_displace_mounted_rules() {
+    let file = "
+deploymentMode: SingleBinary
+loki: {rulerConfig: {storage: {type: local, local: {directory: /rules}}}}
+singleBinary:
+  replicas: 1
+  extraVolumes: [{name: alerts, configMap: {name: alerts}}]
+  extraVolumeMounts: [{name: alerts, mountPath: /rules/fake}]
+";
+    let TranslatedValues { values, notes, .. } = translate(Chart::Loki, &parse(file));
+    assert!(texts(&values, "config").iter().any(|(_, text)| *text == "/rules"), "{values}");
+    assert!(notes.concat().contains("loki_rule"), "{notes:?}");
+}
