@@ -123,7 +123,7 @@ test('with only the metrics of a host, Home leads to a dashboard that is edited 
   await saveGroup(url, 'own', { name: 'own', rules: [{ alert: 'OurDiskRule', expr }] })
   const page = await openPage(`${url}/ui/home`, { viewport: { width: 1280, height: 1300 } })
   await page.getByRole('link', { name: 'Hosts', exact: true }).click()
-  await page.getByRole('row', { name: /^web-1 80/ }).waitFor()
+  await page.getByRole('row', { name: 'web-1 80% 100 B' }).waitFor()
   await page.getByText(/^Panels without data: .*Time since boot/).click()
   await page.locator('details').getByText('needs the collector stat').waitFor()
   await button(page, 'Edit a copy').click()
