@@ -10,8 +10,8 @@ import urllib.request
 from collections.abc import Callable, Iterable
 from concurrent.futures import Future, ThreadPoolExecutor
 
-from chart import Object, of_kind, workloads
-from pods import Node, Pod
+from lib.chart import Object, of_kind, workloads
+from lib.pods import Node, Pod
 
 # Longest wait until a cluster is healthy after a change.
 HEALTHY_S = 300

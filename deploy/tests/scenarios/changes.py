@@ -1,6 +1,6 @@
 """Random sequences of the changes that the chart allows, while a client writes lines, samples and spans of many tenants.
 
-sudo python deploy/tests/run_changes.py target/debug/trefoil --seed 1 --steps 8
+sudo .ci/deploy run scenarios/changes.py target/debug/trefoil --seed 1 --steps 8
 
 After each change every acknowledged row must be found exactly once, and an answer may lack rows only if it says so. The next
 change comes as soon as the cluster calls itself healthy. A sequence begins with an upgrade if TREFOIL_PREVIOUS names the program
@@ -17,10 +17,10 @@ import tempfile
 import time
 from pathlib import Path
 
-from chart import CHART, Object, render
-from load import Load, send
-from pods import BUCKET, KEYS, Node, is_isolated, isolate, object_store
-from release import drain, restart, upgrade, wait_until_healthy
+from lib.chart import CHART, Object, render
+from lib.load import Load, send
+from lib.pods import BUCKET, KEYS, Node, is_isolated, isolate, object_store
+from lib.release import drain, restart, upgrade, wait_until_healthy
 
 # Time for which rows are written before the next change.
 LOAD_S = 6

@@ -17,20 +17,20 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
-from chart import CHART, Object
 from harness import free_port
+from lib.chart import CHART, Object
 
 VARIABLE = "TREFOIL_TEST_KUBERNETES"
 # Those that the chart's objects need. Without that for the life cycle of nodes, kubelets need no heartbeat.
-CONTROLLERS = """daemonset deployment disruption endpointslice garbagecollector persistentvolume-binder replicaset resourcequota
-root-ca-cert-publisher serviceaccount statefulset"""
+CONTROLLERS = """daemonset deployment disruption endpointslice garbagecollector job persistentvolume-binder replicaset
+resourcequota root-ca-cert-publisher serviceaccount statefulset"""
 
 
 def programs() -> Path | None:
     return Path(os.environ[VARIABLE]) if os.environ.get(VARIABLE) else None
 
 
-def wait_for(what: str, problem: Callable[[], object], timeout_s: float = 180) -> None:
+def wait_for(what: str, problem: Callable[[], object], timeout_s: float = 180, interval_s: float = 1) -> None:
     """Waits until `problem` returns nothing, and raises nothing that a server which is not ready yet would cause."""
     started = time.monotonic()
     while True:
@@ -42,7 +42,7 @@ def wait_for(what: str, problem: Callable[[], object], timeout_s: float = 180) -
             return
         if time.monotonic() - started > timeout_s:
             raise AssertionError(f"{what}: {found}")
-        time.sleep(1)
+        time.sleep(interval_s)
 
 
 class ControlPlane:
@@ -67,6 +67,7 @@ class ControlPlane:
             --tls-cert-file=tls.crt --tls-private-key-file=tls.key --token-auth-file=tokens.csv --authorization-mode=RBAC
             --service-account-key-file=tls.key --service-account-signing-key-file=tls.key --service-account-issuer=https://kubernetes
             --service-cluster-ip-range=10.96.0.0/16 --kubelet-preferred-address-types=InternalIP
+            --kubelet-client-certificate=tls.crt --kubelet-client-key=tls.key
             --disable-admission-plugins=TaintNodesByCondition,StorageObjectInUseProtection
             --audit-policy-file=audit.json --audit-log-path=audit.log"""
         self.start("kube-apiserver", *flags.split())
@@ -85,7 +86,7 @@ class ControlPlane:
     def write_credentials(self) -> None:
         self.folder.mkdir(parents=True, exist_ok=True)
         new = "openssl req -x509 -newkey rsa:2048 -nodes -days 2"
-        names = f"-addext subjectAltName=IP:{self.host},DNS:kubernetes -addext basicConstraints=CA:FALSE"
+        names = f"-addext subjectAltName=IP:{self.host},IP:10.96.0.1,DNS:kubernetes -addext basicConstraints=CA:FALSE"
         for command in (
             f"{new} -subj /CN=authority -keyout ca.key -out ca.crt",
             f"{new} -subj /CN=kubernetes -keyout tls.key -out tls.crt -CA ca.crt -CAkey ca.key {names}",
@@ -104,10 +105,10 @@ class ControlPlane:
         self.kubeconfig.touch(0o600)
         self.kubeconfig.write_text(json.dumps(config))
 
-    def start(self, program: str, *arguments: str) -> None:
+    def start(self, program: str, *arguments: str, **variables: str) -> None:
         with (self.folder / f"{program}.log").open("ab") as log:
             command = [str(self.tools / program), *arguments]
-            self.processes.append(subprocess.Popen(command, cwd=self.folder, stdout=log, stderr=log))
+            self.processes.append(subprocess.Popen(command, cwd=self.folder, env=os.environ | variables, stdout=log, stderr=log))
 
     def start_controllers(self) -> None:
         common = ["--kubeconfig=kubeconfig", "--leader-elect=false", "--secure-port=0"]

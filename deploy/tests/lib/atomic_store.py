@@ -4,7 +4,7 @@ s3s-fs looks whether an object exists before it reads the body, and replaces the
 object at the same time both succeed, which no real store allows. This front passes requests on, and those that create objects one
 by one.
 
-python deploy/tests/atomic_store.py PORT FOLDER [OPTION OF S3S-FS]...
+.ci/deploy run lib/atomic_store.py PORT FOLDER [OPTION OF S3S-FS]...
 """
 
 from __future__ import annotations

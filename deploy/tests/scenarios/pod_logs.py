@@ -1,6 +1,6 @@
 """Reads 250 containers through a real API server while they restart and the agent is killed. Each line must be stored once.
 
-usage: TREFOIL_BINARY=PROGRAM TREFOIL_TEST_KUBERNETES=FOLDER python deploy/tests/run_pod_logs.py
+usage: TREFOIL_BINARY=PROGRAM TREFOIL_TEST_KUBERNETES=FOLDER .ci/deploy run scenarios/pod_logs.py
 
 The kubelet is a stand-in that keeps the last two runs of a container. RBAC forbids one of the agent's two namespaces at first.
 """
@@ -21,8 +21,8 @@ from functools import partial
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-from control_plane import ControlPlane, programs, wait_for
 from harness import PROGRAM, Server
+from lib.control_plane import ControlPlane, programs, wait_for
 
 CONTAINERS = ("a", "b", "c", "d", "e")
 

@@ -6,6 +6,7 @@ Tenants have different leaders, so that their rows are on different pods.
 from __future__ import annotations
 
 import json
+import os
 import random
 import threading
 import time
@@ -13,16 +14,19 @@ import urllib.error
 import urllib.parse
 import urllib.request
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from http.client import HTTPException
+from typing import Protocol
 
-from chart import Object
-from pods import Node, Pod
+from lib.chart import Object
 
-TENANTS = [f"team-{number}" for number in range(12)]
+# Servers in the QEMU guest are about fifty times slower.
+IS_EMULATED = os.environ.get("TREFOIL_TEST_HOST") == "guest"
+TENANTS = [f"team-{number}" for number in range(3 if IS_EMULATED else 12)]
 # Pause between two rows of one signal.
-PAUSE_S = 0.05
+PAUSE_S = 5 if IS_EMULATED else 0.05
+PUSH_TIMEOUT_S, QUERY_TIMEOUT_S = (300, 600) if IS_EMULATED else (10, 60)
 # Time in which answers may still warn after a change: blocks are copied, and other nodes read the catalogue once a minute.
 WARNED_S = 240
 
@@ -31,11 +35,24 @@ WARNED_S = 240
 LATE_S = 75
 
 
+class Endpoint(Protocol):
+    """A pod, or a Service in front of pods."""
+
+    name: str
+
+    @property
+    def url(self) -> str: ...
+
+
+class Cluster(Protocol):
+    def endpoints(self, service: str) -> Sequence[Endpoint]: ...
+
+
 class Incomplete(Exception):
     """An answer says itself that it lacks rows."""
 
 
-def send(pod: Pod, path: str, tenant: str, body: object = None, timeout_s: float = 10) -> Object:
+def send(pod: Endpoint, path: str, tenant: str, body: object = None, timeout_s: float = PUSH_TIMEOUT_S) -> Object:
     """Sends a request of `tenant` and returns the JSON of the answer. Errors tell the text of a refusal."""
     content = None if body is None else json.dumps(body).encode()
     headers = {"content-type": "application/json", "accept": "application/json", "x-scope-orgid": tenant}
@@ -48,33 +65,33 @@ def send(pod: Pod, path: str, tenant: str, body: object = None, timeout_s: float
     return dict(json.loads(text)) if text.strip() else {}
 
 
-def get(pod: Pod, path: str, tenant: str, **parameters: object) -> Object:
+def get(pod: Endpoint, path: str, tenant: str, **parameters: object) -> Object:
     """A query. Raises `Incomplete` if the answer has warnings."""
-    answer = send(pod, f"{path}?{urllib.parse.urlencode(parameters)}", tenant, timeout_s=60)
+    answer = send(pod, f"{path}?{urllib.parse.urlencode(parameters)}", tenant, timeout_s=QUERY_TIMEOUT_S)
     if answer.get("warnings"):
         raise Incomplete("; ".join(answer["warnings"]))
     return answer
 
 
-def push_line(pod: Pod, tenant: str, number: int, now_ns: int) -> None:
+def push_line(pod: Endpoint, tenant: str, number: int, now_ns: int) -> None:
     stream = {"stream": {"app": "shop"}, "values": [[str(now_ns), f"order {number}"]]}
     send(pod, "/loki/api/v1/push", tenant, {"streams": [stream]})
 
 
-def read_lines(pod: Pod, tenant: str, start_ns: int) -> list[int]:
+def read_lines(pod: Endpoint, tenant: str, start_ns: int) -> list[int]:
     parameters = {"query": '{app="shop"}', "start": start_ns, "limit": 5000, "direction": "forward"}
     result = get(pod, "/loki/api/v1/query_range", tenant, **parameters)["data"]["result"]
     return [int(value[1].split()[1]) for stream in result for value in stream["values"]]
 
 
-def push_sample(pod: Pod, tenant: str, number: int, now_ns: int) -> None:
+def push_sample(pod: Endpoint, tenant: str, number: int, now_ns: int) -> None:
     point = {"timeUnixNano": str(now_ns), "asDouble": number}
     metrics = [{"name": "orders", "gauge": {"dataPoints": [point]}}]
     answer = send(pod, "/otlp/v1/metrics", tenant, {"resourceMetrics": [{"scopeMetrics": [{"metrics": metrics}]}]})
     check_accepted(answer)
 
 
-def read_samples(pod: Pod, tenant: str, start_ns: int) -> list[int]:
+def read_samples(pod: Endpoint, tenant: str, start_ns: int) -> list[int]:
     seconds = int(time.time() - start_ns / 1e9) + 60
     result = get(pod, "/prometheus/api/v1/query", tenant, query=f"orders[{seconds}s]")["data"]["result"]
     return [int(float(value[1])) for series in result for value in series["values"]]
@@ -84,7 +101,7 @@ def trace_id(tenant: str) -> str:
     return f"{TENANTS.index(tenant) + 1:032x}"
 
 
-def push_span(pod: Pod, tenant: str, number: int, now_ns: int) -> None:
+def push_span(pod: Endpoint, tenant: str, number: int, now_ns: int) -> None:
     times = {"startTimeUnixNano": str(now_ns), "endTimeUnixNano": str(now_ns + 1000)}
     span = {"traceId": trace_id(tenant), "spanId": f"{number + 1:016x}", "name": f"order {number}", "kind": 1, **times}
     resource = {"attributes": [{"key": "service.name", "value": {"stringValue": "shop"}}]}
@@ -93,7 +110,7 @@ def push_span(pod: Pod, tenant: str, number: int, now_ns: int) -> None:
     check_accepted(answer)
 
 
-def read_spans(pod: Pod, tenant: str, start_ns: int) -> list[int]:
+def read_spans(pod: Endpoint, tenant: str, start_ns: int) -> list[int]:
     try:
         answer = get(pod, f"/api/v2/traces/{trace_id(tenant)}", tenant)
     except OSError as error:
@@ -117,8 +134,8 @@ class Signal:
     """Rows of one kind. Row `n` belongs to tenant `n` modulo their number."""
 
     name: str
-    push: Callable[[Pod, str, int, int], None]
-    read: Callable[[Pod, str, int], list[int]]
+    push: Callable[[Endpoint, str, int, int], None]
+    read: Callable[[Endpoint, str, int], list[int]]
     # Numbers of the rows that were acknowledged, by tenant.
     acknowledged: dict[str, set[int]] = field(default_factory=lambda: {tenant: set() for tenant in TENANTS})
     refusals: Counter[str] = field(default_factory=Counter)
@@ -127,8 +144,8 @@ class Signal:
 class Load:
     """Writes until it is stopped, and reads meanwhile. Like an agent, it sends a row again until it is acknowledged."""
 
-    def __init__(self, node: Node, seed: int) -> None:
-        self.node, self.started_ns, self.is_stopped = node, time.time_ns(), False
+    def __init__(self, cluster: Cluster, seed: int, clock: Callable[[], int] = time.time_ns) -> None:
+        self.cluster, self.clock, self.started_ns, self.is_stopped = cluster, clock, clock(), False
         self.signals = [
             Signal("lines", push_line, read_lines),
             Signal("samples", push_sample, read_samples),
@@ -147,9 +164,9 @@ class Load:
     def write(self, signal: Signal) -> None:
         number = 0
         while not self.is_stopped:
-            tenant, now_ns, is_acknowledged = TENANTS[number % len(TENANTS)], time.time_ns(), False
+            tenant, now_ns, is_acknowledged = TENANTS[number % len(TENANTS)], self.clock(), False
             while not is_acknowledged and not self.is_stopped:
-                pods = self.node.endpoints("trefoil")
+                pods = self.cluster.endpoints("trefoil")
                 try:
                     signal.push(random.choice(pods), tenant, number, now_ns)
                     signal.acknowledged[tenant].add(number)
@@ -165,7 +182,7 @@ class Load:
         while not self.is_stopped:
             signal, tenant = self.random.choice(self.signals), self.random.choice(TENANTS)
             expected = set(signal.acknowledged[tenant])
-            pods = self.node.endpoints("trefoil")
+            pods = self.cluster.endpoints("trefoil")
             self.queries += 1
             try:
                 pod = random.choice(pods)
@@ -200,7 +217,7 @@ class Load:
     def problems(self) -> list[tuple[str, bool]]:
         """What is wrong with answers, and whether they say so themselves."""
         problems = []
-        pods = self.node.endpoints("trefoil")
+        pods = self.cluster.endpoints("trefoil")
         assert pods, "no pod is ready"
         for signal in self.signals:
             for number, tenant in enumerate(TENANTS):

@@ -1,6 +1,6 @@
 """Measures what copies cost: writes the same lines to three nodes on this host, once with factor 1 and once with factor 3.
 
-python deploy/tests/measure_copies.py target/release/trefoil [MEGABYTES] [--healing]
+.ci/deploy run measurements/copies.py target/release/trefoil [MEGABYTES] [--healing]
 
 Prints the CPU time of all nodes until every line is in blocks, the size of the blocks, and how evenly the nodes were loaded.
 CPU time hardly depends on what else the host does. With --healing, each node gets MEGABYTES of rows in memory instead, one

@@ -1,6 +1,6 @@
 """Installs the chart beside 5,000 pods with 500,000 series, then lets a new pod crash and waits for the notification. Needs root.
 
-    TREFOIL_TEST_KUBERNETES=FOLDER python deploy/tests/run_scale.py target/release/trefoil [--pods 50] [--quick] [--values FILE]
+    TREFOIL_TEST_KUBERNETES=FOLDER .ci/deploy run measurements/scale.py PROGRAM [--pods 50] [--quick] [--values FILE]
 
 The API server and Helm are real. The server and the elected agent are processes with the release's configuration and service
 accounts. A second agent stands for those of all nodes: it reads prepared logs and cgroups of all pods. The server divides the
@@ -28,12 +28,11 @@ from pathlib import Path
 
 import yaml
 
-from chart import Object
-from control_plane import VARIABLE, ControlPlane, programs, wait_for
-from kubelet import timestamp
-from measure_agent import usage
-from measure_node import LEASES, NAMESPACE, add_container_files
-from pods import is_isolated, isolate, run
+from lib.chart import Object
+from lib.control_plane import VARIABLE, ControlPlane, programs, wait_for
+from lib.pods import is_isolated, isolate, run
+from measurements.agent import usage
+from measurements.node import LEASES, NAMESPACE, add_container_files, timestamp
 
 ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
 SERIES_PER_POD = 100

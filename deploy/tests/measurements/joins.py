@@ -28,7 +28,7 @@ SECOND_NS = 10**9
 MS_NS = 10**6
 HOUR_S = 3600
 RUNS = 15
-QUESTIONS = Path(__file__).parents[2] / "docs/guide/example-queries.md"
+QUESTIONS = Path(__file__).parents[3] / "docs/guide/example-queries.md"
 SHOP = '{namespace="shop"}'
 EXHAUSTED = '{service_name="payment"} |= "exhausted"'
 SETTINGS = (

@@ -1,6 +1,6 @@
 """Measures a collector of logs and traces: CPU time and memory while it follows many files and receives spans.
 
-    python deploy/tests/measure_agent.py target/release/trefoil agent -config.file={config}
+    .ci/deploy run measurements/agent.py target/release/trefoil agent -config.file={config}
 
 The words behind the options are the command. `{config}` becomes a configuration of `trefoil agent`, or the file that
 --config names. In that file, {logs} stands for the folder with the logs, {url} for the server, {otlp} for the port for spans

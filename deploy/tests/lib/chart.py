@@ -10,7 +10,7 @@ from typing import Any
 import helm_python as helm
 import yaml
 
-CHART = Path(__file__).parent.parent / "chart"
+CHART = Path(__file__).parents[2] / "chart"
 # The loader in C is ten times as fast, but not every build of PyYAML has it.
 LOADER = yaml.CSafeLoader if yaml.__with_libyaml__ else yaml.SafeLoader
 

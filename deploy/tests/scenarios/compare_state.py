@@ -1,6 +1,6 @@
 """Compares the agent's `kube_*` series with those of kube-state-metrics, on the same objects in a real API server.
 
-usage: TREFOIL_BINARY=PROGRAM TREFOIL_TEST_KUBERNETES=FOLDER python deploy/tests/compare_state.py KUBE_STATE_METRICS
+usage: TREFOIL_BINARY=PROGRAM TREFOIL_TEST_KUBERNETES=FOLDER .ci/deploy run scenarios/compare_state.py KUBE_STATE_METRICS
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from pathlib import Path
 
 import yaml
 
-from chart import Object
-from control_plane import ControlPlane, programs, wait_for
 from harness import PROGRAM, Server, free_port
+from lib.chart import Object
+from lib.control_plane import ControlPlane, programs, wait_for
 from test_kubernetes_state import APPLY, OBJECTS, Metrics
 
 # The differences that docs/guide/kubernetes-state.md lists.

@@ -25,8 +25,8 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from atomic_store import serve
-from chart import Object, of_kind, workloads
+from lib.atomic_store import serve
+from lib.chart import Object, of_kind, workloads
 
 # Kubernetes does not verify certificates in probes.
 UNVERIFIED = ssl._create_unverified_context()
@@ -34,7 +34,9 @@ NETWORK = "10.90"
 HOST = f"{NETWORK}.0.1"
 # Time until all nodes of a cluster know that a pod ends.
 SERVICE_DELAY_S = 1
-IMAGE = Path(__file__).parent.parent / "image" / "root-filesystem"
+# The kubelet leaves a volume to root, and opens it to the group `fsGroup`. A test compares this with the real kubelet.
+VOLUME_MODE = 0o2770
+IMAGE = Path(__file__).parents[2] / "image" / "root-filesystem"
 
 
 def is_isolated() -> bool:
@@ -226,7 +228,8 @@ class Node:
             )
             volume.mkdir(parents=True, exist_ok=True)
             self.fill(volume, mount["name"], spec)
-            os.chown(volume, 10001, 10001)
+            os.chown(volume, 0, spec["securityContext"]["fsGroup"])
+            volume.chmod(VOLUME_MODE)
             Path(f"{root}{mount['mountPath']}").mkdir(parents=True, exist_ok=True)
             run("mount", "--bind", str(volume), f"{root}{mount['mountPath']}")
         run("mount", "-o", "remount,bind,ro", str(root))

@@ -1,6 +1,6 @@
 """Measures the chart's agent on a node with 100 pods that write 1,000 lines a second, and the elected one. Needs root.
 
-    TREFOIL_TEST_KUBERNETES=FOLDER python deploy/tests/measure_node.py target/release/trefoil... [--other-nodes 50]
+    TREFOIL_TEST_KUBERNETES=FOLDER .ci/deploy run measurements/node.py target/release/trefoil... [--other-nodes 50]
 
 The API server is real. Logs and cgroups are prepared files, there is no kubelet, and the server only counts what it gets.
 Each other node has 100 pods, too. All their pods are targets of ServiceMonitors, and ten of them change in each second.
@@ -22,12 +22,11 @@ import urllib.request
 from pathlib import Path
 from typing import TextIO
 
-from chart import Object, of_kind, render
-from control_plane import VARIABLE, ControlPlane, programs, wait_for
 from harness import free_port
-from kubelet import timestamp
-from measure_agent import LINE, Sink, usage
-from pods import is_isolated, isolate, run
+from lib.chart import Object, of_kind, render
+from lib.control_plane import VARIABLE, ControlPlane, programs, wait_for
+from lib.pods import is_isolated, isolate, run
+from measurements.agent import LINE, Sink, usage
 
 PODS = 100
 LINES_PER_S = 1000
@@ -48,6 +47,12 @@ CGROUP = {
     "io.stat": "8:0 rbytes=1 wbytes=1 rios=1 wios=1\n",
     "pids.current": "3\n",
 }
+
+
+def timestamp() -> str:
+    """The present time as a container runtime writes it."""
+    seconds, nanoseconds = divmod(time.time_ns(), 10**9)
+    return f"{time.strftime('%Y-%m-%dT%H:%M:%S', time.gmtime(seconds))}.{nanoseconds:09}Z"
 
 
 def add_container_files(folder: Path, number: int, uid: str) -> Path:

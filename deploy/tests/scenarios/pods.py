@@ -1,6 +1,6 @@
 """Runs the pods of the chart for real: hardening, restart, upgrade and scaling, while a client writes and reads.
 
-sudo python deploy/tests/run_pods.py target/debug/trefoil
+sudo .ci/deploy run scenarios/pods.py target/debug/trefoil
 
 The scene `upgrade` begins with the program of another release, which TREFOIL_PREVIOUS names.
 """
@@ -21,8 +21,8 @@ from collections.abc import Callable
 from http.client import HTTPException
 from pathlib import Path
 
-from chart import Object, of_kind, render, workloads
-from pods import BUCKET, KEYS, Node, Pod, is_isolated, isolate, object_store
+from lib.chart import Object, of_kind, render, workloads
+from lib.pods import BUCKET, KEYS, Node, Pod, is_isolated, isolate, object_store
 
 
 def push(pod: Pod, number: int) -> None:
