@@ -206,4 +206,8 @@ def test_restricted_namespace_with_pod_labels_and_monitors(namespace: Namespace)
         "absent(node_load1)",
     )
     assert ask(namespace, "/api/dashboards/uid/shop")["dashboard"]["title"] == "Shop"
+    # The agent runs the probes without offering them to other pods.
+    (pod,) = namespace.items("pods?labelSelector=app.kubernetes.io/name=trefoil-agent")
+    with pytest.raises(OSError, match="^404"):
+        get(Service("agent", f"http://{pod['status']['podIP']}:9080"), "/probe", "fake")
     namespace.check_health()

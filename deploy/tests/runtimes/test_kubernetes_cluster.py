@@ -101,12 +101,8 @@ def test_roles_stay_within_their_memory_limits(namespace: Namespace, guest: Host
 
     with clients(namespace, guest):
         push_burst(gateway, now_ns(guest))
-    # This query has a series of 1 KB for each line. It may be rejected for its size, but must not end a pod.
-    try:
-        assert total('count(count_over_time({app="burst"} | logfmt [1h]))') == PUSHES * LINES_PER_PUSH
-    except OSError as error:
-        print(error)
-        assert "query_memory" in str(error) or "series" in str(error)
+    # This query has a series of 1 KB for each line.
+    assert total('count(count_over_time({app="burst"} | logfmt [1h]))') == PUSHES * LINES_PER_PUSH
     assert total('sum by (push) (count_over_time({app="burst"} | logfmt | user >= 0 [1h]))') == PUSHES * LINES_PER_PUSH
     namespace.check_health()
     for pod in namespace.items("pods"):
