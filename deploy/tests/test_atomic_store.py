@@ -9,7 +9,7 @@ from threading import Barrier
 
 import pytest
 
-from lib.atomic_store import PROGRAM, serve
+from atomic_store import PROGRAM, serve
 
 CLIENTS = 2
 

@@ -1,9 +1,9 @@
 //! Routes of data to servers.
 
-mod destinations;
+mod former_names;
 
 use agent_config::ClientConfig;
-pub use destinations::Destinations;
+pub use former_names::{FormerNames, has_same_destination};
 use model::Signal;
 pub use stages::route::{Route, Servers};
 
@@ -17,7 +17,8 @@ pub fn known_name(config: &ClientConfig) -> &str {
     if config.name.is_empty() { config.server_url() } else { &config.name }
 }
 
-/// Name by which new records of `signal` call a server: its id, once [`Destinations::assign`] has given it one.
+/// Name by which new records of `signal` call a server. In a translated file, it is that of the component, because
+/// [`server_name`] passes from one server to another when the file is edited.
 pub fn buffer_name(config: &ClientConfig, signal: Signal) -> String {
     let components = &config.components.0;
     let component = components.get(signal.name()).or(components.values().next());

@@ -16,7 +16,6 @@
 mod candidates;
 mod fetch;
 mod join;
-mod long_traces;
 mod metrics;
 mod needed_columns;
 pub mod pipeline;
@@ -29,7 +28,6 @@ mod trace_part;
 mod trace_reader;
 
 pub use join::explained_joins;
-pub use long_traces::{Extents, Side};
 pub use metrics::NIL;
 pub use metrics::aggregates;
 pub use metrics::{ChartOptions, SpanMetricsOutcome, SpanMetricsRequest};
@@ -191,7 +189,6 @@ impl TraceEngine {
             limits,
             tenants,
             lookups_max: self.lookups_max,
-            running_at_ns: None,
             budget: memory(self.memory.as_ref(), limits),
             scan_stats: self.joins.scan_stats(),
             completeness: Completeness::REQUIRED,
@@ -201,7 +198,7 @@ impl TraceEngine {
 
 /// The times in `range` or near it.
 fn surroundings(range: TimeRange) -> TimeRange {
-    range.widened(NEAR_NS)
+    TimeRange::new(range.start_ns.saturating_sub(NEAR_NS), range.end_ns.saturating_add(NEAR_NS))
 }
 
 /// Whether a trace begins before the end of `range`, and ends after its start.

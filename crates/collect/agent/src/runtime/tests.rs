@@ -1,4 +1,3 @@
-mod delivery;
 mod reload;
 mod sampling;
 

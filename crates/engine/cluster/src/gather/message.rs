@@ -450,7 +450,6 @@ impl CountMessage {
             limit_hint: None,
             row_limit: None,
             shard: None,
-            running_at_ns: None,
             budget,
             stats,
             completeness: Completeness::REQUIRED,

@@ -1,1 +1,0 @@
-"""Code that the tests, scenarios and measurements share."""

@@ -1,1 +1,0 @@
-../../../tests/guides/examples.py

@@ -1,1 +1,0 @@
-"""Scripts that print figures for docs/design. `.ci/deploy run` starts them."""

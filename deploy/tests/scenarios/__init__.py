@@ -1,1 +1,0 @@
-"""Tests that are scripts, because they take options or need namespaces of their own. `.ci/deploy run` starts them."""
