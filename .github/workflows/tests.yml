@@ -1,4 +1,4 @@
-# Runs .ci/run for pushes and pull requests, and for the workflow `release`. See docs/design/releases.md.
+# Runs .ci/run and the tests of Docker for pushes and pull requests, and for the workflow `release`. See docs/design/releases.md.
 name: tests
 
 on:
@@ -56,3 +56,18 @@ jobs:
           path: |
             /var/cache/trefoil-ci/target/ci/*.log
             /var/cache/trefoil-ci/target/ci/*.xml
+
+  docker:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    env:
+      RUSTUP_TOOLCHAIN: 1.95.0
+    steps:
+      - uses: actions/checkout@v5
+        with: {persist-credentials: false}
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      - run: sudo apt-get update && sudo apt-get install --yes busybox-static python3-venv
+      - run: cargo build --locked --bin trefoil
+      - run: deploy/packages/release target/debug/trefoil
+        env: {RELEASE_COMPRESSION: 1, DPKG_DEB_COMPRESSOR_TYPE: none}
+      - run: sudo .ci/deploy docker

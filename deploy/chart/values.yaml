@@ -378,6 +378,14 @@ service:
   # IP families in their order, for example [IPv6, IPv4]. Empty: those of the cluster.
   ipFamilies: []
 
+# Services with the names and ports of a replaced release, so that its clients in the cluster keep their addresses.
+serviceAliases:
+  # Creates them. Keep it false while the replaced release still has Services with these names.
+  enabled: true
+  # Ports by the name of their Service: {loki-gateway: [80], tempo: [3200, 4317]}. The port of a receiver, such as 4317, leads to
+  # that receiver, and any other port leads to port 3100.
+  services: {}
+
 # Further ports of container, Service and NetworkPolicy: [{name: custom, port: 9000, protocol: TCP}]. The ports of
 # `config.distributor.receivers` are added automatically, but only those in this list are opened on a load balancer or on nodes.
 extraPorts: []

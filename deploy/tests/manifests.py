@@ -9,7 +9,7 @@ from pathlib import Path
 
 import yaml
 
-from chart import Object, render
+from lib.chart import Object, render
 
 FOLDER = Path(__file__).parent.parent / "kubernetes"
 # The names of bucket and region are placeholders for `kustomize edit` or an editor.

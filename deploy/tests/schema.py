@@ -10,7 +10,7 @@ import re
 
 import yaml
 
-from chart import CHART, Object
+from lib.chart import CHART, Object
 
 FILE = CHART / "values.schema.json"
 # Objects of Kubernetes, which has its own rules for them.
@@ -31,6 +31,10 @@ PORT: Object = {
 RULES: dict[str, Object] = {
     "extraPorts": {"items": PORT},
     "agent.extraPorts": {"items": PORT},
+    "serviceAliases.services": {
+        "propertyNames": {"maxLength": 63, "pattern": "^[a-z]([-a-z0-9]*[a-z0-9])?$"},
+        "additionalProperties": {"type": "array", "items": PORT["properties"]["port"], "minItems": 1, "uniqueItems": True},
+    },
     "agent.mountPropagation": {"enum": ["HostToContainer", "None", None]},
     "ingress.paths": {"items": {"type": "string", "pattern": "^/"}},
     "podDisruptionBudget.maxUnavailable": {"type": ["integer", "string", "null"], "minimum": 0, "pattern": "^[0-9]+%?$"},
@@ -77,7 +81,7 @@ def schema(path: str, value: object, described: dict[str, str]) -> Object:
     if isinstance(value, dict):
         # An empty map stands for any keys.
         if not value or path.split(".")[-1] in FREE:
-            return about | {"type": "object"}
+            return about | {"type": "object"} | RULES.get(path, {})
         properties = {key: schema(f"{path}.{key}".lstrip("."), below, described) for key, below in value.items()}
         return about | {"type": "object", "properties": properties, "additionalProperties": False}
     if value == "auto":

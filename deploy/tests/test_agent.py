@@ -12,8 +12,8 @@ import helm_python as helm
 import pytest
 import yaml
 
-from chart import CHART, Object, of_kind, render, workloads
-from control_plane import VARIABLE, ControlPlane, programs
+from lib.chart import CHART, Object, of_kind, render, workloads
+from lib.control_plane import VARIABLE, ControlPlane, programs
 from test_chart import CERTIFICATE, S3, check_configuration, check_schemas, matches
 
 PARTS = ["logs", "events", "hostMetrics", "containers", "state", "kubelet", "apiServer", "operator", "dashboards", "otlp"]

@@ -7,7 +7,7 @@ import re
 import helm_python as helm
 import pytest
 
-from chart import Object
+from lib.chart import Object
 from test_agent import with_agent
 from test_defaults import file
 

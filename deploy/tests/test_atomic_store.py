@@ -9,7 +9,7 @@ from threading import Barrier
 
 import pytest
 
-from atomic_store import PROGRAM, serve
+from lib.atomic_store import PROGRAM, serve
 
 CLIENTS = 2
 

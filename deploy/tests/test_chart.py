@@ -15,7 +15,7 @@ import kubernetes_validate  # type: ignore[import-untyped]
 import pytest
 import yaml
 
-from chart import CHART, Object, of_kind, render, workloads
+from lib.chart import CHART, Object, of_kind, render, workloads
 
 S3: Object = {"type": "s3", "name": "logs", "region": "eu-central-1"}
 EVERYTHING: Object = {

@@ -6,7 +6,7 @@ import helm_python as helm
 import pytest
 import yaml
 
-from chart import Object, of_kind, render
+from lib.chart import Object, of_kind, render
 from test_agent import with_agent
 from test_chart import EVERYTHING, S3
 

@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from chart import Object
-from control_plane import VARIABLE, ControlPlane, programs
+from lib.chart import Object
+from lib.control_plane import VARIABLE, ControlPlane, programs
 
 NAMESPACE = "observability"
 MONITORS = f"/apis/monitoring.coreos.com/v1/namespaces/{NAMESPACE}/podmonitors"

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from chart import CHART, Object, render, workloads
+from lib.chart import CHART, Object, render, workloads
 
 FOLDER = Path(__file__).parent / "first_release"
 RELEASES: list[Object] = yaml.safe_load((FOLDER / "releases.yaml").read_text())

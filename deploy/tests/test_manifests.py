@@ -8,7 +8,7 @@ import pytest
 
 import manifests
 import schema
-from chart import Object
+from lib.chart import Object
 
 
 @pytest.mark.parametrize("name", list(manifests.VALUES))

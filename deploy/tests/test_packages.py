@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from chart import render, workloads
+from lib.chart import render, workloads
 
 DEPLOY = Path(__file__).parent.parent
 FILES = DEPLOY.parent / "target" / "release-files"

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from chart import CHART, Object, notes, of_kind, render, workloads
 from harness import PROGRAM
+from lib.chart import CHART, Object, notes, of_kind, render, workloads
 from test_agent import agent_pod, check_agent_configuration, with_agent
 from test_chart import CERTIFICATE, S3, config_of, container
 from test_defaults import file, files

@@ -13,7 +13,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import helm_python as helm
 import pytest
 
-from chart import CHART, Object, of_kind, render
+from lib.chart import CHART, Object, of_kind, render
 
 NAMESPACE = "observability"
 S3: Object = {"bucket": {"type": "s3", "name": "logs", "region": "eu-central-1"}}

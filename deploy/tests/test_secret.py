@@ -16,7 +16,7 @@ from pathlib import Path
 import helm_python as helm
 import pytest
 
-from chart import CHART, Object, of_kind, render, render_files, workloads
+from lib.chart import CHART, Object, of_kind, render, render_files, workloads
 from manifests import is_hook
 from test_running_release import NAMESPACE, S3, ApiServer
 

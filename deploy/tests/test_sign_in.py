@@ -22,8 +22,8 @@ import helm_python as helm
 import pytest
 import yaml
 
-from chart import CHART, Object, of_kind, render, render_files, workloads
 from harness import PROGRAM, free_port, wait_for
+from lib.chart import CHART, Object, of_kind, render, render_files, workloads
 from test_agent import agent_pod, with_agent
 from test_chart import S3, check_schemas, config_of
 from test_secret import Kubernetes

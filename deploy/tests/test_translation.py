@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from chart import Object, of_kind, render, workloads
+from lib.chart import Object, notes, of_kind, render, workloads
 
 HOST = "data.internal.example"
 TLS = [{"secretName": "certificate", "hosts": [HOST]}]
@@ -202,3 +202,31 @@ def test_the_user_names_a_product_that_the_keys_do_not_tell(tmp_path: Path) -> N
     assert program == "trefoil"
     shown = subprocess.run([os.environ["TREFOIL_BINARY"], "config", *flags], capture_output=True, text=True, check=True)
     assert re.search(r"block_retention: (2d|48h)", shown.stdout)
+
+
+@pytest.mark.parametrize(
+    ("name", "service", "ports"),
+    [
+        ("loki", "loki-gateway", {80: "http"}),
+        ("mimir-distributed", "mimir-query-frontend", {8080: "http"}),
+        ("tempo", "tempo", {3200: "http", 4317: "otlp-grpc", 6831: "jaeger-compact"}),
+    ],
+)
+def test_clients_keep_their_addresses(name: str, service: str, ports: dict[int, str], tmp_path: Path) -> None:
+    original = yaml.safe_load((Path(__file__).parent / "values" / f"{name}.yaml").read_text())
+    values = yaml.safe_load(check(tmp_path, original, "--translate").stdout)
+
+    def services() -> Object:
+        return {found["metadata"]["name"]: found["spec"] for found in of_kind(render(values), "Service")}
+
+    assert service not in services() and service in notes(values), "the original release still has this Service"
+    values["serviceAliases"]["enabled"] = True
+    alias = services()[service]
+    assert alias["selector"] == services()["trefoil"]["selector"]
+    assert {port["port"]: port["targetPort"] for port in alias["ports"]}.items() >= ports.items()
+
+
+@pytest.mark.parametrize("services", [{"trefoil-members": [80]}, {"loki": []}, {"loki": [80, 80]}, {"loki": ["http"]}])
+def test_wrong_service_aliases_are_rejected(services: Object) -> None:
+    with pytest.raises(Exception, match="serviceAliases.services"):
+        render({"serviceAliases": {"services": services}})

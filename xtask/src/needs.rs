@@ -37,6 +37,7 @@ const NEEDS: &[(&str, When)] = &[
     ("root", When::AsRoot),
     ("a user who cannot read every file", When::WithFilePermissions),
     ("the shared test data", When::ByHand),
+    ("the storage testbench", When::ByHand),
     ("public calendars", When::ByHand),
     ("Loki's test scripts", When::ByHand),
     ("Prometheus' test scripts", When::ByHand),

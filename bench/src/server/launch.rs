@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use testkit::{ChildGuard, free_ports};
 
-const SERVE_CHDB: &str = include_str!("../../../deploy/tests/serve_chdb.py");
+const SERVE_CHDB: &str = include_str!("../../../deploy/tests/measurements/serve_chdb.py");
 
 /// A server before its start.
 pub struct Launch {

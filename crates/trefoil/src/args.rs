@@ -347,7 +347,7 @@ pub struct AgentStatusOptions {
 #[derive(Clone, Debug, Default, ClapArgs)]
 pub struct ConnectionOptions {
     /// Address of the server: a URL, host and port, or a port of this host
-    #[arg(long, env = "LOKI_ADDR", default_value = "http://127.0.0.1:3100", global = true)]
+    #[arg(long, alias = "server", env = "LOKI_ADDR", default_value = "http://127.0.0.1:3100", global = true)]
     pub addr: String,
     /// Tenant, sent as X-Scope-OrgID
     #[arg(long, env = "LOKI_ORG_ID", global = true)]

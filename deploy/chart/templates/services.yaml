@@ -1,4 +1,4 @@
-{{- /* Selector and ports of a Service for clients. Expects root and ports. */}}
+{{- /* Selector and ports of a Service for clients. Expects root and ports. A port leads to its `target`, or else to its name. */}}
 {{- define "trefoil.serviceTargets" -}}
 {{- range $field := list "ipFamilyPolicy" "ipFamilies" }}
 {{- with get $.root.Values.service $field }}
@@ -10,9 +10,10 @@ selector:
   app.kubernetes.io/component: {{ ternary "trefoil" "gateway" (eq .root.Values.mode "single") }}
 ports:
   {{- range .ports }}
+  {{- $target := .target | default .name }}
   {{- /* Gateways, ingress controllers and service meshes read from it that pods speak TLS. */}}
-  {{- $tls := and (include "trefoil.isTls" $.root) (has .name (list "http" "otlp-http" "jaeger-http" "zipkin")) }}
-  - {name: {{ quote .name }}, port: {{ .port }}, targetPort: {{ quote .name }}{{ include "trefoil.protocol" . }}{{ if $tls }}, appProtocol: https{{ end }}}
+  {{- $tls := and (include "trefoil.isTls" $.root) (has $target (list "http" "otlp-http" "jaeger-http" "zipkin")) }}
+  - {name: {{ quote .name }}, port: {{ .port }}, targetPort: {{ quote $target }}{{ include "trefoil.protocol" . }}{{ if $tls }}, appProtocol: https{{ end }}}
   {{- end }}
 {{- end }}
 {{- if include "trefoil.hasServer" . }}

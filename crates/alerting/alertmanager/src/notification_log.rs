@@ -428,6 +428,7 @@ fn selection(tenant: &Tenant, range: TimeRange, matcher: Matcher, direction: Dir
         limit_hint: None,
         row_limit: None,
         shard: None,
+        running_at_ns: None,
         budget: ByteBudget::new("notifications", READ_BYTES_MAX),
         stats: Arc::default(),
         completeness: model::Completeness::REQUIRED,

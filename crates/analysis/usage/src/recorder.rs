@@ -112,8 +112,10 @@ impl RecordingSelect {
 impl Select for RecordingSelect {
     fn select(&self, selection: Selection) -> RunStream {
         let signal = selection.signal;
-        // An alert on all lines or spans depends on each service. A rule on all metrics only counts series.
-        let is_needed = self.reader == Reader::Rule && signal != Signal::Sample;
+        // An alert on all lines or spans depends on each service. A rule on all metrics only counts series, and the
+        // search for long spans only prepares a join.
+        let is_needed =
+            self.reader == Reader::Rule && signal != Signal::Sample && selection.running_at_ns.is_none();
         if is_needed || selection.matchers.iter().any(is_specific) {
             let conditions =
                 selection.matchers.iter().map(|one| [one.name.as_str(), one.op.text(), &one.value]);

@@ -9,6 +9,8 @@
 //! | `stores`, `configuration`, `config_text`, `pods`, `promtail`, `tables` | translate the charts of Loki, Mimir and Tempo |
 //! | `stacks` | translates kube-prometheus-stack and k8s-monitoring |
 //! | `exposure`, `ingress` | decide who can reach the server |
+//! | `service_aliases` | keeps the addresses that clients use |
+//! | `runtime_file` | rejects per-tenant limits that are outside the values |
 //! | `needs`, `volumes`, `objects`, `resources` | complete what kept values need, or reject them |
 //! | `remainder` | tells harmless values from those that need attention |
 
@@ -23,6 +25,8 @@ mod promtail;
 mod recognition;
 mod remainder;
 mod resources;
+mod runtime_file;
+mod service_aliases;
 mod stacks;
 mod stores;
 mod tables;
@@ -191,6 +195,7 @@ pub fn translate(chart: Chart, file: &Value) -> TranslatedValues {
     resources::complete(&mut translated);
     volumes::complete(&mut translated);
     objects::complete(file, &mut translated);
+    service_aliases::add(file, &mut translated);
     remainder::find_harmless(file, &mut translated.effects);
     remainder::refuse_lost_retention(file, &mut translated.effects);
     translated.notes.extend(crate::limits::unapplied_retention(&translated.values["config"]));

@@ -62,8 +62,6 @@ const KEYS_OF_FLAGS: &[(&str, &str)] = &[
 
 /// Parts of flags that differ from those of their keys.
 const PARTS: &[(&str, &str)] = &[
-    ("common.storage.ring.store", "common.ring.kvstore.store"),
-    ("common.storage.ring.prefix", "common.ring.kvstore.prefix"),
     ("common.storage.ring.", "common.ring."),
     ("server.http-tls-ca-path", "server.http_tls_config.client_ca_file"),
     ("server.grpc-tls-ca-path", "server.grpc_tls_config.client_ca_file"),
@@ -200,6 +198,9 @@ fn key_of_flag(name: &str) -> String {
     if let Some((_, key)) = KEYS_OF_FLAGS.iter().find(|(flag, _)| *flag == name) {
         return (*key).to_owned();
     }
+    if let Some(key) = key_of_ring_store(name) {
+        return format!("common.ring.kvstore.{key}");
+    }
     let part = PARTS.iter().find(|(part, _)| name.contains(part));
     let renamed = part.map_or_else(|| name.to_owned(), |(part, key)| name.replace(part, key));
     let store =
@@ -208,6 +209,17 @@ fn key_of_flag(name: &str) -> String {
     match limit_of_key(&key) {
         Some(limit) if !tree::has_key(&Config::default_keys(), &key) => format!("limits_config.{limit}"),
         _ => key,
+    }
+}
+
+/// The key below `kvstore`, if `name` is a flag of the store of the ingesters' ring. That ring is the list of all members here.
+fn key_of_ring_store(name: &str) -> Option<String> {
+    let in_ring =
+        ["common.storage.ring.", "ingester.ring.", "ring."].iter().find_map(|ring| name.strip_prefix(ring));
+    match (in_ring, in_ring.unwrap_or(name)) {
+        (_, "consul.hostname") => Some("consul.host".to_owned()),
+        (Some(key @ ("store" | "prefix")), _) => Some(key.to_owned()),
+        (_, key) => (key.starts_with("etcd.") || key.starts_with("consul.")).then(|| key.replace('-', "_")),
     }
 }
 

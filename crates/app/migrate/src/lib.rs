@@ -9,6 +9,8 @@
 //! | `walk` | the walk over keys, and tables |
 //! | `aliases` | second names of Trefoil's own settings |
 //! | `effect` | effects of keys |
+//! | `verdicts` | the test whether a key that counts as used changes a setting |
+//! | `differences` | settings with another effect than in their product |
 //! | `protective` | the keys that protect the server and its data |
 //! | `review` | misspelt and misplaced keys |
 //! | `spelling` | comparison of keys by their spelling |
@@ -37,6 +39,7 @@ pub mod agent;
 mod aliases;
 pub mod chart;
 pub mod compose;
+mod differences;
 pub mod effect;
 pub mod environment;
 pub mod flags;
@@ -60,6 +63,7 @@ mod spelling;
 mod storage;
 mod tree;
 mod variables;
+pub mod verdicts;
 mod walk;
 mod web_config;
 

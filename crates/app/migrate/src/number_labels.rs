@@ -5,8 +5,8 @@
 
 use config::Config;
 use config::alerting::RelabelConfig;
-use model::path_pattern::matching_files;
 use regex::Regex;
+use std::path::PathBuf;
 use std::sync::LazyLock;
 
 const LABELS: [&str; 2] = ["le", "quantile"];
@@ -19,12 +19,12 @@ static MATCHER: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(r#"[{,]\s*((?:le|quantile)\s*(?:=~?|![=~])\s*\\?["']+[0-9][0-9|]*\\?["']+)"#).ok()
 });
 
-/// Returns a warning for each rule file and each job of `config` that expects a whole number.
-pub fn warnings(config: &Config) -> Vec<String> {
+/// Returns a warning for each of `rule_files` and each job of `config` that expects a whole number.
+pub fn warnings(config: &Config, rule_files: &[PathBuf]) -> Vec<String> {
     let mut found = Vec::new();
     // The ruler reports files that cannot be read.
-    for path in config.rule_files.iter().flat_map(|pattern| matching_files(pattern).unwrap_or_default()) {
-        if let Some(matcher) = first_matcher(&base::text_file::read(&path).unwrap_or_default()) {
+    for path in rule_files {
+        if let Some(matcher) = first_matcher(&base::text_file::read(path).unwrap_or_default()) {
             found.push(format!(
                 "{} has the matcher {matcher}, which may match nothing. {ADVICE}",
                 path.display()

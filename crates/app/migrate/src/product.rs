@@ -40,6 +40,9 @@ use std::sync::{LazyLock, OnceLock};
 
 /// Effect of a key that neither Trefoil nor the other product has.
 pub const UNKNOWN: KeyEffect = ignored("unknown key; see `trefoil config --reference`");
+/// Effect of the servers of a store that only the ingesters' ring names.
+const STORE_OF_ONE_RING: KeyEffect =
+    ignored("nodes do not look for each other there; move the section kvstore to common.ring");
 
 /// Effect of the keys of a known section that no row names. They may be misspelt, or ask for something that does not happen.
 const NO_SUCH_SETTING: KeyEffect = ignored("Trefoil has no such setting, so the key has no effect");

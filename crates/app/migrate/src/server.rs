@@ -4,10 +4,12 @@ use crate::effect::{self, KeyEffect, RefusedKey};
 use crate::kind::FileKind;
 use crate::product::{self, Product};
 use crate::{
-    access_values, limits, public, read_yaml, review, scraping, storage, tree, variables, web_config,
+    access_values, differences, limits, public, read_yaml, review, scraping, storage, tree, variables,
+    web_config,
 };
 use anyhow::{Result, bail};
 use config::{Config, DerivedLimit};
+use model::path_pattern::matching_files;
 use serde_json::Value;
 use std::collections::HashMap;
 use std::path::Path;
@@ -63,7 +65,23 @@ pub struct Sources<'a> {
 /// # Errors
 /// A file that cannot be read or is not YAML, a value of the wrong type, a malformed flag; a [`RefusedKey`].
 pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
-    let (product, mut file, mut warnings) = read_translated(&sources)?;
+    let original = sources.file.map(|path| read_yaml(path, sources.expand_env)).transpose()?;
+    let (mut loaded, file) = resolve(&sources, &original.unwrap_or_else(tree::empty))?;
+    // The ruler reports patterns that cannot be searched.
+    let rule_files =
+        loaded.config.rule_files.iter().flat_map(|pattern| matching_files(pattern).unwrap_or_default());
+    loaded.notes.extend(differences::of_server(
+        loaded.product,
+        &file,
+        &loaded.config,
+        &Vec::from_iter(rule_files),
+    )?);
+    Ok(loaded)
+}
+
+/// Loads the configuration as if the file of `sources` had the keys `original`. Also returns all keys, translated into Trefoil's.
+pub(crate) fn resolve(sources: &Sources<'_>, original: &Value) -> Result<(LoadedConfig, Value)> {
+    let (product, mut file, mut warnings) = translate_file(sources, original.clone())?;
     check_names(sources.set)?;
     let pairs =
         sources.set.iter().chain(sources.flags.iter().filter(|pair| !pair.starts_with(DROP_LABEL_FLAG)));
@@ -74,7 +92,7 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
     let mut flags = tree::from_pairs(pairs)?;
     limits::parse_maps(&mut flags)?;
     tree::merge(&mut file, flags.clone());
-    let mut notes = overridden_by_flags(&sources);
+    let mut notes = overridden_by_flags(sources);
     if product == Product::Prometheus && !product::has_retention(&file) {
         if sources.keeps_metrics {
             notes.push(product::PROMETHEUS_RETENTION_OFF.to_owned());
@@ -106,18 +124,16 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
     let shared_limits = config.shared_limits(sources.available_bytes, &is_set);
     let derived_limits = derive_limits(&mut config, product, sources.available_bytes, &is_set);
     storage::apply(&mut config, &file)?;
-    notes.extend(storage::overridden_stores(&config)?);
     storage::check_backend(&file, &config)?;
-    if let Some(path) = sources.file.filter(|_| matches!(product, Product::Tempo | Product::Mimir)) {
+    if matches!(product, Product::Tempo | Product::Mimir) {
         // The translation no longer has the name of the backend.
-        storage::check_backend(&read_yaml(path, sources.expand_env)?, &config)?;
+        storage::check_backend(original, &config)?;
     }
     close_replaced_ports(&mut config, &file);
     let dropped = sources.flags.iter().filter_map(|pair| pair.strip_prefix(DROP_LABEL_FLAG));
     config.limits_config.drop_labels.extend(dropped.filter(|name| !name.is_empty()).map(str::to_owned));
     limits::check(&mut config.limits_config)?;
     limits::check_retention(&config)?;
-    notes.extend(limits::unapplied_retention(&file));
     notes.extend(product::added_span_metrics(&file).filter(|_| product == Product::Tempo));
     let unmapped = crate::policies::warnings(&config.limits_config);
     warnings.extend(unmapped.iter().map(|warning| format!("limits_config.{warning}")));
@@ -127,10 +143,7 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
     // Passwords protect nothing unless every request needs one or a token.
     config.trefoil.require_token |=
         !config.trefoil.basic_auth_users.is_empty() || config.trefoil.sign_in.is_enabled();
-    if product == Product::Prometheus {
-        notes.extend(crate::number_labels::warnings(&config));
-    }
-    Ok(LoadedConfig { config, product, warnings, notes, derived_limits, shared_limits })
+    Ok((LoadedConfig { config, product, warnings, notes, derived_limits, shared_limits }, file))
 }
 
 /// Returns a warning for each key of `--set` to which a flag of another product gives a different value. Values may be secrets.
@@ -210,11 +223,10 @@ fn check_names(set: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// Reads the file of `sources`, which may belong to another product, with the keys of Trefoil. Returns warnings about the keys of
+/// Translates the `file` of `sources`, which may belong to another product, into the keys of Trefoil. Returns warnings about the keys of
 /// another product.
-fn read_translated(sources: &Sources<'_>) -> Result<(Product, Value, Vec<String>)> {
+fn translate_file(sources: &Sources<'_>, mut file: Value) -> Result<(Product, Value, Vec<String>)> {
     let Some(path) = sources.file else { return Ok((Product::Trefoil, tree::empty(), Vec::new())) };
-    let mut file = read_yaml(path, sources.expand_env)?;
     let product = match sources.product.map_or_else(|| FileKind::of(&file), FileKind::Server) {
         FileKind::Server(product) => product,
         other => bail!("{} is {other}", path.display()),

@@ -2,7 +2,7 @@
 
 use crate::stores::Stores;
 use api::context::{Build, ConfigMode, LogLevel, Process};
-use config::Config;
+use config::{Config, Role};
 use migrate::flags::prometheus;
 use migrate::{Product, changes_to_yaml, to_prometheus_yaml, to_public_yaml};
 use std::sync::Arc;
@@ -18,6 +18,8 @@ pub fn process_info(
     start_ns: i64,
 ) -> Process {
     let flags = prometheus::of_process(&config.common.path_prefix);
+    // The start has rejected an unknown target.
+    let roles = Role::of_target(&config.target).unwrap_or_default();
     let config = config.clone();
     let text = move |which| match which {
         ConfigMode::Prometheus if product == Product::Prometheus => {
@@ -33,19 +35,19 @@ pub fn process_info(
         flags,
         start_ns,
         log_level,
-        services: Box::new(move || services(&stores)),
+        services: Box::new(move || services(&roles, &stores)),
     }
 }
 
-/// State of each component under Loki's names, and of each store. Loki's ingester corresponds to the store of
-/// logs.
-fn services(stores: &Stores) -> Vec<(String, String)> {
+/// State of each role of the process, and of each store. Loki's ingester corresponds to the store of logs.
+fn services(roles: &[Role], stores: &Stores) -> Vec<(String, String)> {
     let phases = stores.phases();
-    let always_running =
-        ["server", "distributor", "querier"].map(|name| (name.to_owned(), "Running".to_owned()));
-    let ingester = phases.first().map(|(_, phase)| ("ingester".to_owned(), service_state(phase)));
+    let roles = roles.iter().map(|role| match phases.first() {
+        Some((_, phase)) if *role == Role::Ingester => (role.name().to_owned(), service_state(phase)),
+        _ => (role.name().to_owned(), service_state(&Phase::Ready)),
+    });
     let stores = phases.iter().map(|(signal, phase)| (format!("store-{signal}"), service_state(phase)));
-    always_running.into_iter().chain(ingester).chain(stores).collect()
+    std::iter::once(("server".to_owned(), service_state(&Phase::Ready))).chain(roles).chain(stores).collect()
 }
 
 /// Loki's name for a phase.

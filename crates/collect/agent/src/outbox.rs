@@ -307,6 +307,11 @@ impl Outbox {
         self.queue.rename_server(old, new);
     }
 
+    /// Adds a server that gets none of the waiting records, as [`Queue::add_server`] does.
+    pub fn add_client(&self, name: &str) {
+        self.queue.add_server(name);
+    }
+
     /// Sets the servers that get the outbox, as [`Queue::set_servers_with_grace`] does.
     pub fn set_clients(&self, names: &[String]) {
         self.queue.set_servers_with_grace(names);

@@ -1,9 +1,9 @@
 //! Routes of data to servers.
 
-mod former_names;
+mod destinations;
 
 use agent_config::ClientConfig;
-pub use former_names::{FormerNames, has_same_destination};
+pub use destinations::Destinations;
 use model::Signal;
 pub use stages::route::{Route, Servers};
 
@@ -17,8 +17,7 @@ pub fn known_name(config: &ClientConfig) -> &str {
     if config.name.is_empty() { config.server_url() } else { &config.name }
 }
 
-/// Name by which new records of `signal` call a server. In a translated file, it is that of the component, because
-/// [`server_name`] passes from one server to another when the file is edited.
+/// Name by which new records of `signal` call a server: its id, once [`Destinations::assign`] has given it one.
 pub fn buffer_name(config: &ClientConfig, signal: Signal) -> String {
     let components = &config.components.0;
     let component = components.get(signal.name()).or(components.values().next());

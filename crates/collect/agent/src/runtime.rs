@@ -14,7 +14,7 @@ use crate::import;
 use crate::outbox::detail::{self, Detail};
 use crate::outbox::{Delivery, Intake, Outbox, OutboxOptions};
 use crate::program::Configuration;
-use crate::route::{FormerNames, server_name};
+use crate::route::{Destinations, server_name};
 use crate::sampling::Sampling;
 use crate::source::driver::RunningSource;
 use crate::source::file::OldPositions;
@@ -81,7 +81,7 @@ pub struct Agent {
 struct State {
     config: AgentConfig,
     clients: BTreeMap<String, RunningClient>,
-    former_names: FormerNames,
+    destinations: Destinations,
     sources: Vec<RunningSource>,
     membership: Option<RunningTask<KubernetesGroupConfig>>,
     graph: Arc<Graph>,
@@ -144,7 +144,7 @@ impl Agent {
                 let (clock, registry) = (options.clock.clone(), options.registry.clone());
                 outbox.set_detail(Detail::open(outbox.directory(), &config.detail, clock, registry)?);
             }
-            let state = State { former_names: FormerNames::load(outbox.directory()), ..State::default() };
+            let state = State { destinations: Destinations::load(outbox.directory()), ..State::default() };
             let agent = Arc::new(Self {
                 detail: config.detail.clone(),
                 stages: StageContext { clock: options.clock.clone(), metrics: LineMetrics::default() },
@@ -202,7 +202,11 @@ impl Agent {
         configs: Vec<(ClientConfig, OutboxPart)>,
         new: Vec<Client>,
         names: &[String],
+        earlier: &Destinations,
     ) {
+        for (_, name) in configs.iter().zip(names).filter(|((config, _), _)| earlier.is_stranger(config)) {
+            self.outbox.add_client(name);
+        }
         let former: Vec<_> =
             configs.iter().map(|(config, part)| former_client_names(config, *part)).collect();
         // A position with several successors is not renamed, so that all of them start from it.

@@ -11,8 +11,8 @@ use std::sync::Arc;
 
 /// Reason for lines that are no JSON object.
 const MALFORMED: &str = "malformed_json";
-/// Most operators and opening brackets of an expression. The library calls itself for each, and has no limit.
-const OPERATORS_MAX: usize = 64;
+/// Greatest depth of an expression. The library calls itself for each level, and has no limit.
+const DEPTH_MAX: usize = 64;
 
 /// The stage `json`.
 pub struct Json {
@@ -86,11 +86,11 @@ impl Expression {
         if let Some(path) = simple_path(text) {
             return Ok(Self::Path(path));
         }
-        let operator_count = text.matches(['(', '[', '{', '!', '&', '|', '.', '*', '<', '>', '=']).count();
-        if operator_count > OPERATORS_MAX {
+        let depth = depth_bound(text);
+        if depth > DEPTH_MAX {
             return Err(Error::invalid(format!(
-                "the expression that begins with {:?} has {operator_count} operators and brackets, and the limit is \
-                 {OPERATORS_MAX}; divide it among several stages",
+                "the expression that begins with {:?} nests or chains {depth} operators and brackets, and the limit is \
+                 {DEPTH_MAX}; divide it among several stages",
                 crate::entry::start_of(text, 40)
             )));
         }
@@ -110,6 +110,53 @@ impl Expression {
             }
         }
     }
+}
+
+/// The items between a pair of brackets, as far as they are read.
+#[derive(Default)]
+struct Group {
+    earlier_items_depth: usize,
+    /// Operators and opening brackets of the last item.
+    operators: usize,
+    /// Depth of the deepest group in the last item.
+    inner_depth: usize,
+}
+
+impl Group {
+    fn depth(&self) -> usize {
+        self.earlier_items_depth.max(self.operators + self.inner_depth)
+    }
+
+    fn around(self, inner: &Self) -> Self {
+        Self { inner_depth: self.inner_depth.max(inner.depth()), ..self }
+    }
+}
+
+/// The most operators and brackets that can lie on one path of the syntax tree of `text`, which may be invalid.
+fn depth_bound(text: &str) -> usize {
+    let (mut group, mut outer_groups) = (Group::default(), Vec::<Group>::new());
+    let mut bytes = text.bytes().peekable();
+    while let Some(byte) = bytes.next() {
+        match byte {
+            b'"' | b'\'' | b'`' => {
+                while let Some(quoted) = bytes.next().filter(|quoted| *quoted != byte) {
+                    bytes.next_if(|_| quoted == b'\\');
+                }
+            }
+            b'(' | b'[' | b'{' => {
+                group.operators += 1;
+                outer_groups.push(std::mem::take(&mut group));
+            }
+            b')' | b']' | b'}' => group = outer_groups.pop().unwrap_or_default().around(&group),
+            b',' => group = Group { earlier_items_depth: group.depth(), ..Group::default() },
+            b'&' | b'|' | b'!' | b'<' | b'>' | b'=' | b'.' | b'*' => {
+                group.operators += 1;
+                bytes.next_if(|second| matches!((byte, second), (b'&', b'&') | (b'|', b'|') | (_, b'=')));
+            }
+            _ => {}
+        }
+    }
+    outer_groups.into_iter().rfold(group, |inner, outer| outer.around(&inner)).depth()
 }
 
 /// Objects and lists become JSON again.

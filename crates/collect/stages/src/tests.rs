@@ -654,6 +654,7 @@ fn no_nesting_of_a_json_expression_overflows_the_stack() {
         ("", "[]"),
         ("", "|@"),
         ("*.", ""),
+        ("[']', b.c, ", "]"),
     ];
     for (before, after) in forms {
         for depth in [32, 64, 20_000] {
@@ -669,4 +670,12 @@ fn no_nesting_of_a_json_expression_overflows_the_stack() {
             }
         }
     }
+}
+
+#[test]
+fn a_long_expression_of_little_depth_is_accepted() {
+    let expression = format!("length([{}'{}'])", "a.b || c[0], ".repeat(500), "(.".repeat(500));
+    let stage = serde_json::json!({"json": {"expressions": {"x": expression}}});
+    let result = Pipeline::parse(&[stage], &context()).unwrap().apply(entry("{}")).unwrap();
+    assert_eq!(result.extracted.text("x").as_deref(), Some("501"));
 }

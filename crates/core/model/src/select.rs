@@ -247,6 +247,8 @@ pub struct Selection {
     pub predicates: Vec<Predicate>,
     /// The client needs only rows that have all of these values. A hint: the store may return other rows.
     pub fields: Vec<FieldValue>,
+    /// The client needs only spans of more than [`crate::span::LONG_SPAN_NS`] that run at this time. A hint, like `fields`.
+    pub running_at_ns: Option<i64>,
     /// Parts of rows that are returned.
     pub projection: Projection,
     /// Hint that less than complete rows is enough.
@@ -284,6 +286,7 @@ impl Selection {
             limit_hint: None,
             row_limit: None,
             shard: None,
+            running_at_ns: None,
             budget,
             stats: Arc::default(),
             completeness: Completeness::REQUIRED,

@@ -218,6 +218,15 @@ impl Origin {
     }
 }
 
+/// Key indexes list the spans that last longer than this by the times at which they run. It is a part of their format.
+pub const LONG_SPAN_NS: i64 = 5 * base::unit::MINUTE_NS;
+
+/// Decodes only the duration of a body.
+#[inline]
+pub fn duration_ns_of(body: &[u8]) -> Option<i64> {
+    varint::take(&mut body.get(size_of::<(TraceId, SpanId, SpanId)>()..)?).map(unzigzag)
+}
+
 /// Decodes only the trace id of a body.
 pub fn trace_id_of(body: &[u8]) -> Option<TraceId> {
     body.first_chunk().copied()

@@ -42,6 +42,24 @@ impl TimeRange {
     pub fn length_ns(&self) -> i64 {
         self.end_ns.saturating_sub(self.start_ns)
     }
+
+    /// The range with `margin_ns` more at both ends.
+    #[must_use]
+    pub fn widened(self, margin_ns: i64) -> Self {
+        Self::new(self.start_ns.saturating_sub(margin_ns), self.end_ns.saturating_add(margin_ns))
+    }
+
+    /// The shortest range that contains both.
+    #[must_use]
+    pub fn hull(self, other: Self) -> Self {
+        Self::new(self.start_ns.min(other.start_ns), self.end_ns.max(other.end_ns))
+    }
+
+    /// The times that lie in both ranges; `None` if there are none.
+    pub fn intersection(self, other: Self) -> Option<Self> {
+        let (start_ns, end_ns) = (self.start_ns.max(other.start_ns), self.end_ns.min(other.end_ns));
+        (start_ns < end_ns).then(|| Self::new(start_ns, end_ns))
+    }
 }
 
 /// Formats `ts_ns` as RFC 3339 in UTC, without trailing zeros in the fraction (Go's `RFC3339Nano`).

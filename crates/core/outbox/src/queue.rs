@@ -245,7 +245,9 @@ impl Queue {
                 }
                 if has_successor {
                     warn_of_replaced(&name, bytes);
-                } else if !(has_grace && servers.keep(&name, at, end)) {
+                } else if has_grace && servers.keep(&name, at, end) {
+                    warn_of_kept(&name, bytes);
+                } else {
                     warn_of_discarded(&name, bytes);
                 }
             }
@@ -258,6 +260,14 @@ impl Queue {
         // meantime.
         if let Err(error) = self.0.save_positions() {
             tracing::error!(%error, "cannot record which servers receive the queue");
+        }
+    }
+
+    /// Adds a server at the end of the queue, so that it takes the place of no other. The first server still gets the whole queue.
+    pub fn add_server(&self, name: &str) {
+        let mut servers = self.0.servers.lock();
+        if servers.positions.keys().any(|known| !servers.is_removed(known)) {
+            servers.positions.entry(name.to_owned()).or_insert(self.end());
         }
     }
 
@@ -487,6 +497,15 @@ impl Inner {
         }
         saved
     }
+}
+
+fn warn_of_kept(server: &str, bytes_max: u64) {
+    tracing::warn!(
+        server = masked::url(server),
+        bytes_max,
+        "data waits for a server that was removed from the configuration; it is discarded in ten minutes, unless you add the \
+         server again or put its name into former_names of another client"
+    );
 }
 
 fn warn_of_discarded(server: &str, bytes_max: u64) {

@@ -132,6 +132,17 @@ async fn real_azure_server() {
 }
 
 #[tokio::test]
+#[ignore = "needs the storage testbench"]
+async fn real_gcs_server() {
+    let mut config = Config::for_tests();
+    config.common.storage.gcs.service_account = Secret::new(server_address("TREFOIL_TEST_GCS_ACCOUNT"));
+    config.common.storage.gcs.bucket_name = CONTAINER.to_owned();
+    suite::all(&random_prefix(&open(&config))).await;
+    let cache = tempfile::tempdir().unwrap();
+    suite::all(&random_prefix(&open(&cached(config, cache.path())))).await;
+}
+
+#[tokio::test]
 async fn a_missing_server_is_unavailable() {
     // Bound and closed again, so that nothing listens on the port.
     let [port] = testkit::free_ports().unwrap();

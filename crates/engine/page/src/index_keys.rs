@@ -19,6 +19,10 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 const ID_PROBES_MAX: usize = 3;
 const WORD_PROBES_MAX: usize = 16;
 
+/// Binary logarithms of the nanoseconds of periods: 73 minutes, 20 hours, 13 days, and all times. A long span has the keys of the
+/// shortest periods that are longer than it, so at most two.
+const PERIOD_BITS: [u32; 4] = [42, 46, 50, 63];
+
 /// Class of a key. For each block, an index either has all keys of a class or marks the class as missing.
 #[derive(Clone, Copy, Debug)]
 enum Class {
@@ -33,8 +37,8 @@ enum Class {
     Numbers = 5,
     /// Numbers after a dot.
     Fractions = 6,
-    /// No release writes keys of this class yet.
-    Unused = 7,
+    /// Only blocks of spans have this class.
+    Periods = 7,
 }
 
 impl Class {
@@ -68,6 +72,8 @@ enum Kind {
     /// A line has a byte of an id as an escape, so that the value of a field differs from its text.
     Escape = 8,
     Number = 9,
+    /// A period in which a long span runs.
+    Period = 10,
 }
 
 impl Kind {
@@ -79,6 +85,7 @@ impl Kind {
             Self::ShortId => Class::ShortIds,
             Self::Escape => Class::Escapes,
             Self::Number => Class::Numbers,
+            Self::Period => Class::Periods,
         }
     }
 
@@ -161,6 +168,16 @@ pub fn field_keys(field: &FieldValue) -> Option<KeyCondition> {
     let others = [Kind::Label.wanted(pair), Kind::Metadata.wanted(pair), Kind::Escape.wanted(0)];
     let is_useful = !keys.is_empty() && value.iter().copied().all(gram::is_id_byte);
     is_useful.then(|| others.into_iter().map(|key| vec![key]).chain([keys]).collect())
+}
+
+/// Condition on the keys of a block with a long span that runs at `ts_ns`. Blocks that an earlier release has indexed count as blocks
+/// without long spans, because each search would otherwise read all of them.
+pub fn running_keys(ts_ns: i64) -> KeyCondition {
+    PERIOD_BITS.map(|bits| vec![Key { hash: period_key(ts_ns, bits), classes: Class::Values.bit() }]).into()
+}
+
+fn period_key(ts_ns: i64, bits: u32) -> u64 {
+    Kind::Period.key((ts_ns.cast_unsigned() >> bits << 8) | u64::from(bits))
 }
 
 fn matcher_keys(matcher: &Matcher, name_kind: Kind, pair_kind: Kind) -> KeyCondition {

@@ -3,6 +3,7 @@
 //! A joined query is evaluated completely before the query around it reads a row. It has the same tenants, limits and
 //! memory. What stays of it is a set of values ([`Keys`]) or, in PromQL, its series.
 
+mod distant_lines;
 mod explain;
 mod key_steps;
 
@@ -15,7 +16,9 @@ use logql::parse::ast::Expr as LogExpr;
 use logql::run::{InstantQuery, LogEngine, RangeQuery, limits};
 use model::attribute::Value;
 use model::filter::KeySet;
-use model::{Direction, Labels, LabelsBuilder, Limits, PerSignal, QueryResult, Select, Series, TimeRange};
+use model::{
+    Completeness, Direction, Labels, LabelsBuilder, Limits, PerSignal, QueryResult, Select, Series, TimeRange,
+};
 use promql::query::{LOOKBACK_NS, MetricQuery};
 use promql::run::{MetricAnswer, MetricEngine};
 use query_shared::eval::series::{METRIC_NAME, StepSeries};
@@ -29,7 +32,7 @@ use traceql::parse::ast::{
     Comparison, Expr as TraceExpr, Field, FieldBinary, FieldExpr, FieldOp, FirstStage, Intrinsic, Literal,
     MetricsAggregate, MetricsExpr, Pipeline, RangeFunction, SpansetExpr, Stage,
 };
-use traceql::run::{NIL, SpanMetricsOutcome, SpanMetricsRequest, TraceEngine};
+use traceql::run::{NIL, Side, SpanMetricsOutcome, SpanMetricsRequest, TraceEngine};
 
 /// Shortest window of joined TraceQL metrics, which name none. It is the step if that is longer.
 const SPAN_WINDOW_NS_MIN: i64 = MINUTE_NS;
@@ -40,6 +43,7 @@ pub struct Stores {
     stores: PerSignal<Arc<dyn Select>>,
     pool: Pool,
     clock: Clock,
+    completeness: Option<Completeness>,
 }
 
 /// Checks the queries that `text` joins, and those that they join. Parsers leave that to the evaluation.
@@ -78,7 +82,14 @@ pub fn joined_queries(language: Language, text: &str) -> Result<Vec<JoinedQuery>
 impl Stores {
     /// Creates engines that read from `stores` and compute on `pool`.
     pub fn new(stores: PerSignal<Arc<dyn Select>>, pool: Pool, clock: Clock) -> Self {
-        Self { stores, pool, clock }
+        Self { stores, pool, clock, completeness: None }
+    }
+
+    /// Makes joins report the long traces whose log lines they have not read completely. Rules do without that, because one unrelated
+    /// span would freeze them.
+    #[must_use]
+    pub fn reporting_to(self, completeness: Completeness) -> Self {
+        Self { completeness: Some(completeness), ..self }
     }
 
     /// Engine for LogQL.
@@ -105,19 +116,23 @@ impl Stores {
         self.logs().with_joins(self.joins(Some(scope))).with_memory(scope.budget.clone())
     }
 
+    fn traces_within(&self, scope: &JoinScope<'_>) -> TraceEngine {
+        self.traces().with_joins(self.joins(Some(scope))).with_memory(scope.budget.clone())
+    }
+
     async fn evaluate_keys(
         &self,
         join: &Join,
-        range: TimeRange,
+        outer: TimeRange,
         tested: Option<&KeySet>,
         scope: &JoinScope<'_>,
     ) -> Result<Keys> {
         let JoinedQuery { language, text, is_by_trace } = &join.query;
         let mut keys = KeysBuilder::new(*is_by_trace, &scope.budget)?;
-        check_range(&join.query, range, scope.limits)?;
-        let TimeRange { start_ns, end_ns } = join.query.range(range);
+        check_range(&join.query, outer, scope.limits)?;
+        let TimeRange { start_ns, end_ns } = join.query.range(outer);
         // The limits are lengthened, so that the added margin does not count against them.
-        let limits = lengthened(scope.limits, end_ns.saturating_sub(start_ns) - range.length_ns());
+        let limits = lengthened(scope.limits, end_ns.saturating_sub(start_ns) - outer.length_ns());
         let start_ns = limits::clip_to_lookback(scope.limits, start_ns, end_ns, self.clock.now_ns());
         let Some(range) = start_ns.filter(|start_ns| *start_ns < end_ns).map(|ns| TimeRange::new(ns, end_ns))
         else {
@@ -127,12 +142,24 @@ impl Stores {
         let lines = (*language == Language::LogQl).then(|| logql::parse(text)).transpose()?;
         if let Some(LogExpr::Log(log)) = &lines {
             let engine = self.logs_within(scope);
-            return engine.line_keys((join, log), range, scope.tenants, scope.limits).await;
+            let keys = engine.line_keys((join, log), range, scope.tenants, scope.limits).await?;
+            if !is_by_trace {
+                return Ok(keys);
+            }
+            return Box::pin(self.add_distant_lines((join, log), (outer, tested), scope, keys)).await;
         }
         if *language == Language::TraceQl
             && let TraceExpr::Spans(spans) = traceql::parse(text)?.expr
         {
-            return self.span_keys((join, spans), (range, tested), scope, keys).await;
+            let field = span_field(join)?;
+            if field == Field::Intrinsic(Intrinsic::TraceId) && *is_by_trace {
+                let sides = Side::both(outer, join.query.range(outer));
+                return self
+                    .traces_within(scope)
+                    .trace_keys(spans, (range, sides), tested, scope, keys)
+                    .await;
+            }
+            return self.span_keys((field, spans), range, scope, keys).await;
         }
         let name = join.answer_label().map(|name| match language {
             Language::TraceQl => label_of_attribute(name),
@@ -168,20 +195,14 @@ impl Stores {
         Ok((cells.into_iter().map(|cell| StepSeries::new(cell.labels, Vec::new())).collect(), outcome.memory))
     }
 
-    /// Returns the values of the spans that a search selects. For fields other than the trace id, the values come from a count
-    /// that is grouped by the field.
+    /// Returns the values of the spans that a search selects. They come from a count that is grouped by the field.
     async fn span_keys(
         &self,
-        (join, mut spans): (&Join, Pipeline),
-        (range, tested): (TimeRange, Option<&KeySet>),
+        (field, mut spans): (Field, Pipeline),
+        range: TimeRange,
         scope: &JoinScope<'_>,
         mut keys: KeysBuilder,
     ) -> Result<Keys> {
-        let field = span_field(join)?;
-        if field == Field::Intrinsic(Intrinsic::TraceId) && join.query.is_by_trace {
-            let engine = self.traces().with_joins(self.joins(Some(scope))).with_memory(scope.budget.clone());
-            return engine.trace_keys(spans, range, tested, scope, keys).await;
-        }
         let (left, right) = (FieldExpr::Field(field.clone()), FieldExpr::Literal(Literal::Nil));
         let exists = FieldBinary { op: FieldOp::Compare(Comparison::NotEqual), left, right };
         spans.stages.push(Stage::Spansets(SpansetExpr::Filter(FieldExpr::Binary(Box::new(exists)))));
@@ -213,8 +234,7 @@ impl Stores {
         scope: &JoinScope<'_>,
     ) -> Result<SpanMetricsOutcome> {
         let request = SpanMetricsRequest { tenants: scope.tenants.to_vec(), expr, steps, range_ns };
-        let engine = self.traces().with_joins(self.joins(Some(scope))).with_memory(scope.budget.clone());
-        engine.metrics(request, &inner_limits(scope)).await
+        self.traces_within(scope).metrics(request, &inner_limits(scope)).await
     }
 
     async fn evaluate_series(

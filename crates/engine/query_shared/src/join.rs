@@ -13,16 +13,13 @@ pub use syntax::{JOINED_QUERIES_MAX, JoinedQueries};
 use super::eval::series::StepSeries;
 use super::eval::window::Steps;
 use crate::words;
-use base::unit::MINUTE_NS;
 use base::{ByteBudget, Error, Lease, Result};
 use futures_util::future::BoxFuture;
 use model::filter::KeySet;
+use model::span::LONG_SPAN_NS;
 use model::{Limits, ScanStats, Tenant, TimeRange};
 use std::fmt;
 use std::sync::Arc;
-
-/// Distance from the time range within which a join by trace looks for the other rows of a request.
-const TRACE_MARGIN_NS: i64 = 5 * MINUTE_NS;
 
 words! {
     /// Language of a query. Its text is the name of the function that holds a joined query.
@@ -42,10 +39,9 @@ pub struct JoinedQuery {
 }
 
 impl JoinedQuery {
-    /// Time range that this query reads if the outer query reads `range`.
+    /// Time range that this query reads if the outer query reads `range`. A span that reaches further is looked up in key indexes.
     pub fn range(&self, range: TimeRange) -> TimeRange {
-        let margin_ns = if self.is_by_trace { TRACE_MARGIN_NS } else { 0 };
-        TimeRange::new(range.start_ns.saturating_sub(margin_ns), range.end_ns.saturating_add(margin_ns))
+        range.widened(if self.is_by_trace { LONG_SPAN_NS } else { 0 })
     }
 
     /// Names this query in one of its errors.

@@ -16,6 +16,7 @@
 mod candidates;
 mod fetch;
 mod join;
+mod long_traces;
 mod metrics;
 mod needed_columns;
 pub mod pipeline;
@@ -28,6 +29,7 @@ mod trace_part;
 mod trace_reader;
 
 pub use join::explained_joins;
+pub use long_traces::{Extents, Side};
 pub use metrics::NIL;
 pub use metrics::aggregates;
 pub use metrics::{ChartOptions, SpanMetricsOutcome, SpanMetricsRequest};
@@ -189,6 +191,7 @@ impl TraceEngine {
             limits,
             tenants,
             lookups_max: self.lookups_max,
+            running_at_ns: None,
             budget: memory(self.memory.as_ref(), limits),
             scan_stats: self.joins.scan_stats(),
             completeness: Completeness::REQUIRED,
@@ -198,7 +201,7 @@ impl TraceEngine {
 
 /// The times in `range` or near it.
 fn surroundings(range: TimeRange) -> TimeRange {
-    TimeRange::new(range.start_ns.saturating_sub(NEAR_NS), range.end_ns.saturating_add(NEAR_NS))
+    range.widened(NEAR_NS)
 }
 
 /// Whether a trace begins before the end of `range`, and ends after its start.

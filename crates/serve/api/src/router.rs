@@ -569,14 +569,13 @@ fn admin_endpoints() -> Table {
         .route("/compact", post(storage::compact, ADMINISTERS))
 }
 
-/// Members of the cluster. The first path is that of the ingesters.
+/// Members of the cluster.
 fn ring_endpoints() -> Table {
-    Table::new()
-        .route("/ring", get(ring::ingesters).and(POST, ring::forget, ADMINISTERS))
-        .route("/ingester/ring", get(ring::ingesters).and(POST, ring::forget, ADMINISTERS))
-        .route("/distributor/ring", get(ring::distributors).and(POST, ring::forget, ADMINISTERS))
-        .route("/compactor/ring", get(ring::compactors).and(POST, ring::forget, ADMINISTERS))
-        .route("/ruler/ring", get(ring::rulers).and(POST, ring::forget, ADMINISTERS))
+    let rings = ring::RINGS.into_iter().fold(Table::new(), |table, (path, role)| {
+        let page = move |caller, state, headers| ring::ring(caller, state, headers, role);
+        table.route(path, get(page).and(POST, ring::forget, ADMINISTERS))
+    });
+    rings
         .route("/memberlist", get(ring::members).and(POST, ring::forget, ADMINISTERS))
         .route("/cluster/raise-format", post(cluster_status::raise_format, ADMINISTERS))
         .route("/cluster/status", get(cluster_status::status).public(Always))

@@ -171,6 +171,9 @@ fn check_config(options: &CheckOptions, suggested: Product, file: &Value) -> Res
     };
     let product = choose_product(&mut source, suggested)?;
     let mut effects = product::translate(product, file).effects;
+    let sources =
+        migrate::Sources { file: Some(&options.file), product: Some(product), ..Default::default() };
+    migrate::verdicts::verify(&sources, file, &mut effects);
     let loaded = source.verify();
     if let Some(refused) = loaded.as_ref().err().and_then(|error| error.downcast_ref::<RefusedKey>()) {
         mark_refused(&mut effects, refused);

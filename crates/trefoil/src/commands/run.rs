@@ -59,6 +59,11 @@ async fn serve(loaded: LoadedConfig, installation: Installation, is_demo: bool) 
         let (head_memory, limits) = (ByteSize(config.memory_plan().head_bytes), limits.join(", "));
         tracing::info!(%head_memory, limits, "limits that are not set follow the memory");
     }
+    let directories = [
+        config.common.path_prefix.clone(),
+        config.wal_directory().display().to_string(),
+        config.block_directory().display().to_string(),
+    ];
     let log_level = Box::new(log_level);
     let options = ServerOptions {
         config,
@@ -73,7 +78,7 @@ async fn serve(loaded: LoadedConfig, installation: Installation, is_demo: bool) 
     let server = tokio::select! {
         biased;
         () = &mut signals.stop => return Ok(()),
-        server = server::start(options) => server?,
+        server = server::start(options) => server.map_err(|error| advise_on_owner(error, &directories))?,
     };
     task::spawn_restarting("free_memory", allocator::wake_threads);
     let (http, data) = (server.http(), server.data());
@@ -91,6 +96,20 @@ async fn serve(loaded: LoadedConfig, installation: Installation, is_demo: bool) 
         }
     };
     server.run(signals, Box::pin(stop_demo)).await
+}
+
+/// Adds the fix to an `error` about the permissions of a file in one of the server's `directories`.
+fn advise_on_owner(error: anyhow::Error, directories: &[String]) -> anyhow::Error {
+    // Some libraries pass on only the text of the system's error.
+    let text = format!("{error:#}");
+    let is_denied = text.contains(&rustix::io::Errno::ACCESS.to_string());
+    let is_named = |directory: &&String| directory.len() > 1 && text.contains(&format!(" {directory}"));
+    let Some(directory) = directories.iter().find(is_named).filter(|_| is_denied) else { return error };
+    let (user, group) = (rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());
+    anyhow::anyhow!(
+        "{text}; the server runs as user {user}, who must be able to write to {directory}: run \
+         `chown -R {user}:{group} DIRECTORY` as root, for a container with the host's directory that is mounted there"
+    )
 }
 
 fn build() -> Build {

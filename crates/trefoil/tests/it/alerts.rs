@@ -181,9 +181,9 @@ pub async fn webhook() -> (String, tokio::sync::mpsc::UnboundedReceiver<Value>) 
     (url, bodies)
 }
 
-/// Output of `amtool`, which talks to the Alertmanager in `server`.
-fn amtool(server: &Server, args: &[&str]) -> String {
-    let url = format!("--alertmanager.url={}/alertmanager", server.url());
+/// Output of `amtool`, which talks to the Alertmanager at `url`.
+fn amtool(url: &str, args: &[&str]) -> String {
+    let url = format!("--alertmanager.url={url}");
     let output = Command::new("amtool").arg(url).args(args).output();
     let output = output.expect("there is no program amtool on the PATH (see .ci/servers)");
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
@@ -213,20 +213,23 @@ async fn one_rule_file_and_one_webhook_are_enough() {
 #[ignore = "needs Alertmanager"]
 async fn amtool_reads_alerts_and_manages_silences() {
     let server = server_that_has_notified().await;
-    let alerts = amtool(&server, &["alert", "query", "host=~h1.", "-o", "json"]);
-    assert_eq!(serde_json::from_str::<Value>(&alerts).unwrap().as_array().unwrap().len(), 10);
-    let silence = ["silence", "add", "--author=me", "--comment=test", "host=h7", "alertname=Firing"];
-    let id = amtool(&server, &silence);
-    let silences = amtool(&server, &["silence", "query", "-q"]);
-    assert_eq!(silences.trim(), id.trim());
-    let query = ["alert", "query", "--silenced", "-o", "json"];
-    let silenced = amtool(&server, &query);
-    let silenced: Value = serde_json::from_str(&silenced).unwrap();
-    assert_eq!(silenced[0]["labels"]["host"], "h7", "{silenced}");
-    amtool(&server, &["silence", "expire", id.trim()]);
-    assert_eq!(amtool(&server, &["silence", "query", "-q"]).trim(), "");
-    let config = amtool(&server, &["config", "show"]);
-    assert!(config.contains("http://secret") && !config.contains("/hook"), "{config}");
+    // The base URLs of Mimir and of Alertmanager.
+    for url in [server.url() + "/alertmanager", server.url()] {
+        let alerts = amtool(&url, &["alert", "query", "host=~h1.", "-o", "json"]);
+        assert_eq!(serde_json::from_str::<Value>(&alerts).unwrap().as_array().unwrap().len(), 10);
+        let silence = ["silence", "add", "--author=me", "--comment=test", "host=h7", "alertname=Firing"];
+        let id = amtool(&url, &silence);
+        let silences = amtool(&url, &["silence", "query", "-q"]);
+        assert_eq!(silences.trim(), id.trim());
+        let query = ["alert", "query", "--silenced", "-o", "json"];
+        let silenced = amtool(&url, &query);
+        let silenced: Value = serde_json::from_str(&silenced).unwrap();
+        assert_eq!(silenced[0]["labels"]["host"], "h7", "{silenced}");
+        amtool(&url, &["silence", "expire", id.trim()]);
+        assert_eq!(amtool(&url, &["silence", "query", "-q"]).trim(), "");
+        let config = amtool(&url, &["config", "show"]);
+        assert!(config.contains("http://secret") && !config.contains("/hook"), "{config}");
+    }
 }
 
 #[tokio::test]
@@ -241,8 +244,8 @@ async fn amtool_reads_routes_beside_the_keys_that_only_trefoil_has() {
     std::fs::write(&file, config).unwrap();
     server.add_config(&format!("alertmanager: {{fallback_config_file: {}}}\n", file.display()));
     server.start().await;
-    assert_eq!(amtool(&server, &["config", "routes", "test", "team=a"]).trim(), "anna");
-    let shown = amtool(&server, &["config", "show"]);
+    assert_eq!(amtool(&server.url(), &["config", "routes", "test", "team=a"]).trim(), "anna");
+    let shown = amtool(&server.url(), &["config", "show"]);
     assert!(shown.contains("# Also in force: schedule of receiver \"shop\""), "{shown}");
 }
 

@@ -239,3 +239,26 @@ async fn a_server_without_others_takes_rows_in_the_place_of_one_that_is_lost() {
     server.push_as("a", "new").await;
     assert_eq!(server.lines_of("a").await, ["new"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_node_shows_its_own_roles_as_runbooks_expect() {
+    let (bucket, [port, other_port]) = (tempfile::tempdir().unwrap(), free_ports());
+    let join = [format!("127.0.0.1:{port}")];
+    let [mut ingester, mut querier] = [("ingester", port), ("querier", other_port)]
+        .map(|(target, port)| Server::node(target, target, bucket.path(), port, &join));
+    ingester.start().await;
+    querier.start().await;
+    for (node, is_ingester) in [(&ingester, true), (&querier, false)] {
+        let text = async |path: &str| {
+            let answer = http_client().get(node.url() + path).send().await.unwrap();
+            answer.text().await.unwrap()
+        };
+        let (services, metrics) = (text("/services").await, text("/metrics").await);
+        assert_eq!(services.contains("ingester => Running"), is_ingester, "{services}");
+        assert_eq!(services.contains("querier => Running"), !is_ingester, "{services}");
+        let healthy = metrics.lines().find_map(|line| line.strip_prefix("loki_ingester_healthy "));
+        assert_eq!(healthy, is_ingester.then_some("1"));
+    }
+    let ring = querier.get_as("fake", "/store-gateway/ring").await.unwrap();
+    assert_eq!([&ring["shards"][0]["id"], &ring["shards"][0]["state"]], ["querier", "ACTIVE"]);
+}

@@ -1,4 +1,4 @@
-//! Data in S3 and Azure Blob Storage survives the loss of the server and its disk.
+//! Data in S3, Azure Blob Storage and Google Cloud Storage survives the loss of the server and its disk.
 
 use crate::harness::{Server, run, trefoil};
 use serde_json::{Value, json};
@@ -66,7 +66,30 @@ fn a_missing_bucket_is_named_at_the_start() {
     let connection = format!("{AZURE};BlobEndpoint={endpoint};");
     let azure =
         format!("storage: {{azure: {{connection_string: '{connection}', container_name: no-such-bucket}}}}");
-    let server = Server::new(&azure);
+    names_the_missing_bucket(&Server::new(&azure));
+}
+
+fn gcs(bucket: &str) -> String {
+    let account = endpoint_from_env("TREFOIL_TEST_GCS_ACCOUNT");
+    format!(
+        "storage: {{{}, gcs: {{service_account: '{account}', bucket_name: {bucket}}}}}",
+        own_prefix("gcs")
+    )
+}
+
+#[tokio::test]
+#[ignore = "needs the storage testbench"]
+async fn lines_in_gcs_survive_the_loss_of_the_server() {
+    survives_loss_of_server(Server::new(&gcs(BUCKET))).await;
+}
+
+#[test]
+#[ignore = "needs the storage testbench"]
+fn a_missing_bucket_of_gcs_is_named_at_the_start() {
+    names_the_missing_bucket(&Server::new(&gcs("no-such-bucket")));
+}
+
+fn names_the_missing_bucket(server: &Server) {
     let flag = format!("-config.file={}", server.config().display());
     let done = Command::new("timeout").args(["60", env!("CARGO_BIN_EXE_trefoil"), &flag]).output().unwrap();
     let err = String::from_utf8(done.stderr).unwrap();

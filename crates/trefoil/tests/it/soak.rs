@@ -1,12 +1,14 @@
 //! The memory of a server levels off. The server runs in this process, whose allocator counts the bytes that are not freed.
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
-use crate::harness::{MINUTE, Server, TestClock, http_client, now_ns};
+use crate::harness::{MINUTE, Server, TestClock, http_client, now_ns, wait_for};
 use base::unit::SECOND_NS;
 use serde_json::{Value, json};
 
 /// Flushes of a day, one every five minutes. Compaction and retention repeat with that period.
 const DAY_FLUSHES: u32 = 288;
+/// Readings of the live bytes on a measured day. The bytes rise and fall with compaction.
+const DAY_READINGS: u32 = 6;
 /// Pods that run at a time. A new one replaces the oldest at each flush.
 const PODS: u32 = 8;
 
@@ -17,6 +19,12 @@ const TUNABLES: (&str, &str) = ("GLIBC_TUNABLES", "glibc.malloc.tcache_count=0")
 fn live_bytes() -> usize {
     let counts = unsafe { libc::mallinfo2() };
     counts.uordblks + counts.hblkhd
+}
+
+/// Each compute thread keeps bounded buffers of the largest page that it has met, and ends after ten idle seconds of real time.
+fn has_compute_threads() -> bool {
+    let mut threads = std::fs::read_dir("/proc/self/task").unwrap().flatten();
+    threads.any(|thread| std::fs::read(thread.path().join("comm")).is_ok_and(|name| name == b"compute\n"))
 }
 
 async fn post(server: &Server, path: &str, body: Value) {
@@ -68,7 +76,6 @@ async fn live_bytes_level_off_over_ten_days_of_flushes() {
          limits_config: {retention_period: 24h, compactor_blocks_retention_period: 24h, block_retention: 24h}\n",
     );
     server.start().await;
-    // The mean of each day, because the bytes rise and fall with compaction.
     let mut means = Vec::new();
     for day in 0..10 {
         let mut sum = 0;
@@ -83,15 +90,18 @@ async fn live_bytes_level_off_over_ten_days_of_flushes() {
                 server.get_as("fake", "/tempo/api/search?q=%7B%7D").await.unwrap();
             }
             clock.advance_in_steps(5 * MINUTE, 5 * MINUTE).await;
-            sum += live_bytes();
+            if day >= 4 && flush % (DAY_FLUSHES / DAY_READINGS) == 0 {
+                wait_for("the end of the compute threads", async || !has_compute_threads()).await;
+                sum += live_bytes();
+            }
         }
-        means.push(sum / DAY_FLUSHES as usize);
-        println!("mean live bytes of each day: {means:?}");
+        means.push(sum / DAY_READINGS as usize);
+        println!("mean live bytes of each day from the fifth on: {means:?}");
     }
     assert!(
         server.metric("trefoil_store_blocks{", "").await < f64::from(DAY_FLUSHES),
         "blocks are not compacted"
     );
-    // The list of deleted blocks and the buffers of the compute threads are bounded, but take some days to fill.
+    // The list of deleted blocks is bounded, but takes some days to fill.
     assert!(means[9] < means[4] + means[4] / 20, "{means:?}");
 }

@@ -25,10 +25,16 @@ const BATCH_MAX: usize = 256;
 const RETRY_PAUSE_MIN: Duration = Duration::from_millis(500);
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(30);
 
-static SENT: Metric =
-    Metric::counter("cortex_prometheus_notifications_sent_total", "Alerts that were sent.", &[]);
-static ERRORS: Metric =
-    Metric::counter("cortex_prometheus_notifications_errors_total", "Alerts in requests that failed.", &[]);
+static SENT: Metric = Metric::counter(
+    "cortex_prometheus_notifications_sent_total",
+    "Alerts that were sent.",
+    &["alertmanager"],
+);
+static ERRORS: Metric = Metric::counter(
+    "cortex_prometheus_notifications_errors_total",
+    "Alerts in requests that failed.",
+    &["alertmanager"],
+);
 static DROPPED: Metric =
     Metric::counter("cortex_prometheus_notifications_dropped_total", "Alerts that were dropped unsent.", &[]);
 static QUEUE_LENGTH: Metric = Metric::gauge(
@@ -48,8 +54,7 @@ static QUEUE_CAPACITY: Metric = Metric::gauge(
 pub struct TargetContext {
     alerts_max: usize,
     erasures: Arc<KnownErasures>,
-    sent: Counter,
-    errors: Counter,
+    registry: Registry,
     dropped: Counter,
     queue_length: Gauge,
     queue_capacity: Gauge,
@@ -60,8 +65,7 @@ impl TargetContext {
         Self {
             alerts_max,
             erasures,
-            sent: registry.counter(&SENT, &[]),
-            errors: registry.counter(&ERRORS, &[]),
+            registry: registry.clone(),
             dropped: registry.counter(&DROPPED, &[]),
             queue_length: registry.gauge(&QUEUE_LENGTH, &[]),
             queue_capacity: registry.gauge(&QUEUE_CAPACITY, &[]),
@@ -88,6 +92,9 @@ struct TargetState {
 impl Drop for Target {
     fn drop(&mut self) {
         self.task.abort();
+        for metric in [&SENT, &ERRORS] {
+            self.shared.context.registry.remove(metric, &[&self.shared.url.to_string()]);
+        }
         self.shared.context.queue_length.add(-(self.shared.queue.lock().len() as f64));
         self.shared.context.queue_capacity.add(-(self.shared.context.alerts_max as f64));
     }
@@ -99,6 +106,7 @@ impl Target {
         context.queue_capacity.add(context.alerts_max as f64);
         let (has_alerts, sending) = Default::default();
         let shared = Arc::new(TargetState { url, client, queue, has_alerts, context, sending });
+        shared.count(0, 0);
         let state = shared.clone();
         Self { task: task::spawn_restarting("alert_delivery", move || deliver(state.clone())), shared }
     }
@@ -119,6 +127,13 @@ impl Target {
 }
 
 impl TargetState {
+    /// Counts alerts. Both series always exist, because Prometheus' alerts divide one by the other.
+    fn count(&self, sent: usize, failed: usize) {
+        for (metric, count) in [(&SENT, sent), (&ERRORS, failed)] {
+            self.context.registry.counter(metric, &[&self.url.to_string()]).add(count as f64);
+        }
+    }
+
     /// Changes the queue and keeps the metric of its length.
     fn with_queue<T>(&self, change: impl FnOnce(&mut AlertQueue) -> T) -> T {
         let mut queue = self.queue.lock();
@@ -143,7 +158,7 @@ impl TargetState {
         let (reason, next) = match self.post(&first.tenant, &messages).await {
             Ok(answer) => match answer.verdict() {
                 Verdict::Accepted => {
-                    self.context.sent.add(count as f64);
+                    self.count(count, 0);
                     return Attempt::Last(());
                 }
                 Verdict::Limited | Verdict::Busy => (answer.reason(), Attempt::Again(wanted_pause(&answer))),
@@ -155,7 +170,7 @@ impl TargetState {
             },
             Err(error) => (error.to_string(), Attempt::Again(None)),
         };
-        self.context.errors.add(count as f64);
+        self.count(0, count);
         tracing::warn!(alertmanager = self.url.to_string(), alerts = count, %reason, "cannot send alerts");
         if next != Attempt::Last(()) {
             let put_back = |queue: &mut AlertQueue| {

@@ -2,8 +2,8 @@
 
 use super::config_text::ConfigText;
 use super::tables::{self, CHART_SETS, LIFTED, OLD_STORES, OPEN_TO_ALL_PODS, STORES};
-use super::{Chart, TranslatedValues, is_in_folder, is_within, items, texts};
-use crate::effect::{KeyEffect, ignored, not_needed, refused, used_as};
+use super::{Chart, TranslatedValues, is_within, items, runtime_file, texts};
+use crate::effect::{KeyEffect, ignored, not_needed, used_as};
 use crate::product::{self, Product};
 use crate::tree::{self, is_empty, merge, take};
 use crate::walk::Translation;
@@ -20,19 +20,10 @@ pub const UNREAD_STORE: KeyEffect =
 
 const LISTEN_ADDRESSES: [&str; 2] = ["server.http_listen_address", "server.grpc_listen_address"];
 
-/// Folders in which the original charts put the runtime overrides of their values. Those values are translated.
-const RUNTIME_FOLDERS: [&str; 5] =
-    ["/etc/loki/runtime-config", "/var/loki-distributed-runtime", "/var/mimir", "/runtime-config", "/conf"];
-
-const OWN_RUNTIME_FILE: KeyEffect = refused(
-    "Trefoil's chart has its own runtime file, so tenants would lose the limits and retention periods in this one; copy its content \
-     into the value runtimeConfig, and remove the key",
-);
-
 const TEMPO_RETENTION: &str = "compactor.compaction.block_retention";
 
 /// Receivers beside OTLP: their values in the chart tempo-distributed, their keys, and their ports.
-const TRACE_RECEIVERS: [(&str, &str, u16); 5] = [
+pub const TRACE_RECEIVERS: [(&str, &str, u16); 5] = [
     ("jaeger.grpc", "jaeger.protocols.grpc", 14250),
     ("jaeger.thriftHttp", "jaeger.protocols.thrift_http", 14268),
     ("jaeger.thriftCompact", "jaeger.protocols.thrift_compact", 6831),
@@ -86,6 +77,7 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
     if chart.product() == Product::Tempo {
         translated.notes.extend(product::keep_span_metrics_off(&mut own));
     }
+    runtime_file::refuse_mounts(&original, &own, translated);
     lift(own, translated);
 }
 
@@ -200,14 +192,14 @@ fn effect_in_values(chart: Chart, path: &str, effect: KeyEffect, own: &Value) ->
         }
         // Some keys only decide how others are read.
         KeyEffect::Used if !is_own => KeyEffect::Used,
-        KeyEffect::Used => effect_of_own_key(path, own),
-        KeyEffect::UsedAs(target) => effect_of_own_key(&target, own),
+        KeyEffect::Used => effect_of_own_key(chart, path, own),
+        KeyEffect::UsedAs(target) => effect_of_own_key(chart, &target, own),
         other => other,
     }
 }
 
 /// Effect of a key of Trefoil's configuration `own` that stands in the values of its chart.
-fn effect_of_own_key(key: &str, own: &Value) -> KeyEffect {
+fn effect_of_own_key(chart: Chart, key: &str, own: &Value) -> KeyEffect {
     let moved = OLD_STORES.iter().find_map(|(from, to)| {
         key.strip_prefix(from).filter(|rest| rest.starts_with('.')).map(|rest| format!("{to}{rest}"))
     });
@@ -221,21 +213,13 @@ fn effect_of_own_key(key: &str, own: &Value) -> KeyEffect {
         } else {
             not_needed("pods listen on all their IPv4 and IPv6 addresses")
         }
-    } else if key == "runtime_config.file" && tree::text(own, key).is_some_and(has_own_runtime_file) {
-        OWN_RUNTIME_FILE
+    } else if key == runtime_file::KEY && !runtime_file::are_all_generated(chart, own) {
+        runtime_file::OUTSIDE_VALUES
     } else if CHART_SETS.iter().any(|path| is_within(key, path)) {
         SET_BY_CHART
     } else {
         KeyEffect::UsedAs(format!("config.{key}").into())
     }
-}
-
-fn has_own_runtime_file(files: &str) -> bool {
-    // Two charts write their own name into the folder.
-    let is_of_chart = |file: &str| {
-        file.starts_with("/var/{{") || RUNTIME_FOLDERS.iter().any(|folder| is_in_folder(file, folder))
-    };
-    files.split(',').any(|file| !file.is_empty() && !is_of_chart(file.trim()))
 }
 
 fn is_expansion_flag((path, text): &(String, &str)) -> bool {

@@ -131,6 +131,11 @@ impl Pods {
     }
 }
 
+/// Whether the values of Loki's chart in `file` run all roles in each pod.
+pub fn is_single_binary(file: &Value) -> bool {
+    take_loki_mode(&mut file.clone(), &mut TranslatedValues::new(Chart::Loki)) == Some(SINGLE_BINARY)
+}
+
 /// The kinds of pods in the mode of Loki's chart; `None` if each role has its own. During a migration the chart has two modes, as in
 /// `SingleBinary<->SimpleScalable`, and old versions have none.
 fn take_loki_mode(file: &mut Value, translated: &mut TranslatedValues) -> Option<&'static [&'static str]> {

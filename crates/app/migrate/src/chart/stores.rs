@@ -3,7 +3,7 @@
 
 use super::pods::{self, Pods};
 use super::remainder::{self, replaced_pods};
-use super::tables::{COMMON, LOKI_STACK, REPLACED};
+use super::tables::{COMMON, LOKI_STACK, REPLACED, STORES};
 use super::{
     Chart, TranslatedValues, configuration, exposure, ingress, is_in_folder, items, objects, promtail, texts,
     volumes,
@@ -38,6 +38,7 @@ pub fn translate(chart: Chart, file: &Value) -> TranslatedValues {
     let pods = Pods::take_mode(&mut rest, &mut translated);
     pods.take_lists(&mut rest, &mut translated);
     pods.take_claims(&mut rest, &mut translated);
+    take_bucket_name(&mut rest, &mut translated);
     take_receivers(&mut rest, &mut translated);
     take_rules(&mut rest, &mut translated);
     take_own_zones(&mut rest, &mut translated);
@@ -66,6 +67,19 @@ pub fn translate(chart: Chart, file: &Value) -> TranslatedValues {
         translated.notes.push(note.to_owned());
     }
     translated
+}
+
+/// Takes a bucket's name out of the section of its store in Loki's values, unless the usual value or the configuration has one.
+fn take_bucket_name(file: &mut Value, translated: &mut TranslatedValues) {
+    let kind = tree::text(file, "loki.storage.type").unwrap_or("s3");
+    let Some((key, _)) = STORES.iter().find(|(_, store)| *store == kind) else { return };
+    let place = key.replacen("common", "loki", 1);
+    if tree::at(file, "loki.storage.bucketNames.chunks").is_none()
+        && tree::at(&translated.values, "bucket.name").is_none()
+        && let Some(name) = take(file, &place)
+    {
+        translated.keep(place, "bucket.name", name);
+    }
 }
 
 /// Moves the routes and receivers of alerts, which are a text in the chart of Mimir, out of `file`.

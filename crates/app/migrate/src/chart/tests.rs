@@ -63,6 +63,9 @@ resources: {requests: {cpu: "2", memory: 4Gi}, limits: {memory: 8Gi}}
 runtimeConfig: {overrides: {shop: {ingestion_rate_mb: 50}}}
 serviceAccount: {annotations: {eks.amazonaws.com/role-arn: "arn:aws:iam::123456789012:role/loki"}}
 monitoring: {serviceMonitor: true}
+serviceAliases:
+  enabled: false
+  services: {loki-gateway: [80], loki-write: [3100], loki-read: [3100], loki-backend: [3100]}
 config:
   common: {storage: {s3: {s3forcepathstyle: false, insecure: false}}}
   compactor: {retention_enabled: true}
@@ -567,4 +570,65 @@ singleBinary:
     let TranslatedValues { values, notes, .. } = translate(Chart::Loki, &parse(file));
     assert!(texts(&values, "config").iter().any(|(_, text)| *text == "/rules"), "{values}");
     assert!(notes.concat().contains("loki_rule"), "{notes:?}");
+}
+
+#[test]
+fn a_mounted_runtime_file_is_named() {
+    let generated = "/etc/loki/runtime-config/runtime-config.yaml";
+    for (chart, pods, file, mount, is_refused) in [
+        (Chart::Loki, "write", "/conf/overrides.yaml", "/conf", true),
+        (Chart::Loki, "write", "/var/mimir/a/b.yaml", "/var/mimir/", true),
+        (Chart::Loki, "write", generated, generated, true),
+        (Chart::Loki, "write", "", generated, true),
+        (Chart::Loki, "write", generated, "/etc/loki", false),
+        (Chart::Loki, "write", "", "/conf", false),
+        (Chart::Tempo, "tempo", "", "/conf/overrides.yaml", true),
+        (Chart::Tempo, "tempoQuery", "", "/conf", false),
+        (Chart::Mimir, "global", "", "/var/mimir/runtime.yaml", true),
+    ] {
+        let mut values = parse(&format!("{pods}: {{extraVolumeMounts: [{{name: a, mountPath: {mount}}}]}}"));
+        if !file.is_empty() {
+            tree::set(&mut values, "loki.structuredConfig.runtime_config.file", file.into());
+        }
+        let effects = translate(chart, &values).effects;
+        let is_named = effects.iter().any(|(path, effect)| {
+            *path == format!("{pods}.extraVolumeMounts")
+                && matches!(effect, KeyEffect::Refused(reason) if reason.contains("runtimeConfig"))
+        });
+        assert_eq!(is_named, is_refused, "{values}: {effects:?}");
+    }
+}
+
+#[test]
+fn the_bucket_can_be_named_in_the_section_of_its_store() {
+    for (storage, bucket) in [
+        ("{s3: {bucketnames: logs}}", "{type: s3, name: logs}"),
+        ("{s3: {bucketnames: logs}, bucketNames: {chunks: chunks}}", "{type: s3, name: chunks}"),
+        ("{type: gcs, s3: {bucketnames: old}, gcs: {bucket_name: logs}}", "{type: gcs, name: logs}"),
+        ("{type: azure, azure: {container_name: logs}}", "{type: azure, name: logs}"),
+    ] {
+        let translated = translate(Chart::Loki, &parse(&format!("loki: {{storage: {storage}}}")));
+        assert_eq!(translated.values["bucket"], parse(bucket), "{storage}");
+    }
+}
+
+#[test]
+fn services_keep_their_names_and_ports() {
+    for (chart, file, services) in [
+        (Chart::Loki, "{deploymentMode: SingleBinary, gateway: {enabled: false}}", "{loki: [3100]}"),
+        (
+            Chart::LokiDistributed,
+            "{fullnameOverride: logs, gateway: {service: {port: 81}}}",
+            "{logs-gateway: [80, 81], logs-distributor: [3100], logs-query-frontend: [3100]}",
+        ),
+        (Chart::LokiStack, "loki: {nameOverride: a, fullnameOverride: '${NAME}'}", "{loki-a: [3100]}"),
+        (
+            Chart::TempoDistributed,
+            "traces: {zipkin: {enabled: true}}",
+            "{tempo-distributor: [4317, 4318, 9411], tempo-query-frontend: [3100, 3200]}",
+        ),
+    ] {
+        let expected = parse(&format!("{{enabled: false, services: {services}}}"));
+        assert_eq!(translate(chart, &parse(file)).values["serviceAliases"], expected, "{file}");
+    }
 }

@@ -174,6 +174,7 @@ impl Reader<'_> {
         self.add_native_flags(&mut source, &mut line)?;
         let file = self.translate_file(&mut source, &environment);
         self.add_flags(&mut source, line, file)?;
+        self.variables.report_dropped(&environment, self.notes);
         Ok(source)
     }
 
@@ -295,7 +296,12 @@ impl Reader<'_> {
         self.notes.add_effects(self.name, &translation.effects);
         source.config = Config::from_value(self.variables.resolved(&translation.file))
             .map_err(|error| anyhow!("invalid configuration: {}", public::value_error(&error.with_path())))?;
-        storage::apply(&mut source.config, &self.variables.resolved(&file))?;
+        let resolved = self.variables.resolved(&file);
+        storage::apply(&mut source.config, &resolved)?;
+        let rule_files = super::rule_files::files(source);
+        let differences =
+            crate::differences::of_server(source.product, &resolved, &source.config, &rule_files)?;
+        self.notes.attention.extend(differences.iter().map(|note| format!("{}: {note}", self.name)));
         storage::check_backend(&source.original, &source.config)?;
         let roles = Role::of_target(&source.config.target)?;
         if !Role::ALL.iter().all(|role| roles.contains(role)) {

@@ -350,3 +350,32 @@ fn containers_that_only_prepare_a_volume_stay() {
     assert!(service["depends_on"]["init"].is_object());
     assert_eq!(service["user"], "0:1", "the image has no user of that name");
 }
+
+#[test]
+fn known_differences_and_dropped_variables_and_flags_need_attention() {
+    let flags = "--config.file=/etc/prometheus/prometheus.yml --web.cors.origin=a --web.enable-lifecylce";
+    let changes = format!("prometheus: {{environment: {{TZ: UTC, AWS_REGION: a}}, command: '{flags}'}}");
+    let files = [
+        (
+            "loki.yaml",
+            "{auth_enabled: false, table_manager: {retention_deletes_enabled: true, retention_period: 7d}}",
+        ),
+        ("prom/prometheus.yml", "rule_files: [rules.yml]"),
+        ("prom/rules.yml", r#"groups: [{name: a, rules: [{record: b, expr: 'c{le="1"}'}]}]"#),
+        (
+            "tempo.yaml",
+            "storage: {trace: {backend: azure, azure: {container_name: a, endpoint_suffix: '127.0.0.1:9'}}}",
+        ),
+    ];
+    let notes = migration(&[LOKI, PROMETHEUS, TEMPO], &changes, &files).notes;
+    for part in [
+        "variables TZ, so",
+        "cors",
+        "enable-lifecylce",
+        "table_manager deletes",
+        r#"le="1""#,
+        "9/ACCOUNT in Tempo",
+    ] {
+        assert_noted(&notes.attention, part);
+    }
+}

@@ -198,6 +198,22 @@ impl Variables {
         Ok((self.show(&text.replace('$', "$$").replace(NEEDS_QUOTES, "")), true))
     }
 
+    /// Names the variables of a replaced service that the new one does not get. They may act without a key, as `TZ` does.
+    pub fn report_dropped(&self, environment: &Environment, notes: &mut Notes) {
+        let dropped = environment.values.iter().filter(|(name, (_, origin))| match origin {
+            Origin::Entry(_) => !self.passed.contains_key(*name),
+            Origin::File(entry) => !self.env_files.contains(entry),
+            Origin::Process => false,
+        });
+        let names = Vec::from_iter(dropped.map(|(name, _)| name.as_str())).join(", ");
+        if !names.is_empty() {
+            notes.attention.push(format!(
+                "{}: no setting names the variables {names}, so the new service does not get them; add those that it needs",
+                environment.service
+            ));
+        }
+    }
+
     /// Names the variables that conflict or have no value.
     pub fn report(&self, notes: &mut Notes) {
         notes.refusals.extend(self.conflicts.iter().cloned());

@@ -34,8 +34,8 @@ const FEATURES: [(&str, &str); 2] = [
 /// Beginnings of flags about parts that Trefoil does not have, or has always on.
 const WITHOUT_EFFECT: &[&str] = &[
     "web.console.",
-    "web.cors.",
-    "web.enable-",
+    "web.enable-remote-write-receiver",
+    "web.enable-otlp-receiver",
     "web.page-title",
     "web.user-assets",
     "web.remote-write-receiver.",
@@ -95,6 +95,10 @@ pub fn settings(flag: &str, value: &str) -> Option<Vec<(String, String)>> {
         }
         flag if WITHOUT_EFFECT.iter().any(|start| flag.trim_start_matches("no-").starts_with(start)) => {
             Vec::new()
+        }
+        "no-web.enable-lifecycle" | "no-web.enable-admin-api" => Vec::new(),
+        flag if flag.starts_with("web.cors.") || flag.starts_with("web.enable-") => {
+            vec![set(&format!("--{flag}"), value)]
         }
         _ => return None,
     })

@@ -31,6 +31,11 @@ fn flags_that_protect_and_limit_have_their_keys() {
         ("compactor.retention-enabled", "compactor.retention_enabled"),
         ("common.storage.s3.buckets", "common.storage.s3.bucketnames"),
         ("common.storage.ring.instance-id", "common.ring.instance_id"),
+        ("ring.store", "common.ring.kvstore.store"),
+        ("common.storage.ring.prefix", "common.ring.kvstore.prefix"),
+        ("etcd.tls-ca-path", "common.ring.kvstore.etcd.tls_ca_path"),
+        ("ingester.ring.consul.hostname", "common.ring.kvstore.consul.host"),
+        ("consul.acl-token", "common.ring.kvstore.consul.acl_token"),
         ("s3.buckets", "storage_config.aws.bucketnames"),
         ("azure.account-name", "storage_config.azure.account_name"),
     ] {

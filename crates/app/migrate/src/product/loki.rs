@@ -1,8 +1,8 @@
 //! Keys of Grafana Loki that Trefoil does not have, or has under a newer name. Limits of Mimir stand here, too, because the runtime
 //! files of both look alike.
 
-use super::NO_SUCH_SETTING;
 use super::stored_objects::RULES_NOT_READ;
+use super::{NO_SUCH_SETTING, STORE_OF_ONE_RING};
 use crate::effect::{KeyEffect, ignored, not_needed, refused, used_as};
 use crate::tree::{self, set_default};
 use crate::walk::Table;
@@ -99,6 +99,7 @@ pub const OTHER_KEYS: &Table<'_> = &[
     ("index_gateway", INDEX_IN_BLOCKS),
     ("ingester_client", NOT_NEEDED),
     ("ingester.lifecycler", NOT_NEEDED),
+    ("ingester.lifecycler.ring.kvstore.etcd|consul", STORE_OF_ONE_RING),
     ("ingester.chunk_encoding", not_needed("encodings are chosen automatically")),
     ("ingester.chunk_target_size", not_needed("set trefoil.flush_bytes for the size of blocks")),
     ("ingester.chunk_block_size", not_needed("pages have a fixed size")),
@@ -246,6 +247,7 @@ pub const OTHER_KEYS: &Table<'_> = &[
         ),
     ),
     // Flags of Prometheus that have no key stand here under their own names.
+    ("--web.cors", ignored("pages of other sites cannot query the server; those in trefoil.allowed_origins may push")),
     (
         "--storage.remote.read-sample-limit|read-concurrent-limit",
         ignored(

@@ -1,7 +1,7 @@
 //! Keys of Grafana Mimir.
 
 use super::stored_objects::{CONFIGURATIONS_NOT_READ, warn_for_mimir};
-use super::{FIXED_QUEUE, NO_SUCH_SETTING, keep_backend, replace_effect};
+use super::{FIXED_QUEUE, NO_SUCH_SETTING, STORE_OF_ONE_RING, keep_backend, replace_effect};
 use crate::effect::{KeyEffect, ignored, not_needed, refused, used_as};
 use crate::tree::{self, set_default};
 use crate::walk::{Table, Translation};
@@ -133,6 +133,7 @@ pub const KEYS: &Table<'_> = &[
         "ingester.ring|partition_ring|metadata_retain_period|rate_update_period|tsdb_config_update_period",
         NOT_NEEDED,
     ),
+    ("ingester.ring.kvstore.etcd|consul", STORE_OF_ONE_RING),
     ("ingester", NO_SUCH_SETTING),
     ("ingester_client.grpc_client_config", NOT_NEEDED),
     ("ingester_client", NO_SUCH_SETTING),

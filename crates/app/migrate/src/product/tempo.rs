@@ -1,6 +1,8 @@
 //! Keys of Grafana Tempo.
 
-use super::{FIXED_QUEUE, NO_SUCH_SETTING, PLAIN_OBJECTS, keep_backend, tempo_remote_write};
+use super::{
+    FIXED_QUEUE, NO_SUCH_SETTING, PLAIN_OBJECTS, STORE_OF_ONE_RING, keep_backend, tempo_remote_write,
+};
 use crate::effect::{KeyEffect, ignored, not_needed, refused, used_as};
 use crate::tree::{self, set_default};
 use crate::walk::{Reviewer, Table, Translation, Walk};
@@ -417,6 +419,7 @@ pub const KEYS: &Table<'_> = &[
          |max_block_duration|max_block_bytes|complete_block_timeout|override_ring_key",
         NOT_NEEDED,
     ),
+    ("ingester.lifecycler.ring.kvstore.etcd|consul", STORE_OF_ONE_RING),
     ("ingester", NO_SUCH_SETTING),
     ("ingester_client.pool_config|remote_timeout|grpc_client_config", NOT_NEEDED),
     ("ingester_client", NO_SUCH_SETTING),

@@ -6,7 +6,7 @@ use crate::graph::{self, Graph};
 use crate::held;
 use crate::outbox::{Delivery, Protocol, detail};
 use crate::program::Configuration;
-use crate::route::{FormerNames, has_same_destination};
+use crate::route::Destinations;
 use crate::source::driver::{PreparedSource, RunningSource};
 use crate::source::job::JobContext;
 use crate::source::limits::LineLimits;
@@ -14,7 +14,7 @@ use crate::source::plan::{self, Emits, SourcePlan};
 use crate::source::push::memory::PushLimits;
 use crate::source::stop::Stop;
 use crate::stage::StageContext;
-use agent_config::{AgentConfig, ClientConfig};
+use agent_config::{AgentConfig, ClientConfig, TextMap};
 use base::{Error, Result};
 use kubernetes::Membership;
 use probe::Prober;
@@ -39,7 +39,7 @@ pub struct Reload {
     checked: CheckedParts,
     new_sources: Vec<PreparedSource>,
     new_clients: Vec<Client>,
-    former_names: FormerNames,
+    destinations: Destinations,
     membership: Option<Membership>,
     served_prober: Option<Prober>,
 }
@@ -81,8 +81,15 @@ fn check_series_have_client(config: &AgentConfig, plans: &[SourcePlan]) -> Resul
     }
 }
 
-fn all_clients(config: &AgentConfig) -> Vec<&ClientConfig> {
-    config.clients.iter().chain(&config.client).collect()
+/// Whether two clients differ at most in their names.
+fn has_same_destination(first: &ClientConfig, second: &ClientConfig) -> bool {
+    let unnamed = |client: &ClientConfig| ClientConfig {
+        name: String::new(),
+        former_names: Vec::new(),
+        components: TextMap::default(),
+        ..client.clone()
+    };
+    unnamed(first) == unnamed(second)
 }
 
 /// Whether `checked` has more clients, and keeps the destinations of all running ones.
@@ -97,15 +104,16 @@ impl Agent {
     pub(super) fn prepare(
         &self,
         state: &State,
-        Configuration { config, programs }: Configuration,
+        Configuration { mut config, programs }: Configuration,
     ) -> Result<Reload> {
         programs.check(&config)?;
         if config.detail != self.detail {
             return Err(Error::invalid("the section detail has changed; restart the agent to apply it"));
         }
+        let destinations = state
+            .destinations
+            .assign(&mut Vec::from_iter(config.clients.iter_mut().chain(&mut config.client)));
         let mut checked = CheckedParts::new(&config, &self.stages)?;
-        let former_names = state.former_names.updated(&all_clients(&state.config), &all_clients(&config));
-        checked.clients.iter_mut().for_each(|(client, _)| former_names.assign(client));
         // Processors have state, so an equal graph is not replaced.
         let has_same_graph = checked.graph.settings() == state.graph.settings();
         if has_same_graph {
@@ -144,7 +152,7 @@ impl Agent {
         });
         Ok(Reload {
             new_sources,
-            former_names,
+            destinations,
             new_clients: new_clients.collect::<Result<_>>()?,
             membership: group::membership(&config.kubernetes_group)?,
             served_prober: config.probes.serve.then(|| Prober::new(&config.probes)).transpose()?,
@@ -154,10 +162,10 @@ impl Agent {
     }
 
     pub(super) async fn commit(&self, state: &mut State, reload: Reload) {
-        let Reload { config, checked, new_sources, new_clients, former_names, membership, served_prober } =
+        let Reload { config, checked, new_sources, new_clients, destinations, membership, served_prober } =
             reload;
         let only_adds = only_adds_clients(state, &checked);
-        self.change_former_names(state, former_names);
+        let earlier = self.change_destinations(state, destinations);
         self.warn_if_outbox_moves(&config);
         self.push_memory.set_limits(checked.push_limits);
         self.own_prober.set(checked.own_prober);
@@ -169,7 +177,7 @@ impl Agent {
         if only_adds {
             added = Some((checked.clients, new_clients));
         } else {
-            self.change_clients(state, checked.clients, new_clients, &checked.client_names).await;
+            self.change_clients(state, checked.clients, new_clients, &checked.client_names, &earlier).await;
         }
         let mut obsolete = Vec::new();
         for running in std::mem::take(&mut state.sources) {
@@ -189,7 +197,7 @@ impl Agent {
             self.intake.store(Delivery::default()).await;
         }
         if let Some((configs, clients)) = added {
-            self.change_clients(state, configs, clients, &checked.client_names).await;
+            self.change_clients(state, configs, clients, &checked.client_names, &earlier).await;
         }
         if !Arc::ptr_eq(&checked.graph, &state.graph) {
             self.change_graph(state, checked.graph).await;
@@ -208,13 +216,14 @@ impl Agent {
         }
     }
 
-    fn change_former_names(&self, state: &mut State, names: FormerNames) {
-        if names != state.former_names
-            && let Err(error) = names.save(self.outbox.directory())
+    /// Returns the earlier destinations.
+    fn change_destinations(&self, state: &mut State, new: Destinations) -> Destinations {
+        if new != state.destinations
+            && let Err(error) = new.save(self.outbox.directory())
         {
-            tracing::warn!(%error, "cannot save the former names of clients; do not edit the clients until the disk buffer is empty");
+            tracing::warn!(%error, "cannot save the identities of clients; do not edit the clients until the disk buffer is empty");
         }
-        state.former_names = names;
+        std::mem::replace(&mut state.destinations, new)
     }
 
     async fn change_graph(&self, state: &mut State, graph: Arc<Graph>) {

@@ -450,6 +450,7 @@ impl CountMessage {
             limit_hint: None,
             row_limit: None,
             shard: None,
+            running_at_ns: None,
             budget,
             stats,
             completeness: Completeness::REQUIRED,

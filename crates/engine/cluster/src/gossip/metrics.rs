@@ -22,6 +22,9 @@ static CLUSTER_MEMBERS: Metric = Metric::gauge(
     &[],
 );
 
+static INGESTER_HEALTHY: Metric =
+    Metric::gauge("loki_ingester_healthy", "Whether this ingester is active in the ring, and fit.", &[]);
+
 static HEALTHY: Metric = Metric::gauge(
     "trefoil_cluster_healthy",
     "Whether no loss is unconfirmed and all acknowledged data survives the loss of one more node, as this node sees it.",
@@ -66,6 +69,8 @@ pub struct MemberMetrics {
     healthy: Gauge,
     losses: [Gauge; 3],
     unfit: [Gauge; 2],
+    /// For the gauge that only ingesters have.
+    registry: Registry,
 }
 
 impl MemberMetrics {
@@ -78,6 +83,7 @@ impl MemberMetrics {
             healthy: registry.gauge(&HEALTHY, &[]),
             losses: LOSS_KINDS.map(|kind| registry.gauge(&LOSSES, &[kind])),
             unfit: CAUSES.map(|cause| registry.gauge(&UNFIT, &[cause])),
+            registry: registry.clone(),
         }
     }
 
@@ -106,8 +112,13 @@ impl MemberMetrics {
     /// Shows `view`.
     pub fn update(&self, view: &View) {
         self.all.set(view.members().len() as f64);
+        let own = view.member(view.own_name()).map(|own| &own.member);
+        if let Some(own) = own.filter(|own| own.configured_roles().contains(&Role::Ingester)) {
+            let is_healthy = own.state == State::Active && own.unfitness.is_none();
+            self.registry.gauge(&INGESTER_HEALTHY, &[]).set(f64::from(u8::from(is_healthy)));
+        }
         for (cause, gauge) in CAUSES.iter().zip(&self.unfit) {
-            let is_unfit = view.member(view.own_name()).is_some_and(|own| own.member.is_unfit_by(cause));
+            let is_unfit = own.is_some_and(|own| own.is_unfit_by(cause));
             gauge.set(f64::from(u8::from(is_unfit)));
         }
         for ((role, _), gauges) in ROLES.iter().zip(&self.by_role) {

@@ -66,6 +66,7 @@ impl ReadPlan {
             // Other nodes receive no hints, so they would count rows that fail a hint towards the limit.
             row_limit: wanted.row_limit.filter(|_| keeps_all_rows && !pushed.iter().any(Predicate::is_hint)),
             shard: wanted.shard,
+            running_at_ns: wanted.running_at_ns,
             predicates: pushed,
             budget: wanted.budget.clone(),
             stats: Arc::default(),

@@ -19,7 +19,7 @@ use model::{
     Tenant, TimeGrid, TimeRange,
 };
 use parking_lot::Mutex;
-use query_shared::join::{Join, JoinScope, Keys, KeysBuilder, Language, trace_id};
+use query_shared::join::{Join, JoinScope, Keys, KeysBuilder, trace_id};
 use std::borrow::Cow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -29,6 +29,9 @@ const FIRST_LINES: usize = 16;
 
 /// Most traces that a join looks up in all stored times. Each costs a lookup in every key index.
 const TESTED_TRACES_MAX: usize = 64;
+
+/// Lines of a run, for each value that is needed, after which the values are counted.
+const FIRST_LINES_PER_VALUE: usize = 4;
 
 /// Whether `log` compares its lines with the values of other queries.
 fn has_joins(log: &LogExpr) -> bool {
@@ -96,20 +99,15 @@ impl QueryContext<'_> {
         let mut joined = log.clone();
         for at in 0..log.stages.len() {
             let (earlier, [Stage::Join(stage), ..]) = joined.stages.split_at_mut(at) else { continue };
-            let (query, is_any_label) = (&stage.join.query, stage.join.label == trace_id::ANY_LABEL);
-            let reads_traces =
-                query.language == Language::TraceQl && query.is_by_trace && stage.join.field.is_none();
             let mut tested = None;
-            if reads_traces {
-                stage.searches_text = is_any_label && Box::pin(self.has_ids_in_texts(log, at, range)).await?;
+            if stage.join.query.is_by_trace {
+                stage.searches_text = stage.join.label == trace_id::ANY_LABEL
+                    && Box::pin(self.has_ids_in_texts(log, at, range)).await?;
                 tested = Box::pin(self.few_traces((&log.matchers, earlier), stage, range)).await?;
             }
             let (budget, scan) = (self.budget.clone(), self.scan.clone());
             let scope = JoinScope { tenants: self.tenants, limits: self.limits, budget, scan };
             self.joins.evaluate(&mut stage.join, range, tested.as_ref(), scope).await?;
-            if !reads_traces && is_any_label && !stage.join.passes_nothing() {
-                stage.searches_text = Box::pin(self.has_ids_in_texts(log, at, range)).await?;
-            }
         }
         Ok(Cow::Owned(joined))
     }
@@ -275,13 +273,21 @@ impl RunSink for LineKeys {
         let (mut scratch, mut values, mut ends) = (Scratch::default(), String::new(), Vec::new());
         // Without stages, the labels of a line depend only on its stream and metadata.
         let (mut ids, has_stages) = (Vec::new(), !self.stages.pushdown.remaining_stages.is_empty());
-        for FetchedRun { labels, run } in runs.iter().take_while(|_| !self.is_done(0)) {
+        // The first lines of a long run mostly have more values than are needed.
+        let first_len = self.count_max.map_or(usize::MAX, |max| FIRST_LINES_PER_VALUE * max);
+        let parts = runs.iter().flat_map(|fetched| {
+            let len = fetched.run.rows.len();
+            [(fetched, 0..first_len.min(len)), (fetched, first_len..len)]
+        });
+        for (FetchedRun { labels, run }, part) in
+            parts.filter(|(_, part)| !part.is_empty() && !self.is_done(0))
+        {
             check_cancelled()?;
             let (pipeline, rows) = (self.stages.pipeline.for_stream(labels), run.rows.as_ref());
             let mut is_seen = vec![false; rows.shared_contents()];
             // Metadata of the last line that had none of the labels.
             let mut without_value = None;
-            for at in 0..rows.len() {
+            for at in part {
                 if is_seen.get_mut(rows.content(at)).is_some_and(|is_seen| std::mem::replace(is_seen, true)) {
                     continue;
                 }

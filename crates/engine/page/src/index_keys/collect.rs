@@ -3,11 +3,12 @@
 use super::key_buckets::KeyBuckets;
 use super::number::{self, DIGITS_MIN};
 use super::runs::{ByteBitmaps, Lines};
-use super::{Class, Kind, LONG, SHORT, number_key};
+use super::{Class, Kind, LONG, PERIOD_BITS, SHORT, number_key, period_key};
 use crate::RunSlice;
 use crate::filter::gram::{self, ID_BYTES_MIN};
 use crate::filter::{self, word::WordGrams};
 use model::Signal;
+use model::span::{LONG_SPAN_NS, duration_ns_of, trace_id_of};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Most keys of a block. One with more, such as of encoded files, is searched without an index.
@@ -83,7 +84,7 @@ impl BlockKeys {
             part_keys: LimitedKeys::new(Class::ShortIds, BYTES_PER_PART_KEY, size_bytes_max),
             numbers: LimitedKeys::new(Class::Numbers, BYTES_PER_NUMBER_KEY, size_bytes_max),
             fractions: LimitedKeys::new(Class::Fractions, BYTES_PER_FRACTION_KEY, size_bytes_max),
-            missing: Class::Unused.bit(),
+            missing: if signal == Signal::Span { 0 } else { Class::Periods.bit() },
             rows: 0,
             bitmaps: ByteBitmaps::default(),
             id: Vec::new(),
@@ -114,15 +115,12 @@ impl BlockKeys {
             return;
         }
         self.add_metadata(slices);
+        if self.signal == Signal::Span {
+            return slices.iter().for_each(|slice| self.add_spans(slice));
+        }
         let bodies = slices
             .iter()
             .filter_map(|slice| Lines::new(&slice.rows.bodies, &slice.rows.ends, slice.range.clone()));
-        if self.signal == Signal::Span {
-            for id in bodies.flat_map(Lines::iter).filter_map(model::span::trace_id_of) {
-                self.keys.insert(Kind::Body.key(xxh3_64(&id)));
-            }
-            return;
-        }
         let mut recent_ids = RecentTexts::new();
         bodies.clone().for_each(|lines| self.add_lines(lines, &mut recent_ids));
         let words = words.unwrap_or_else(|| {
@@ -133,6 +131,20 @@ impl BlockKeys {
         match words.keys() {
             Some(grams) => grams.iter().for_each(|gram| _ = self.keys.insert(Kind::Word.key(*gram))),
             None => self.missing |= Class::Words.bit(),
+        }
+    }
+
+    fn add_spans(&mut self, RunSlice { rows, range, .. }: &RunSlice<'_>) {
+        let bodies = Lines::new(&rows.bodies, &rows.ends, range.clone()).into_iter().flat_map(Lines::iter);
+        for (body, start_ns) in bodies.zip(rows.ts_ns.iter().skip(range.start)) {
+            let Some(id) = trace_id_of(body) else { continue };
+            self.keys.insert(Kind::Body.key(xxh3_64(&id)));
+            if let Some(duration_ns) = duration_ns_of(body).filter(|ns| *ns > LONG_SPAN_NS)
+                && let Some(bits) = PERIOD_BITS.into_iter().find(|bits| duration_ns >> bits == 0)
+            {
+                self.keys.insert(period_key(*start_ns, bits));
+                self.keys.insert(period_key(start_ns.saturating_add(duration_ns), bits));
+            }
         }
     }
 

@@ -17,10 +17,14 @@ fn collect(signal: Signal, slices: &[RunSlice<'_>], size_bytes: u64) -> (Vec<u64
     keys.finish(size_bytes)
 }
 
+fn absent_classes(signal: Signal) -> u8 {
+    u8::from(signal != Signal::Span) << 7
+}
+
 fn keys_of(signal: Signal, body: &[u8], metadata: &Labels) -> Vec<u64> {
     let rows = RowColumns::from_rows([RowRef { ts_ns: 0, body, metadata: metadata.as_ref() }]);
     let (keys, missing) = collect(signal, &[RunSlice::new(&rows, 0..1)], 1 << 20);
-    assert_eq!(missing, Class::Unused.bit());
+    assert_eq!(missing, absent_classes(signal));
     keys
 }
 
@@ -28,13 +32,18 @@ fn keys_of(signal: Signal, body: &[u8], metadata: &Labels) -> Vec<u64> {
 fn naive_keys<'r>(signal: Signal, rows: impl Iterator<Item = RowRef<'r>>) -> BTreeSet<u64> {
     let label = [Kind::LabelName.key(xxh3_64(b"app")), Kind::Label.key(xxh3_64(b"app\xffshop"))];
     let mut keys = BTreeSet::from(label);
-    for RowRef { body, metadata, .. } in rows {
+    for RowRef { ts_ns, body, metadata } in rows {
         for (name, value) in metadata.pairs() {
             keys.insert(Kind::MetadataName.key(xxh3_64(name)));
             keys.insert(Kind::Metadata.key(xxh3_64(&[name, b"\xff", value].concat())));
         }
         if signal == Signal::Span {
             keys.extend(model::span::trace_id_of(body).map(|id| Kind::Body.key(xxh3_64(&id))));
+            if let Some(duration_ns @ 300_000_000_001..) = model::span::duration_ns_of(body) {
+                let bits = [42, 46, 50].into_iter().find(|bits| duration_ns < 1 << bits).unwrap_or(63u64);
+                let key = |ns: i64| Kind::Period.key(ns.cast_unsigned() / (1 << bits) * 256 + bits);
+                keys.extend([ts_ns, ts_ns.saturating_add(duration_ns)].map(key));
+            }
             continue;
         }
         keys.extend(word::needle_keys(body).into_iter().map(|gram| Kind::Word.key(gram)));
@@ -75,7 +84,18 @@ proptest! {
         let (skipped, end) = (skipped.min(rows.len()), rows.len());
         let slices = [skipped..cut.clamp(skipped, end), cut.clamp(skipped, end)..end].map(|range| RunSlice::new(&columns, range));
         let expected: Vec<_> = naive_keys(signal, columns.rows().skip(skipped)).into_iter().map(stored).collect();
-        prop_assert_eq!(collect(signal, &slices, 1 << 20), (expected, Class::Unused.bit()));
+        prop_assert_eq!(collect(signal, &slices, 1 << 20), (expected, absent_classes(signal)));
+    }
+
+    #[test]
+    fn a_long_span_has_a_key_of_each_time_at_which_it_runs(start_ns: i64, random in 0..i64::MAX, shift in 0..28u32, part in 1..9i64) {
+        let (duration_ns, mut body) = (random >> shift, Vec::new());
+        model::span::Span { duration_ns, ..Default::default() }.encode_body(&mut body);
+        let rows = RowColumns::from_rows([i64::MIN, start_ns].map(|ts_ns| RowRef { ts_ns, body: &body, metadata: model::LabelsRef::EMPTY }));
+        let (keys, _) = collect(Signal::Span, &[RunSlice::new(&rows, 1..2)], 1 << 20);
+        prop_assert!(naive_keys(Signal::Span, rows.rows().skip(1)).into_iter().map(stored).eq(keys.iter().copied()));
+        let is_found = may_match(&keys, &[running_keys(start_ns.saturating_add(duration_ns / part))]);
+        prop_assert_eq!(is_found, duration_ns > model::span::LONG_SPAN_NS);
     }
 
     #[test]
@@ -146,7 +166,7 @@ fn too_many_fractions_leave_other_numbers_in_the_index() {
     let row =
         RowRef { ts_ns: 0, body: b"1.123456 2.234567 order 7654321", metadata: model::LabelsRef::EMPTY };
     let (keys, missing) = collect(Signal::Line, &[RunSlice::new(&RowColumns::from_rows([row]), 0..1)], 64);
-    assert_eq!(missing, Class::Unused.bit() | Class::Fractions.bit());
+    assert_eq!(missing, Class::Periods.bit() | Class::Fractions.bit());
     assert!(keys.contains(&stored(number_key(b"7654321").hash)));
     assert_eq!(number_keys(&[b".123456 ".to_vec()])[0].classes & missing, Class::Fractions.bit());
 }
@@ -164,7 +184,7 @@ fn only_distinct_keys_count_for_the_limit_of_a_class() {
         let mut keys = BlockKeys::new(Signal::Line, 16 * 9000);
         keys.add_page(&[RunSlice::new(&rows, 0..lines.len())], None);
         let (keys, missing) = keys.finish(16 * 9000);
-        (keys.len(), missing & !Class::Unused.bit())
+        (keys.len(), missing & !Class::Periods.bit())
     };
     assert_eq!(missing_with(9000), (9000, 0));
     assert_eq!(missing_with(9001), (0, Class::Numbers.bit()));
@@ -194,6 +214,7 @@ fn keys_never_change() {
     assert!(keys.iter().copied().map(stored).eq(collected));
     let bytes: Vec<u8> = keys.iter().flat_map(|key| key.to_le_bytes()).collect();
     assert_eq!((keys.len(), xxh3_64(&bytes)), (18, 3_069_870_154_306_769_285));
+    assert_eq!(period_key(5 << 42, 42), 3 << 62 | xxh3_64_with_seed(&[42, 5, 0, 0, 0, 0, 0, 0], 10) >> 2);
     assert_eq!(
         (number_key(b"Ord123456").hash, Kind::Escape.key(0)),
         (5_726_953_885_735_303_490, 3_834_715_411_384_664_024)

@@ -53,6 +53,8 @@ struct Request {
     has_spans: bool,
     /// Time from the lines to the spans.
     delay_ns: i64,
+    /// Further delay of the span of `pay`, and the delay of its line.
+    pay_delays_ns: (i64, i64),
     id_place: IdPlace,
 }
 
@@ -98,6 +100,7 @@ fn requests() -> impl Strategy<Value = Vec<Request>> {
                 is_declined,
                 has_spans,
                 delay_ns: 0,
+                pay_delays_ns: (0, 0),
                 id_place,
             }
         });
@@ -119,7 +122,8 @@ fn add_line(batch: &mut BatchBuilder, request: &Request, service: &str) {
     }
     let name = if request.id_place == IdPlace::OtherMetadata { "traceID" } else { "trace_id" };
     let metadata = Labels::from_pairs(id.iter().map(|id| (name, id.as_str())));
-    batch.add_row(RowRef { ts_ns: request.ts_ns(), body: text.as_bytes(), metadata: metadata.as_ref() });
+    let ts_ns = request.ts_ns() + i64::from(service == "pay") * request.pay_delays_ns.1;
+    batch.add_row(RowRef { ts_ns, body: text.as_bytes(), metadata: metadata.as_ref() });
     let own = (request.id_place == IdPlace::Stream).then(|| format!("{:032x}", request.id()));
     let labels = own.iter().map(|id| ("trace_id", id.as_str())).chain([("service_name", service)]);
     batch.end_stream(Labels::from_pairs(labels).as_ref());
@@ -131,7 +135,9 @@ fn add_span(batch: &mut BatchBuilder, request: &Request, service: &str) {
         trace_id: request.id().to_be_bytes(),
         span_id: [1 + u8::from(is_pay); 8],
         parent_id: [u8::from(is_pay); 8],
-        start_ns: request.ts_ns() + request.delay_ns + i64::from(is_pay) * SECOND_NS / 2,
+        start_ns: request.ts_ns()
+            + request.delay_ns
+            + i64::from(is_pay) * (SECOND_NS / 2 + request.pay_delays_ns.0),
         duration_ns: if is_pay { request.pay_ms } else { request.web_ms } * 1_000_000,
         status: if is_pay && request.has_failed { 2 } else { 0 },
         attributes: Vec::from_iter(
@@ -186,7 +192,7 @@ async fn stores(requests: &[Request], seed: u64) -> Stores {
     }
     stores.metrics.append(batch.build()).await.unwrap();
     let stores = stores.map(|store| -> Arc<dyn Select> { Arc::new(store.shuffled(seed)) });
-    Stores::new(stores, Pool::new(1).unwrap(), Clock::manual(END_NS))
+    Stores::new(stores, Pool::new(1).unwrap(), Clock::manual(END_NS + 10_000 * MINUTE_NS))
 }
 
 fn block_on<T>(future: impl Future<Output = T>) -> T {
@@ -372,6 +378,35 @@ proptest! {
     }
 
     #[test]
+    fn joins_follow_long_traces_or_say_so(
+        mut all in requests(),
+        minutes in prop::collection::vec(prop::sample::select(vec![-50, -16, 0, 16, 50i64]), 25),
+        (is_crowded, is_far) in any::<(bool, bool)>(),
+        seed: u64,
+    ) {
+        // The span of `web` lasts from its line to the span and the line of `pay`.
+        for (request, minutes) in all.iter_mut().zip(minutes).filter(|(request, _)| request.has_spans) {
+            let ns = minutes * MINUTE_NS * if is_far { 60 } else { 1 };
+            (request.delay_ns, request.pay_delays_ns) = (ns.min(0), (ns.max(0), ns));
+            request.web_ms += ns.abs() / 1_000_000;
+        }
+        all.extend(slow_requests(if is_crowded { 95 } else { 0 }).into_iter().skip(25));
+        block_on(async {
+            let partial = model::PartialResponse::default();
+            let stores = stores(&all, seed).await.reporting_to(partial.completeness());
+            compare_lines(&stores, &all, &[0, 5, 6].map(|at| LINE_JOINS[at])).await;
+            if !is_far {
+                compare_lines(&stores, &all, &[LINE_JOINS[8]]).await;
+            }
+            assert_eq!(partial.reasons(), [""; 0]);
+            let (query, twin) = SPAN_JOINS[0];
+            let expected: BTreeSet<_> = all.iter().filter(|one| twin(one, &all)).map(Request::id).collect();
+            let (found, is_reported) = (trace_ids(&stores, query).await, !partial.reasons().is_empty());
+            assert!(if is_reported { is_far && found.is_subset(&expected) } else { found == expected });
+        });
+    }
+
+    #[test]
     fn few_lines_find_their_traces_at_any_distance(
         mut all in requests(),
         minutes in prop::collection::vec(prop::sample::select(vec![-100_000, -180, -16, 0, 16, 3000]), 25),
@@ -394,6 +429,7 @@ fn slow_requests(count: u32) -> Vec<Request> {
         is_declined: true,
         has_spans: true,
         delay_ns: 0,
+        pay_delays_ns: (0, 0),
         id_place: IdPlace::Metadata,
     };
     (0..count).map(request).collect()

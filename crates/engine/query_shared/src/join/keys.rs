@@ -60,7 +60,7 @@ pub struct Keys {
     key_set: OnceLock<KeySet>,
     /// All values that are not compared as trace ids.
     texts: Texts,
-    _lease: Lease,
+    lease: Lease,
 }
 
 /// A set is equal only to itself, so that comparing syntax trees stays cheap.
@@ -80,6 +80,17 @@ impl Keys {
     /// The trace ids among the values, for a predicate on spans. The first call copies them.
     pub fn ids(&self) -> &KeySet {
         self.key_set.get_or_init(|| self.ids.list.iter().copied().collect())
+    }
+
+    /// Adds trace ids.
+    ///
+    /// # Errors
+    /// See [`KeysBuilder::insert`].
+    pub fn with_ids(self, mut more: impl Iterator<Item = TraceId>) -> Result<Self> {
+        let Self { is_by_trace, ids, texts, lease, .. } = self;
+        let mut keys = KeysBuilder { is_by_trace, ids, texts, held_bytes: lease.bytes(), lease };
+        more.try_for_each(|id| keys.insert_id(id))?;
+        Ok(keys.build())
     }
 
     /// Whether the trace id is one of the values.
@@ -165,6 +176,11 @@ impl KeysBuilder {
         })
     }
 
+    /// Whether the trace id was added.
+    pub fn contains_id(&self, id: TraceId) -> bool {
+        self.ids.contains(&id)
+    }
+
     /// Number of values so far.
     pub fn count(&self) -> usize {
         self.ids.list.len() + self.texts.len()
@@ -173,7 +189,7 @@ impl KeysBuilder {
     /// Ends the collection.
     pub fn build(self) -> Keys {
         let Self { is_by_trace, ids, texts, lease, .. } = self;
-        Keys { is_by_trace, ids, key_set: OnceLock::new(), texts, _lease: lease }
+        Keys { is_by_trace, ids, key_set: OnceLock::new(), texts, lease }
     }
 }
 

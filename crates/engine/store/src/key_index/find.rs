@@ -8,9 +8,9 @@ use base::{ErrorKind, Result};
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use hashbrown::HashMap;
 use index::keys::{Directory, IndexedBlock};
-use model::{Completeness, FieldValue, Matcher, ScanStats, Tenant, TimeRange};
+use model::{Completeness, FieldValue, Matcher, ScanStats, Selection, Tenant, TimeRange};
 use page::ScanRequest;
-use page::index_keys::{Key, KeyCondition, field_keys, required_keys};
+use page::index_keys::{Key, KeyCondition, field_keys, required_keys, running_keys};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -44,9 +44,16 @@ pub struct RowConditions<'q> {
     pub matchers: &'q [Matcher],
     pub request: Option<&'q ScanRequest>,
     pub fields: &'q [FieldValue],
+    pub running_at_ns: Option<i64>,
 }
 
 impl<'q> RowConditions<'q> {
+    /// The rows of `selection`, whose predicates are in `request`.
+    pub fn of(selection: &'q Selection, request: &'q ScanRequest) -> Self {
+        let Selection { matchers, fields, running_at_ns, .. } = selection;
+        Self { matchers, request: Some(request), fields, running_at_ns: *running_at_ns }
+    }
+
     /// All rows of the streams that match.
     pub fn streams(matchers: &'q [Matcher]) -> Self {
         Self { matchers, ..Self::default() }
@@ -67,6 +74,7 @@ pub async fn find_blocks(
     let lookup_with = |keys_max: usize| {
         let mut conditions = required_keys(engine.signal, wanted.matchers, wanted.request);
         conditions.extend(wanted.fields.iter().filter_map(field_keys));
+        conditions.extend(wanted.running_at_ns.map(running_keys));
         conditions.retain(|alternatives| alternatives.iter().flatten().count() <= keys_max);
         Lookup { engine, tenant, range, conditions, stats }
     };

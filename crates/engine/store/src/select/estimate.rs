@@ -29,8 +29,7 @@ pub async fn estimate(engine: &Arc<Engine>, selection: Selection) -> Result<Esti
             estimate.heads.add(RowsEstimate { rows: run.rows, bytes: run.bytes });
         }
     }
-    let wanted =
-        RowConditions { matchers: &plan.matchers, request: Some(&plan.request), fields: &selection.fields };
+    let wanted = RowConditions::of(&selection, &plan.request);
     let metas =
         find_blocks(engine, (&selection.tenant, range), wanted, &plan.stats, &plan.completeness).await?;
     let state = engine.known_state_of(&selection.tenant, range).unwrap_or_else(|| engine.known_state());

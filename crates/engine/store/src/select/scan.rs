@@ -179,8 +179,8 @@ impl Scan {
     /// Finds the heads and blocks that may have matching rows. The heads come first: rows that are flushed in
     /// between are then seen twice and merged, instead of being missed.
     async fn find_sources(&mut self, heads: &[Arc<Head>], deletions: &Deletions) -> Result<()> {
-        let Selection { tenant, range, matchers, fields, stats, completeness, .. } = &self.selection;
-        let wanted = RowConditions { matchers, request: Some(&self.plan.request), fields };
+        let Selection { tenant, range, stats, completeness, .. } = &self.selection;
+        let wanted = RowConditions::of(&self.selection, &self.plan.request);
         let metas = find_blocks(&self.engine, (tenant, *range), wanted, stats, completeness).await?;
         let first_head = metas.len() as u32;
         if !deletions.is_empty() {

@@ -122,6 +122,11 @@ impl<'a> Candidates<'a> {
             newest.found
         };
         let newest = self.fetcher.pool.run_unless_short(is_short, filter).await?;
+        self.add(newest)
+    }
+
+    /// Adds traces, each with the start of a span, unless they were returned already.
+    pub fn add(&mut self, newest: Vec<(i64, TraceId)>) -> Result<()> {
         let known = self.count();
         self.queue.push(newest);
         let new_bytes = (self.count() - known) * CANDIDATE_BYTES;

@@ -35,6 +35,8 @@ pub(super) struct SpanFetcher<'a> {
     pub tenants: &'a [Tenant],
     /// See [`super::TraceEngine::with_lookups_max`].
     pub lookups_max: usize,
+    /// See [`Selection::running_at_ns`].
+    pub running_at_ns: Option<i64>,
     pub budget: ByteBudget,
     pub scan_stats: Arc<ScanStats>,
     pub completeness: Completeness,
@@ -129,12 +131,19 @@ impl SpanFetcher<'_> {
         let reduction = columns.reduction();
         for tenant in self.tenants {
             for prefilter in prefilters {
+                // Without an id to look up, the store would open all blocks.
+                let has_no_id = |one: &Predicate| matches!(one, Predicate::Keys(ids) if ids.is_empty());
+                if prefilter.predicates.iter().any(has_no_id) {
+                    result.bounds_ns.push(Some(i64::MIN));
+                    continue;
+                }
                 let selection = Selection {
                     matchers: prefilter.matchers.clone(),
                     predicates: prefilter.predicates.clone(),
                     reduction: Some(reduction.clone()),
                     direction: Direction::Backward,
                     limit_hint,
+                    running_at_ns: self.running_at_ns,
                     stats: self.scan_stats.clone(),
                     completeness: self.completeness.clone(),
                     ..Selection::new(tenant.clone(), Signal::Span, range, self.budget.clone())
@@ -176,7 +185,7 @@ impl SpanFetcher<'_> {
     }
 
     /// Returns the next run of `runs` with the index of its prefilter. The caller leases its memory.
-    async fn next_spans(&self, runs: &mut PrefilteredRuns) -> Result<Option<(usize, SpanRun)>> {
+    pub async fn next_spans(&self, runs: &mut PrefilteredRuns) -> Result<Option<(usize, SpanRun)>> {
         runs.fill().await;
         let (index, taken) = &mut runs.taken;
         let Some(Run { stream, rows, bound_ns, .. }) = taken.next().transpose()? else { return Ok(None) };

@@ -3,6 +3,7 @@
 use super::TraceEngine;
 use super::candidates::Pass;
 use super::fetch::{SpanFetcher, SpanRun};
+use super::long_traces::{Side, long_candidates};
 use super::metrics::{SpanSink, is_local_pipeline, local_condition, read_last_versions};
 use super::needed_columns::NeededColumns;
 use super::pipeline::Trace;
@@ -64,12 +65,13 @@ impl TraceEngine {
         Ok(())
     }
 
-    /// Adds the ids of the traces to `keys` in which `pipeline` selects a span, and which have spans in `range`. With `tested`, it
-    /// adds such traces among these instead, wherever they lie, unless they are too large or some stored spans cannot be read.
+    /// Adds the ids of the traces to `keys` in which `pipeline` selects a span, and which have spans in `range` or reach into
+    /// its `sides`. With `tested`, it adds such traces among these instead, wherever they lie, unless they are too large or some stored
+    /// spans cannot be read.
     pub fn trace_keys<'a>(
         &'a self,
         mut pipeline: Pipeline,
-        range: TimeRange,
+        (range, sides): (TimeRange, [Side; 2]),
         tested: Option<&'a KeySet>,
         scope: &'a JoinScope<'a>,
         mut keys: KeysBuilder,
@@ -82,7 +84,14 @@ impl TraceEngine {
                 let ((tolerant, missing), mut prefilters) =
                     (fetcher.tolerant(), operand_prefilters(&pipeline));
                 prefilters.iter_mut().for_each(|one| one.predicates.push(Predicate::Keys(ids.clone())));
-                match add_matching_traces(&tolerant, &pipeline, (TimeRange::ALL, prefilters), &mut keys).await
+                match add_matching_traces(
+                    &tolerant,
+                    &pipeline,
+                    (TimeRange::ALL, prefilters),
+                    Vec::new(),
+                    &mut keys,
+                )
+                .await
                 {
                     Ok(()) if missing.reasons().is_empty() => return Ok(keys.build()),
                     Err(error) if error.kind() != ErrorKind::Limit => return Err(error),
@@ -90,7 +99,7 @@ impl TraceEngine {
                     _ => keys = KeysBuilder::new(true, &scope.budget)?,
                 }
             }
-            if is_local_pipeline(&pipeline) {
+            let prefilters = if is_local_pipeline(&pipeline) {
                 let columns = NeededColumns::of(&pipeline.fields());
                 let (condition, sink) = (local_condition(&pipeline), Arc::new(TraceIds));
                 let add = |ids: Vec<TraceId>| ids.into_iter().try_for_each(|id| keys.insert_id(id));
@@ -99,10 +108,13 @@ impl TraceEngine {
                 {
                     return Err(Error::limit(reason));
                 }
+                Vec::new()
             } else {
-                add_matching_traces(&fetcher, &pipeline, (range, operand_prefilters(&pipeline)), &mut keys)
-                    .await?;
-            }
+                operand_prefilters(&pipeline)
+            };
+            let mut long = long_candidates(&fetcher, &pipeline, sides).await?;
+            long.retain(|id| !keys.contains_id(*id));
+            add_matching_traces(&fetcher, &pipeline, (range, prefilters), long, &mut keys).await?;
             Ok(keys.build())
         })
     }
@@ -134,15 +146,17 @@ impl TraceEngine {
     }
 }
 
-/// Adds the traces of `pass` to `keys` in which `pipeline` selects a span.
+/// Adds the traces of `pass` and `more` to `keys` in which `pipeline` selects a span.
 async fn add_matching_traces(
     fetcher: &SpanFetcher<'_>,
     pipeline: &Arc<Pipeline>,
     pass: Pass,
+    more: Vec<TraceId>,
     keys: &mut KeysBuilder,
 ) -> Result<()> {
     let columns = NeededColumns::of(&pipeline.fields());
     let mut reader = TraceReader::open(fetcher, pipeline, vec![pass], columns, None).await?;
+    reader.add(more)?;
     while let Some(batch) = reader.next_whole_batch().await? {
         let pipeline = pipeline.clone();
         let ids = batch.evaluate(fetcher.pool, move |id, spans| {

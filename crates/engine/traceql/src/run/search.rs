@@ -2,6 +2,7 @@
 
 use super::candidates::{Pass, growing_slices};
 use super::fetch::SpanFetcher;
+use super::long_traces::{Side, long_candidates};
 use super::needed_columns::NeededColumns;
 use super::pipeline::{FieldUses, OriginSpan, Spanset, Trace, Value};
 use super::trace_reader::TraceReader;
@@ -26,7 +27,8 @@ pub struct SearchRequest {
     pub tenants: Vec<Tenant>,
     /// Query. A trace matches if the pipeline returns a spanset.
     pub pipeline: Pipeline,
-    /// Time range that a trace must overlap. A span that passes one of the filters must start in it, or within an hour of it.
+    /// Time range that a trace must overlap. A span that passes one of the filters must start within an hour of it, unless one
+    /// span of the trace covers that hour.
     pub range: TimeRange,
     /// Allowed durations of the trace in nanoseconds.
     pub duration_ns: RangeInclusive<i64>,
@@ -89,14 +91,19 @@ impl TraceEngine {
                 request.pipeline.fields().into_iter().filter(is_listed_field).collect();
             let request = Arc::new(request);
             let (mut part, mut matched, mut evaluated) = (SearchOutcome::empty(&fetcher)?, 0, 0);
-            let mut since_match = 0;
+            let (mut since_match, mut sides) =
+                (0, Some(Side::both(request.range, surroundings(request.range))));
             while matched < request.limit {
                 if let Some(early) = early.filter(|_| !part.traces.is_empty()) {
                     let found = std::mem::replace(&mut part, SearchOutcome::empty(&fetcher)?);
                     early(found.finish(&fetcher, evaluated, reader.candidate_count())).await?;
                 }
                 let count = probable_need(request.limit, matched, evaluated).max(since_match);
-                let Some(batch) = reader.next_batch(count).await? else { break };
+                let Some(batch) = reader.next_batch(count).await? else {
+                    let Some(sides) = sides.take() else { break };
+                    reader.add(long_candidates(&fetcher, &request.pipeline, sides).await?)?;
+                    continue;
+                };
                 if let Some(reason) = &batch.partial {
                     let reason = format!("a trace was searched only in part: {reason}");
                     request.completeness.report_missing(reason.clone()).map_err(|_| Error::limit(reason))?;

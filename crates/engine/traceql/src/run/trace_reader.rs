@@ -67,11 +67,14 @@ impl<'a> TraceReader<'a> {
         columns: NeededColumns,
         limit_hint: Option<usize>,
     ) -> Self {
-        let both =
-            |a: TimeRange, b: TimeRange| TimeRange::new(a.start_ns.min(b.start_ns), a.end_ns.max(b.end_ns));
-        let range = passes.iter().map(|(range, _)| *range).reduce(both).unwrap_or(TimeRange::ALL);
+        let range = passes.iter().map(|(range, _)| *range).reduce(TimeRange::hull).unwrap_or(TimeRange::ALL);
         let (candidates, columns) = (Candidates::new(fetcher, passes, limit_hint), columns.with_relations());
         Self { fetcher, candidates, columns, range, batch_len_max: BATCH_LEN_MAX, postponed: VecDeque::new() }
+    }
+
+    /// Adds candidates that the passes may not find.
+    pub fn add(&mut self, ids: Vec<TraceId>) -> Result<()> {
+        self.candidates.add(ids.into_iter().map(|id| (i64::MIN, id)).collect())
     }
 
     /// Number of candidates found so far.

@@ -36,31 +36,20 @@ struct ShardJson<'a> {
     tokens: &'a [u32],
 }
 
-/// `GET /ring`, `GET /ingester/ring`
-pub async fn ingesters(_: Administrator, state: State<Context>, headers: HeaderMap) -> Response {
-    if is_json_wanted(&headers) {
-        return ring(&state, &headers, Role::Ingester).await;
-    }
-    let mut members = state.cluster().members();
-    members.retain(|member| member.roles.contains(&Role::Ingester));
-    let health = health_text(&state.cluster().health().await);
-    page(&format!("Ring of role {}", Role::Ingester.name()), &(health + &member_table(&members)))
-}
-
-/// `GET /distributor/ring`
-pub async fn distributors(_: Administrator, state: State<Context>, headers: HeaderMap) -> Response {
-    ring(&state, &headers, Role::Distributor).await
-}
-
-/// `GET /compactor/ring`
-pub async fn compactors(_: Administrator, state: State<Context>, headers: HeaderMap) -> Response {
-    ring(&state, &headers, Role::Compactor).await
-}
-
-/// `GET /ruler/ring`
-pub async fn rulers(_: Administrator, state: State<Context>, headers: HeaderMap) -> Response {
-    ring(&state, &headers, Role::Ruler).await
-}
+/// The pages of the rings of Loki, Mimir and Tempo, each with the role that does its component's work.
+pub const RINGS: [(&str, Role); 11] = [
+    ("/ring", Role::Ingester),
+    ("/ingester/ring", Role::Ingester),
+    ("/distributor/ring", Role::Distributor),
+    ("/metrics-generator/ring", Role::Distributor),
+    ("/indexgateway/ring", Role::Querier),
+    ("/store-gateway/ring", Role::Querier),
+    ("/scheduler/ring", Role::QueryFrontend),
+    ("/query-scheduler/ring", Role::QueryFrontend),
+    ("/compactor/ring", Role::Compactor),
+    ("/ruler/ring", Role::Ruler),
+    ("/multitenant_alertmanager/ring", Role::Ruler),
+];
 
 /// `GET /memberlist`
 pub async fn members(_: Administrator, State(context): State<Context>) -> Response {
@@ -79,19 +68,27 @@ pub async fn forget(_: Administrator, State(context): State<Context>, params: Pa
     }
 }
 
-async fn ring(context: &Context, headers: &HeaderMap, role: Role) -> Response {
+/// `GET` of one of the [`RINGS`]
+pub async fn ring(
+    _: Administrator,
+    State(context): State<Context>,
+    headers: HeaderMap,
+    role: Role,
+) -> Response {
     let mut members = context.cluster().members();
     members.retain(|member| member.roles.contains(&role));
     let mut maintenance =
         if role == Role::Compactor { context.cluster().maintenance().await } else { Vec::new() };
     maintenance.retain(|report| members.iter().any(|member| member.name == report.node));
     maintenance.sort_by(|a, b| (&a.signal, &a.node).cmp(&(&b.signal, &b.node)));
-    if !is_json_wanted(headers) {
-        let shares = (role == Role::Compactor).then(|| maintenance_table(&maintenance, &members));
-        return page(
-            &format!("Ring of role {}", role.name()),
-            &(member_table(&members) + &shares.unwrap_or_default()),
-        );
+    if !is_json_wanted(&headers) {
+        let table = member_table(&members);
+        let content = match role {
+            Role::Ingester => health_text(&context.cluster().health().await) + &table,
+            Role::Compactor => table + &maintenance_table(&maintenance, &members),
+            _ => table,
+        };
+        return page(&format!("Ring of role {}", role.name()), &content);
     }
     let shards = members.iter().map(|member| shard(member, role)).collect();
     let ring = RingJson { shards, now: rfc3339(context.clock().now_ns()), maintenance };

@@ -25,6 +25,7 @@ const GROUP: &[(&str, &str)] = &[("rule_group", "rule_group")];
 const GROUP_OF_USER: &[(&str, &str)] = &[("user", "user"), ("rule_group", "rule_group")];
 const BUILD: &[(&str, &str)] =
     &[("version", "version"), ("revision", "revision"), ("branch", "branch"), ("goversion", "goversion")];
+const ALERTMANAGER: &[(&str, &str)] = &[("alertmanager", "alertmanager")];
 const MEMBER: &[(&str, &str)] = &[("name", "name"), ("state", "state")];
 
 /// All of them.
@@ -71,8 +72,14 @@ pub const TWINS: &[Twin] = &[
     ),
     of("prometheus_notifications_queue_length", "cortex_prometheus_notifications_queue_length"),
     of("prometheus_notifications_queue_capacity", "cortex_prometheus_notifications_queue_capacity"),
-    of("prometheus_notifications_sent_total", "cortex_prometheus_notifications_sent_total"),
-    of("prometheus_notifications_errors_total", "cortex_prometheus_notifications_errors_total"),
+    with(
+        ALERTMANAGER,
+        of("prometheus_notifications_sent_total", "cortex_prometheus_notifications_sent_total"),
+    ),
+    with(
+        ALERTMANAGER,
+        of("prometheus_notifications_errors_total", "cortex_prometheus_notifications_errors_total"),
+    ),
     of("prometheus_notifications_dropped_total", "cortex_prometheus_notifications_dropped_total"),
     // Stores.
     in_store("metrics", of("prometheus_tsdb_head_samples_appended_total", "trefoil_store_rows_total")),

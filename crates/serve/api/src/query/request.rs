@@ -196,6 +196,7 @@ impl QueryRequest {
     pub fn stores(&self) -> Stores {
         let stores = PerSignal::new(|signal| self.store(signal));
         Stores::new(stores, self.resources.pool.clone(), self.context.clock().clone())
+            .reporting_to(self.missing.completeness())
     }
 
     /// Encodes a reply, as [`QueryResources::encode`] does.

@@ -10,6 +10,13 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
+/// The base URLs of the recordings, each with the ones that the original products have: Loki, Mimir, Prometheus, Tempo and Alertmanager.
+const ORIGINAL_BASES: [&[(&str, &str)]; 2] = [
+    &[("/loki/", "/"), ("/mimir/", "/prometheus/"), ("/tempo/", "/"), ("/alertmanager/", "/")],
+    // Prometheus has no API that changes rules.
+    &[("/mimir/api/", "/api/")],
+];
+
 /// The first line of a recording.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -48,9 +55,15 @@ impl Exchange {
         ["/loki/api/v1/push", "/api/v1/write", "/v1/traces"].contains(&self.path.as_str())
     }
 
-    /// Sends the request, and returns how the response differs from the recorded one.
-    async fn replay(&self, client: &reqwest::Client, server: &Server) -> Option<String> {
-        let request = client.request(self.method.parse().unwrap(), format!("{}{}", server.url(), self.path));
+    /// The path of the request at another base URL, if `bases` has one for it.
+    fn path_at(&self, bases: &[(&str, &str)]) -> Option<String> {
+        let moved = |(base, other): &(&str, &str)| Some(format!("{other}{}", self.path.strip_prefix(base)?));
+        bases.iter().find_map(moved).filter(|_| !self.is_push())
+    }
+
+    /// Sends the request to `url`, and returns how the response differs from the recorded one.
+    async fn replay(&self, client: &reqwest::Client, url: &str) -> Option<String> {
+        let request = client.request(self.method.parse().unwrap(), url);
         let request = self.headers.iter().fold(request, |request, (name, value)| request.header(name, value));
         let body = bytes(self.body.as_ref(), self.body_text.as_ref(), self.body_base64.as_ref());
         let response = request.body(body).send().await.unwrap();
@@ -75,7 +88,8 @@ impl Exchange {
     }
 }
 
-/// Replays a recording on a server with default settings whose clock shows the time of the recording: over the head, and over blocks.
+/// Replays a recording on a server with default settings whose clock shows the time of the recording: over the head, over blocks,
+/// and at the base URLs of the original products.
 async fn replay(name: &str) {
     let path =
         Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../tests/grafana/recordings/{name}.jsonl"));
@@ -92,15 +106,19 @@ async fn replay(name: &str) {
     server.start().await;
     let client = reqwest::Client::builder().tls_certs_only([]).http2_prior_knowledge().build().unwrap();
     let mut differences = Vec::new();
-    for is_flushed in [false, true] {
+    let originals = ORIGINAL_BASES
+        .into_iter()
+        .filter(|bases| exchanges.iter().any(|(one, _)| one.path_at(bases).is_some()));
+    for (round, bases) in [&[][..], &[]].into_iter().chain(originals).enumerate() {
+        let is_flushed = round > 0;
         for (exchange, number) in exchanges.iter().filter(|(exchange, _)| !(is_flushed && exchange.is_push()))
         {
             if exchange.wait_seconds > 0 {
                 clock.advance(Duration::from_secs(exchange.wait_seconds)).await;
             }
-            if let Some(difference) = exchange.replay(&client, &server).await {
-                differences
-                    .push(format!("{name}.jsonl:{number} {:.200}\n  {difference:.600}", exchange.path));
+            let path = exchange.path_at(bases).unwrap_or(exchange.path.clone());
+            if let Some(difference) = exchange.replay(&client, &(server.url() + &path)).await {
+                differences.push(format!("{name}.jsonl:{number} {path:.200}\n  {difference:.600}"));
             }
         }
         assert!(differences.is_empty(), "after a flush: {is_flushed}\n{}", differences.join("\n"));

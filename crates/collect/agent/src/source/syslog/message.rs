@@ -182,15 +182,31 @@ fn old_format<'m>(rest: &'m str, message: &mut Message<'m>) {
     let (hostname, tail) = if hostname.ends_with(':') { ("", behind) } else { (hostname, tail) };
     message.hostname = hostname;
     message.text = tail;
-    if let Some((tag, text)) = tail.split_once(": ").filter(|(tag, _)| !tag.contains(' ')) {
+    let Some((word, text)) = tail.split_once(' ') else { return };
+    if let Some(tag) = word.strip_suffix(':').or(is_cut_tag(word).then_some(word)) {
         let (name, id) = tag.split_once('[').unwrap_or((tag, ""));
         (message.app_name, message.proc_id, message.text) = (name, id.trim_end_matches(']'), text);
     }
 }
 
+/// Whether `word` is a tag that has lost its colon: RFC 3164 allows 32 characters, at which rsyslog cuts. Without the start of a
+/// process id, the word may as well begin the text.
+fn is_cut_tag(word: &str) -> bool {
+    let is_id = |id: &str| id.trim_end_matches(']').bytes().all(|byte| byte.is_ascii_digit());
+    word.len() == 32 && word.split_once('[').is_some_and(|(_, id)| is_id(id))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_tag_that_is_cut_in_its_process_id_names_the_program() {
+        for name in (20..32).map(|length| "a".repeat(length)) {
+            let line = format!("<13>Oct 11 22:14:15 host {:.32} some: text", format!("{name}[12345]:"));
+            assert_eq!((parse(&line).app_name, parse(&line).text), (name.as_str(), "some: text"));
+        }
+    }
 
     #[test]
     fn both_formats_are_read() {

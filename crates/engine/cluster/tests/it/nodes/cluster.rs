@@ -232,6 +232,7 @@ pub fn selection(direction: Direction) -> Selection {
         limit_hint: None,
         row_limit: None,
         shard: None,
+        running_at_ns: None,
         budget: ByteBudget::unbounded("query"),
         stats: Arc::new(ScanStats::default()),
         completeness: model::Completeness::REQUIRED,

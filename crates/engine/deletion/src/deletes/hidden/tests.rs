@@ -22,6 +22,7 @@ fn selection() -> Selection {
         limit_hint: None,
         row_limit: Some(1),
         shard: None,
+        running_at_ns: None,
         budget: ByteBudget::unbounded("query"),
         stats: Arc::new(ScanStats::default()),
         completeness: model::Completeness::REQUIRED,

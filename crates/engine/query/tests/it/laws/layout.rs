@@ -67,7 +67,7 @@ pub fn sort_by_arrival<T>(rows: &mut [T], ts_ns: impl Fn(&T) -> i64, random: &Ra
     });
 }
 
-async fn open(signal: Signal, folder: &TempDir, random: &Random) -> Store {
+pub async fn open(signal: Signal, folder: &TempDir, random: &Random) -> Store {
     let mut config = config::Config::for_tests();
     config.common.path_prefix = folder.path().display().to_string();
     config.compactor.compaction_interval = Period(0);
@@ -97,7 +97,7 @@ async fn fill(store: &Store, signal: Signal, rows: &[Row], random: &Random) {
     }
 }
 
-async fn append(store: &impl Append, signal: Signal, rows: &[Row]) {
+pub async fn append(store: &impl Append, signal: Signal, rows: &[Row]) {
     let mut batch = BatchBuilder::new(Tenant::single(), signal, NOW_NS);
     let mut rows = Vec::from_iter(rows);
     rows.sort_by_key(|row| &row.stream);

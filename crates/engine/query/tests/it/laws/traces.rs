@@ -1,19 +1,19 @@
 //! Data, grammar and laws of TraceQL. The model evaluates a query on each whole trace, without prefilters, slices or a store.
 
 use super::answer::{Answer, number_of};
-use super::layout::{Layouts, Row, sort_by_arrival};
+use super::layout::{Layouts, Row, append, open, sort_by_arrival};
 use super::random::Random;
 use super::{Campaign, NOW_NS, QUERIES_PER_SEED, Request, START_NS};
 use base::Result;
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, SECOND_NS};
 use model::attribute::Value;
 use model::span::{Event, Origin, Span, SpanDetails, TraceId};
-use model::{Completeness, Labels, Limits, Signal, SpanColumns, Tenant, TimeRange};
+use model::{Completeness, Labels, Limits, Operate as _, Signal, SpanColumns, Tenant, TimeRange};
 use query::join::Stores;
 use query::shared::eval::window::Steps;
 use query::traceql::parse::ast::Expr;
 use query::traceql::run::pipeline::{OriginSpan, Trace};
-use query::traceql::run::{SearchRequest, SpanMetricsRequest};
+use query::traceql::run::{SearchRequest, SpanMetricsRequest, TraceEngine};
 
 const TRACES: u128 = 12;
 /// Time around which most traces and queries lie.
@@ -200,9 +200,16 @@ async fn check_model(
         let in_range = starts_ns.iter().filter(|ns| search.range.contains(**ns)).count();
         let overlaps = trace.iter().any(|(span, _)| span.start_ns < search.range.end_ns)
             && trace.iter().any(|(span, _)| span.start_ns + span.duration_ns >= search.range.start_ns);
+        let near = search.range.widened(HOUR_NS);
+        let is_covered = |ns: &i64| {
+            let mut spans = trace.iter().map(|(span, _)| (span.start_ns, span.start_ns + span.duration_ns));
+            overlaps && near.contains(*ns)
+                || spans
+                    .any(|(first, last)| (first..=last).contains(ns) && search.range.overlaps(first, last))
+        };
         let is_right = match found.0.get(&trace_labels(id.to_be_bytes())) {
             Some(points) => overlaps && points.len() == 1 + starts_ns.len(),
-            None => in_range == 0,
+            None => !starts_ns.iter().any(is_covered),
         };
         wrong = wrong.or((!is_right).then(|| format!("trace {id} has the matches {starts_ns:?}")));
         expected += in_range;
@@ -284,4 +291,32 @@ fn traceql_keeps_its_laws() {
             check_query(campaign, random, &traces, &layouts).await;
         }
     });
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_search_finds_a_long_span_without_reading_the_history() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = open(Signal::Span, &folder, &Random::new(0)).await;
+    for day in 2..22u8 {
+        let start_ns = NOW_NS - i64::from(day) * DAY_NS;
+        let duration_ns = if day == 9 { 9 * DAY_NS } else { HOUR_NS };
+        let span = Span { trace_id: [day; 16], span_id: [1; 8], start_ns, duration_ns, ..Span::default() };
+        append(&store, Signal::Span, &[row(&(span, "web"))]).await;
+        store.flush(None).await.unwrap();
+    }
+    store.compact_now().await.unwrap();
+    let Expr::Spans(pipeline) = query::traceql::parse("{}").unwrap().expr else { panic!() };
+    let search = SearchRequest {
+        tenants: vec![Tenant::single()],
+        pipeline,
+        range: TimeRange::new(NOW_NS - HOUR_NS, NOW_NS),
+        duration_ns: 0..=i64::MAX,
+        limit: 10,
+        spans_per_spanset: 1,
+        completeness: Completeness::REQUIRED,
+    };
+    let engine = TraceEngine::new(std::sync::Arc::new(store), base::Pool::inline());
+    let found = engine.search(&search, &Limits::default()).await.unwrap();
+    assert_eq!(Vec::from_iter(found.traces.iter().map(|trace| trace.id)), [[9; 16]]);
+    assert_eq!(found.stats.blocks, 3, "its block is read for the duration, the filter and the trace");
 }

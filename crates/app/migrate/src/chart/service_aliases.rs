@@ -1,0 +1,123 @@
+//! Names and ports of the Services that clients of the original release use.
+
+use super::configuration::TRACE_RECEIVERS;
+use super::remainder::is_disabled;
+use super::{Chart, TranslatedValues};
+use crate::tree::{self, joined};
+use serde_json::{Map, Value, json};
+use std::collections::BTreeSet;
+
+/// The section of a Service in the values, the end of its name, and its default ports.
+type Service = (&'static str, &'static str, &'static [u16]);
+
+const GATEWAY: Service = ("gateway", "-gateway", &[80]);
+const OTLP_GRPC_PORT: u16 = 4317;
+
+/// Values that change the HTTP port of all servers, and with it that of their Services.
+const LISTEN_PORTS: [&str; 4] = [
+    "loki.server.http_listen_port",
+    "mimir.structuredConfig.server.http_listen_port",
+    "tempo.server.http_listen_port",
+    "server.httpListenPort",
+];
+
+/// Lists the Services of the original `file` in `serviceAliases`. They stay off, because both releases run side by side at first: Helm
+/// would reject the names, and Argo CD would take the Services away from the original.
+pub fn add(file: &Value, translated: &mut TranslatedValues) {
+    let (prefix, release) = full_name(translated.chart, file);
+    let mut aliases = Map::new();
+    for service @ (section, suffix, _) in services(file, translated) {
+        if !is_disabled(&file[*section]) {
+            aliases.insert(format!("{prefix}{suffix}"), json!(ports(service, file, &translated.values)));
+        }
+    }
+    if aliases.is_empty() {
+        return;
+    }
+    tree::set(&mut translated.values, "serviceAliases", json!({"enabled": false, "services": aliases}));
+    let assumption =
+        release.map(|name| format!(" The names in serviceAliases.services assume that it is called {name}."));
+    translated.notes.push(format!(
+        "Clients keep their addresses if you set serviceAliases.enabled after you have uninstalled the original release.{}",
+        assumption.unwrap_or_default()
+    ));
+}
+
+/// The beginning of the Services' names, and the name of the release if it had to be assumed. Values do not contain that name.
+fn full_name(chart: Chart, file: &Value) -> (String, Option<&'static str>) {
+    let (values, release, name) = match chart {
+        Chart::LokiStack => (&file["loki"], "loki", "loki"),
+        Chart::Loki | Chart::LokiDistributed => (file, "loki", chart.name()),
+        Chart::Mimir => (file, "mimir", "mimir"),
+        Chart::Tempo | Chart::TempoDistributed => (file, "tempo", "tempo"),
+        Chart::PrometheusStack | Chart::K8sMonitoring => (file, chart.name(), chart.name()),
+    };
+    // A placeholder of a deployment tool would make Trefoil's chart reject the values.
+    let is_name = |text: &&str| {
+        text.starts_with(|c: char| c.is_ascii_lowercase())
+            && text.chars().all(|c| matches!(c, 'a'..='z' | '0'..='9' | '-'))
+    };
+    if let Some(name) = tree::text(values, "fullnameOverride").filter(is_name) {
+        return (name.to_owned(), None);
+    }
+    let name = tree::text(values, "nameOverride").filter(is_name).unwrap_or(name);
+    (if release.contains(name) { release.to_owned() } else { format!("{release}-{name}") }, Some(release))
+}
+
+fn services(file: &Value, translated: &TranslatedValues) -> &'static [Service] {
+    // Older versions of Tempo's charts have the port 3100.
+    const TEMPO_DISTRIBUTOR: Service = ("distributor", "-distributor", &[OTLP_GRPC_PORT, 4318]);
+    const TEMPO_FRONTEND: Service = ("queryFrontend", "-query-frontend", &[3100, 3200]);
+    match translated.chart {
+        Chart::Loki if super::pods::is_single_binary(file) => &[GATEWAY, ("singleBinary", "", &[3100])],
+        Chart::Loki if translated.values.get("mode").is_none() => &[
+            GATEWAY,
+            ("write", "-write", &[3100]),
+            ("read", "-read", &[3100]),
+            ("backend", "-backend", &[3100]),
+        ],
+        Chart::Loki | Chart::LokiDistributed => &[
+            GATEWAY,
+            ("distributor", "-distributor", &[3100]),
+            ("queryFrontend", "-query-frontend", &[3100]),
+        ],
+        Chart::LokiStack => &[("loki", "", &[3100])],
+        Chart::Mimir => &[
+            ("gateway", "-gateway", &[80, 8080]),
+            ("nginx", "-nginx", &[80]),
+            ("distributor", "-distributor", &[8080]),
+            ("query_frontend", "-query-frontend", &[8080]),
+            ("ruler", "-ruler", &[8080]),
+            ("alertmanager", "-alertmanager", &[8080]),
+        ],
+        Chart::Tempo => &[("", "", &[3100, 3200, OTLP_GRPC_PORT, 4318])],
+        Chart::TempoDistributed if tree::is_true(file, "gateway.enabled") => {
+            &[GATEWAY, TEMPO_DISTRIBUTOR, TEMPO_FRONTEND]
+        }
+        Chart::TempoDistributed => &[TEMPO_DISTRIBUTOR, TEMPO_FRONTEND],
+        Chart::PrometheusStack => {
+            &[("prometheus", "-prometheus", &[9090]), ("alertmanager", "-alertmanager", &[9093])]
+        }
+        Chart::K8sMonitoring => &[],
+    }
+}
+
+fn ports((section, _, defaults): &Service, file: &Value, values: &Value) -> BTreeSet<u16> {
+    let port = |path: &str| u16::try_from(tree::at(file, path)?.as_u64()?).ok();
+    let mut ports: BTreeSet<_> = defaults.iter().copied().collect();
+    // In tempo-distributed, this value of the query frontend is the port of Jaeger's UI.
+    if *section != "queryFrontend" {
+        ports.extend(port(&joined(section, "service.port")));
+    }
+    if !["gateway", "nginx"].contains(section) {
+        ports.extend(LISTEN_PORTS.into_iter().filter_map(port));
+    }
+    if defaults.contains(&OTLP_GRPC_PORT) {
+        ports.extend(TRACE_RECEIVERS.iter().filter_map(|(_, key, _)| {
+            let endpoint = tree::text(values, &format!("config.distributor.receivers.{key}.endpoint"))?;
+            endpoint.rsplit(':').next()?.parse::<u16>().ok()
+        }));
+    }
+    ports.remove(&0);
+    ports
+}

@@ -1,0 +1,97 @@
+//! Tests the verdicts of the tables against the result: a key is used only if it changes the settings that the program reads.
+
+use crate::effect::{Effects, KeyEffect, ignored, not_needed};
+use crate::server::{Sources, resolve};
+use crate::tree;
+use config::Config;
+use config::storage::{AzureConfig, GcsConfig, LegacyStorageConfig, S3Config};
+use serde_json::Value;
+
+const REASON: &str =
+    "other keys override it or leave it off, so neither changing nor removing it changes a setting";
+
+/// Corrects the `effects` of the single values in `file` that count as used, but change nothing. `file` is that of `sources`.
+pub fn verify(sources: &Sources<'_>, file: &Value, effects: &mut Effects) {
+    let settings = |file: &Value| resolve(sources, file).ok().map(|(loaded, _)| read_settings(loaded.config));
+    let Some(original) = settings(file) else { return };
+    for path in tree::paths(file) {
+        let Some(value) = tree::at(file, &path).filter(|_| counts_as_used(effects, &path)) else { continue };
+        let Some(other) = another(value) else { continue };
+        let (mut changed, mut removed) = (file.clone(), file.clone());
+        tree::set(&mut changed, &path, other);
+        tree::take(&mut removed, &path);
+        // A value that is rejected was read, so an error counts as a change.
+        if [changed, removed].iter().all(|file| settings(file).is_some_and(|result| result == original)) {
+            let effect =
+                if tree::is_off(value) || *value == "0s" { not_needed(REASON) } else { ignored(REASON) };
+            match effects.iter_mut().find(|(key, _)| *key == path) {
+                Some((_, verdict)) => *verdict = effect,
+                None => effects.push((path, effect)),
+            }
+        }
+    }
+}
+
+/// The verdict on a key is that on its innermost section that has one.
+fn counts_as_used(effects: &Effects, path: &str) -> bool {
+    let covering = effects.iter().filter(|(key, _)| format!("{path}.").starts_with(&format!("{key}.")));
+    matches!(covering.max_by_key(|(key, _)| key.len()), Some((_, KeyEffect::Used | KeyEffect::UsedAs(_))))
+}
+
+/// Another value of the same type. A digit in front keeps names, sizes and durations valid.
+fn another(value: &Value) -> Option<Value> {
+    match value {
+        Value::Bool(flag) => Some((!flag).into()),
+        Value::Number(number) => Some(number.as_i64().unwrap_or(0).wrapping_add(1).into()),
+        Value::String(text) => Some(format!("1{text}").into()),
+        Value::Null | Value::Array(_) | Value::Object(_) => None,
+    }
+}
+
+/// `config` without the stores that are not opened.
+fn read_settings(mut config: Config) -> Config {
+    config.storage_config = LegacyStorageConfig::default();
+    let storage = &mut config.common.storage;
+    let (has_s3, has_azure) = (!storage.s3.bucketnames.is_empty(), !storage.azure.container_name.is_empty());
+    if !has_s3 {
+        storage.s3 = S3Config::default();
+    }
+    if has_s3 || !has_azure {
+        storage.azure = AzureConfig::default();
+    }
+    if has_s3 || has_azure {
+        storage.gcs = GcsConfig::default();
+    }
+    config
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Product;
+
+    #[test]
+    fn exactly_the_overridden_keys_lose_their_verdict() {
+        for (text, expected) in [
+            (
+                "{server: {http_listen_port: 3100}, storage_config: {aws: {bucketnames: a, region: b}}}",
+                &[][..],
+            ),
+            (
+                "{common: {storage: {s3: {bucketnames: a}, gcs: {bucket_name: b}}}, storage_config: {aws: {region: c}}}",
+                &["common.storage.gcs.bucket_name", "storage_config.aws.region"],
+            ),
+            (
+                "{table_manager: {retention_deletes_enabled: false, retention_period: 7d}}",
+                &["table_manager.retention_period"],
+            ),
+            ("{storage: {trace: {backend: local, s3: {bucket: a}}}}", &["storage.trace.s3.bucket"]),
+        ] {
+            let file = config::yaml::parse(text).unwrap();
+            let mut effects = crate::product::translate(Product::of(&file), &file).effects;
+            verify(&Sources { file: Some("a.yaml".as_ref()), ..Sources::default() }, &file, &mut effects);
+            effects.retain(|(_, effect)| *effect == ignored(REASON));
+            assert_eq!(Vec::from_iter(effects.iter().map(|(key, _)| key.as_str())), expected, "{text}");
+        }
+    }
+}

@@ -1,0 +1,253 @@
+//! The stored identities of clients (`docs/format/outbox.md`).
+//!
+//! Records and positions call a client by an id that never changes, whereas names and places pass from one client to another when the
+//! configuration is edited.
+
+use super::{buffer_name, server_name};
+use agent_config::ClientConfig;
+use base::{Error, Result};
+use model::Signal;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::path::Path;
+use xxhash_rust::xxh3::xxh3_64;
+
+const FILE: &str = "destinations.json";
+/// The aliases of each component, in a buffer without [`FILE`].
+const ALIASES_FILE: &str = "former-names.json";
+/// Most removed destinations that are remembered, in case they return.
+const REMOVED_MAX: usize = 1000;
+
+/// Where one signal of a client goes.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+struct Destination {
+    id: String,
+    /// Further names by which records call it.
+    aliases: Vec<String>,
+    signal: String,
+    /// Name in the configuration, or else the address.
+    name: String,
+    address: String,
+    tenant: String,
+    /// Tells credentials apart, and is too short to confirm a guessed one.
+    account_hash: u16,
+    is_removed: bool,
+}
+
+impl Destination {
+    fn of(client: &ClientConfig, signal: Signal) -> Self {
+        let own_url = match signal {
+            Signal::Line => &client.otlp_logs_url,
+            Signal::Sample => &client.metrics_url,
+            Signal::Span => &client.traces_url,
+        };
+        Self {
+            id: buffer_name(client, signal),
+            aliases: Vec::new(),
+            signal: signal.name().to_owned(),
+            name: buffer_name(client, signal),
+            address: ::outbox::server_name(if own_url.is_empty() { client.server_url() } else { own_url }),
+            tenant: client.tenant_id.clone(),
+            account_hash: account_hash(client),
+            is_removed: false,
+        }
+    }
+
+    /// Why this destination of `client` may be the `stored` one.
+    fn likeness(&self, client: &ClientConfig, stored: &Self) -> Option<Likeness> {
+        let (has_name, has_tenant) = (self.name == stored.name, self.tenant == stored.tenant);
+        let has_target = has_tenant && self.address == stored.address;
+        let has_account = has_target && self.account_hash == stored.account_hash;
+        // The name of a translated client can be its place in a list.
+        let is_own = !is_translated(client);
+        let is_declared = client
+            .former_names
+            .iter()
+            .any(|name| [&stored.name, &stored.id].contains(&&::outbox::server_name(name)));
+        let are_unnamed = is_own && client.name.is_empty() && stored.name.contains("://");
+        [
+            (is_own && is_declared && stored.is_removed, Likeness::Reclaimed),
+            (has_name && has_account, Likeness::Unchanged),
+            (is_own && is_declared, Likeness::Declared),
+            (has_account, Likeness::Renamed),
+            (has_target && !self.tenant.is_empty(), Likeness::SameTenant),
+            (has_name && (!stored.is_removed || is_own && has_tenant), Likeness::Edited),
+            (are_unnamed && has_tenant && !stored.is_removed, Likeness::Moved),
+        ]
+        .into_iter()
+        .find_map(|(holds, likeness)| (holds && self.signal == stored.signal).then_some(likeness))
+    }
+}
+
+/// Reasons for which a client continues a stored destination, the strongest first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Likeness {
+    /// `former_names` has the name of a destination that an earlier change has removed.
+    Reclaimed,
+    Unchanged,
+    /// `former_names` has its name.
+    Declared,
+    /// Only the name differs.
+    Renamed,
+    /// The address and a stated tenant are the same.
+    SameTenant,
+    /// The name is the same.
+    Edited,
+    /// A client without a name has another URL.
+    Moved,
+}
+
+/// The destinations of a disk buffer: those of the configuration, then the removed ones, the newest first.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Destinations {
+    list: Vec<Destination>,
+    earlier_aliases: BTreeMap<String, Vec<String>>,
+}
+
+impl Destinations {
+    /// Reads those of the disk buffer at `directory`.
+    pub fn load(directory: &Path) -> Self {
+        Self { list: read(directory, FILE), earlier_aliases: read(directory, ALIASES_FILE) }
+    }
+
+    /// Writes them into the disk buffer at `directory`.
+    ///
+    /// # Errors
+    /// Errors of the disk.
+    pub fn save(&self, directory: &Path) -> Result<()> {
+        let text = serde_json::to_vec(&self.list)
+            .map_err(|error| Error::bug("cannot write destinations").with_source(error))?;
+        base::replace_file(&directory.join(FILE), &text)
+    }
+
+    /// Whether it is known that no data was buffered for `client`, which has its ids.
+    pub fn is_stranger(&self, client: &ClientConfig) -> bool {
+        let is_known = |signal| self.list.iter().any(|stored| stored.id == buffer_name(client, signal));
+        !self.list.is_empty() && !signals_of(client).any(is_known)
+    }
+
+    /// Gives `clients` their ids, which [`buffer_name`] then returns. Returns the destinations after that change.
+    pub fn assign(&self, clients: &mut [&mut ClientConfig]) -> Self {
+        let pairs = clients
+            .iter()
+            .enumerate()
+            .flat_map(|(at, client)| signals_of(client).map(move |signal| (at, signal)));
+        let (owners, mut list): (Vec<usize>, Vec<Destination>) =
+            pairs.map(|(at, signal)| (at, Destination::of(clients[at], signal))).unzip();
+        let continued = self.continued_by(list.iter().zip(owners.iter().map(|owner| &*clients[*owner])));
+        let names: Vec<String> = list.iter().map(|new| new.name.clone()).collect();
+        for (at, new) in list.iter_mut().enumerate() {
+            if let Some(stored) = continued.get(&at).map(|stored| &self.list[*stored]) {
+                (new.id, new.aliases) = (stored.id.clone(), stored.aliases.clone());
+            } else if self.list.is_empty() {
+                new.aliases = self.first_aliases(clients[owners[at]], &new.name);
+                new.aliases.retain(|alias| !names.contains(alias));
+            } else {
+                new.id = self.unused_id(&new.name);
+            }
+        }
+        for (at, client) in clients.iter_mut().enumerate() {
+            let own = list.iter().zip(&owners).filter(|(_, owner)| **owner == at).map(|(new, _)| new);
+            write_ids(client, &Vec::from_iter(own));
+        }
+        let removed =
+            self.list.iter().enumerate().filter(|(at, _)| !continued.values().any(|stored| stored == at));
+        list.extend(
+            removed.take(REMOVED_MAX).map(|(_, stored)| Destination { is_removed: true, ..stored.clone() }),
+        );
+        Self { list, earlier_aliases: self.earlier_aliases.clone() }
+    }
+
+    /// The place of the stored destination that each of `new` continues, by its own place. None is continued twice.
+    fn continued_by<'a>(
+        &self,
+        new: impl Iterator<Item = (&'a Destination, &'a ClientConfig)>,
+    ) -> BTreeMap<usize, usize> {
+        let mut candidates = Vec::new();
+        for (new_at, (new, client)) in new.enumerate() {
+            for (stored_at, stored) in self.list.iter().enumerate() {
+                candidates.extend(new.likeness(client, stored).map(|likeness| (likeness, stored_at, new_at)));
+            }
+        }
+        candidates.sort();
+        let mut continued = BTreeMap::new();
+        for (_, stored_at, new_at) in candidates {
+            if !continued.values().any(|taken| *taken == stored_at) {
+                continued.entry(new_at).or_insert(stored_at);
+            }
+        }
+        continued
+    }
+
+    /// The names by which the records of earlier releases call a component: its URL and its place.
+    fn first_aliases(&self, client: &ClientConfig, name: &str) -> Vec<String> {
+        if !is_translated(client) || !self.earlier_aliases.is_empty() {
+            return self.earlier_aliases.get(name).cloned().unwrap_or_default();
+        }
+        let former = client.former_names.iter().map(|name| ::outbox::server_name(name));
+        std::iter::once(server_name(client)).chain(former).collect()
+    }
+
+    fn unused_id(&self, name: &str) -> String {
+        let (mut id, mut number) = (name.to_owned(), 1);
+        while self.list.iter().any(|stored| stored.id == id || stored.aliases.contains(&id)) {
+            number += 1;
+            id = format!("{name} ({number})");
+        }
+        id
+    }
+}
+
+fn write_ids(client: &mut ClientConfig, own: &[&Destination]) {
+    if is_translated(client) {
+        client.former_names.clear();
+    }
+    client.former_names.extend(own.iter().flat_map(|one| one.aliases.clone()));
+    if own.iter().any(|one| one.id != one.name) {
+        client.components.0 = own.iter().map(|one| (one.signal.clone(), one.id.clone())).collect();
+    }
+}
+
+fn is_translated(client: &ClientConfig) -> bool {
+    !client.components.0.is_empty()
+}
+
+fn signals_of(client: &ClientConfig) -> impl Iterator<Item = Signal> {
+    Signal::ALL.into_iter().filter(|signal| {
+        if is_translated(client) {
+            return client.components.0.contains_key(signal.name());
+        }
+        client.signals.is_empty() || client.signals.iter().any(|name| name == signal.name())
+    })
+}
+
+/// Hashes the settings by which a server or a proxy can choose the tenant.
+fn account_hash(client: &ClientConfig) -> u16 {
+    let (user, authorization) = (&client.basic_auth, &client.authorization);
+    let account = serde_json::json!([
+        (&user.username, &user.username_file, user.password.reveal(), &user.password_file),
+        (authorization.credentials.reveal(), &authorization.credentials_file),
+        (client.bearer_token.reveal(), &client.bearer_token_file, &client.tls_config.cert_file),
+        client.oauth2.as_ref().map(|oauth2| &oauth2.client_id),
+        client.kafka_producer.as_ref().map(|kafka| [
+            &kafka.logs.topic,
+            &kafka.metrics.topic,
+            &kafka.traces.topic
+        ]),
+        client.headers.0,
+    ]);
+    xxh3_64(account.to_string().as_bytes()) as u16
+}
+
+/// A missing or damaged file counts as empty.
+fn read<T: DeserializeOwned + Default>(directory: &Path, file: &str) -> T {
+    let Ok(text) = std::fs::read(directory.join(file)) else { return T::default() };
+    serde_json::from_slice(&text).unwrap_or_else(|error| {
+        tracing::warn!(%error, file, "a file of the disk buffer is damaged; waiting data follows the present names of the clients");
+        T::default()
+    })
+}
+
+#[cfg(test)]
+mod tests;

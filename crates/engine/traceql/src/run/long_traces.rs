@@ -1,0 +1,112 @@
+//! Traces that reach from a time range beyond its surroundings, such as a job of several hours.
+//!
+//! Spans are stored by their start, so a query that reads the surroundings may see nothing of such a trace. Key indexes know the
+//! blocks with the long spans that run at a given time.
+
+use super::TraceEngine;
+use super::candidates::Candidates;
+use super::fetch::SpanFetcher;
+use super::needed_columns::NeededColumns;
+use base::{Lease, Result};
+use model::filter::KeySet;
+use model::span::TraceId;
+use model::{BoxFuture, Predicate, TimeRange};
+use query_shared::join::JoinScope;
+use std::collections::BTreeMap;
+use traceql_syntax::ast::{Field, Intrinsic, Pipeline};
+use traceql_syntax::prefilter::{Prefilter, operand_prefilters};
+
+/// Estimated memory of an entry of [`Extents`].
+const EXTENT_BYTES: u64 = 64;
+
+/// For each trace, the times that it covers on one [`Side`].
+pub type Extents = (BTreeMap<TraceId, TimeRange>, Lease);
+
+/// The times before or after the surroundings of a range.
+#[derive(Clone, Copy, Debug)]
+pub struct Side {
+    pub times: TimeRange,
+    /// The margin between the range and `times`. A span that overlaps both starts before it and runs until its end.
+    margin: TimeRange,
+}
+
+impl Side {
+    /// The past and the future of `range`. Its surroundings `near` exceed it by at least [`model::span::LONG_SPAN_NS`] at both ends.
+    pub fn both(range: TimeRange, near: TimeRange) -> [Self; 2] {
+        let new = TimeRange::new;
+        [
+            Self { times: new(i64::MIN, near.start_ns), margin: new(near.start_ns, range.start_ns) },
+            Self { times: new(near.end_ns, i64::MAX), margin: new(range.end_ns, near.end_ns) },
+        ]
+    }
+}
+
+impl TraceEngine {
+    /// Returns the traces with a span that reaches from the range into `side`, or else those of `tested` with any span there.
+    pub fn long_traces<'a>(
+        &'a self,
+        side: Side,
+        tested: Option<&'a KeySet>,
+        scope: &'a JoinScope<'a>,
+    ) -> BoxFuture<'a, Result<Extents>> {
+        Box::pin(async move { extents(&self.fetcher(scope.tenants, scope.limits), side, tested).await })
+    }
+}
+
+/// Unreadable data is skipped, because a lost block of any age would otherwise make every query incomplete.
+async fn extents(fetcher: &SpanFetcher<'_>, side: Side, tested: Option<&KeySet>) -> Result<Extents> {
+    let (mut fetcher, mut prefilter, mut starts) =
+        (fetcher.tolerant().0, Prefilter::default(), TimeRange::ALL);
+    match tested {
+        Some(ids) => prefilter.predicates.push(Predicate::Keys(ids.clone())),
+        None => (starts.end_ns, fetcher.running_at_ns) = (side.margin.start_ns, Some(side.margin.end_ns)),
+    }
+    let columns = NeededColumns::of_any_span(&[Field::Intrinsic(Intrinsic::Duration)]);
+    let mut runs = fetcher.prefiltered_runs(&[prefilter], starts, &columns, None);
+    let (mut extents, mut lease) = (BTreeMap::new(), fetcher.budget.lease(0)?);
+    let end_ns_min = fetcher.running_at_ns.unwrap_or(side.times.start_ns);
+    while let Some((_, run)) = fetcher.next_spans(&mut runs).await? {
+        for span in run.spans.spans().filter(|span| span.end_ns() >= end_ns_min) {
+            let own = TimeRange::new(span.start_ns(), span.end_ns().saturating_add(1));
+            if let Some(own) = own.intersection(side.times) {
+                let extent = extents.entry(span.trace_id()).or_insert(own);
+                *extent = own.hull(*extent);
+                lease.resize(extents.len() as u64 * EXTENT_BYTES)?;
+            }
+        }
+    }
+    Ok((extents, lease))
+}
+
+/// Returns the traces that reach from the range into one of `sides`, and may have a span of an operand of `pipeline` there.
+pub(super) fn long_candidates<'a>(
+    fetcher: &'a SpanFetcher<'a>,
+    pipeline: &'a Pipeline,
+    [past, future]: [Side; 2],
+) -> BoxFuture<'a, Result<Vec<TraceId>>> {
+    Box::pin(async move {
+        let (tolerant, mut ids) = (fetcher.tolerant().0, Vec::new());
+        // Most ranges end in the present, and the durations of their own spans need not be read.
+        let has_future = {
+            let columns = NeededColumns::of_any_span(&[]);
+            let mut later =
+                tolerant.prefiltered_runs(&[Prefilter::default()], future.times, &columns, Some(1));
+            tolerant.next_spans(&mut later).await?.is_some()
+        };
+        for side in std::iter::once(past).chain(has_future.then_some(future)) {
+            let (long, _lease) = extents(fetcher, side, None).await?;
+            if long.is_empty() {
+                continue;
+            }
+            let (is_long, mut prefilters) =
+                (Predicate::Keys(long.keys().copied().collect()), operand_prefilters(pipeline));
+            prefilters.iter_mut().for_each(|one| one.predicates.push(is_long.clone()));
+            ids.extend(
+                Candidates::new(&tolerant, vec![(side.times, prefilters)], None)
+                    .next_batch(usize::MAX)
+                    .await?,
+            );
+        }
+        Ok(ids)
+    })
+}

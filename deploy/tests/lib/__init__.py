@@ -1,0 +1,1 @@
+"""Code that the tests, scenarios and measurements share."""

@@ -1,0 +1,1 @@
+../../../tests/guides/examples.py

@@ -1,0 +1,1 @@
+"""Scripts that print figures for docs/design. `.ci/deploy run` starts them."""
