@@ -68,6 +68,15 @@ impl Prometheus {
         rows.map(|row| row.rsplit(' ').next().unwrap().parse::<f64>().unwrap()).fold(0.0, f64::max)
     }
 
+    /// A millisecond of the second at which no sample lies. Prometheus 2 includes a sample at the start of a window, while
+    /// Prometheus 3 and Trefoil exclude it.
+    async fn millisecond_without_scrape(&self) -> i64 {
+        let scrapes = get(&self.url, "/api/v1/query", &[("query", "up[1h]".to_owned())]).await;
+        let times_ms = points(&scrapes["result"]).into_values().flatten().map(|(ts_ms, _)| ts_ms % 1000);
+        let used: Vec<_> = times_ms.collect();
+        (0..1000).find(|ms| !used.contains(ms)).unwrap()
+    }
+
     /// Waits until all samples up to `unix_seconds` are sent.
     async fn wait_until_sent(&self, unix_seconds: u64) {
         let newest_sent = "prometheus_remote_storage_queue_highest_sent_timestamp_seconds";
@@ -167,25 +176,27 @@ async fn results_equal_those_of_prometheus() {
     assert!(sent > 1000.0 && received >= sent, "{received} of {sent}");
     assert_eq!(server.metric("cortex_discarded_samples_total", "").await, 0.0);
 
+    let offset_ms = prometheus.millisecond_without_scrape().await;
+    let [start, end] = [start, end].map(|seconds| format!("{seconds}.{offset_ms:03}"));
     for flushed in [false, true] {
         if flushed {
             server.flush().await;
         }
         for query in QUERIES {
-            compare(&server, &prometheus, query, start, end).await;
+            compare(&server, &prometheus, query, &start, &end).await;
         }
     }
 }
 
 /// Compares the results of a range query and of an instant query at its end.
-async fn compare(server: &Server, prometheus: &Prometheus, query: &str, start: u64, end: u64) {
+async fn compare(server: &Server, prometheus: &Prometheus, query: &str, start: &str, end: &str) {
     let range = [
         ("query", query.to_owned()),
-        ("start", start.to_string()),
-        ("end", end.to_string()),
+        ("start", start.to_owned()),
+        ("end", end.to_owned()),
         ("step", "1".to_owned()),
     ];
-    let instant = [("query", query.to_owned()), ("time", end.to_string())];
+    let instant = [("query", query.to_owned()), ("time", end.to_owned())];
     for (path, params) in [("query_range", &range[..]), ("query", &instant)] {
         let ours = get(&server.url(), &format!("/prometheus/api/v1/{path}"), params).await;
         let theirs = get(&prometheus.url, &format!("/api/v1/{path}"), params).await;
