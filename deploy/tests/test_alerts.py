@@ -9,31 +9,24 @@ from __future__ import annotations
 
 import contextlib
 import json
-import os
 import random
 import re
 import shutil
 import subprocess
 import time
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
 import yaml
 
-from harness import PROGRAM, Server, free_port, wait_for
+from harness import PROGRAM, free_port, wait_for
+from lib.monitoring import IS_ROOT, READING_S, READINGS, RELEASE, Readings, Target, evaluate, series, three_nodes
 
 RULES = Path(__file__).parent.parent / "chart" / "monitoring" / "rules.yaml"
-# Half an hour of metrics.
-READINGS = 60
-READING_S = 0.05
-SERIES = re.compile(r"^([a-z_]+(?:\{.*\})?) (\S+)$", re.M)
-LABEL = re.compile(r'(\w+)="([^"]*)"')
+EARLIER_RULES = Path(__file__).parent / "first_release" / "rules.yaml"
 QUERY = "/loki/api/v1/query_range?query=%7Bapp%3D%22shop%22%7D"
-Readings = list[dict[str, str]]
-# Labels of everything that Prometheus scrapes from a release of the chart.
-RELEASE = {"cluster": "trefoil", "namespace": "observability"}
 # Troubles of another product: metrics that count up, and others that stay.
 LOKI = {"cluster": "loki", "namespace": "loki", "pod": "loki-0", "instance": "loki:3100", "job": "loki/loki"}
 LOKI_COUNTERS = {
@@ -54,8 +47,6 @@ LOKI_GAUGES = {
 
 pytestmark = pytest.mark.skipif(not PROGRAM, reason="TREFOIL_BINARY is not set")
 
-IS_ROOT = os.geteuid() == 0
-
 
 @pytest.fixture(autouse=True)
 def empty_disk(tmp_path: Path) -> Iterator[None]:
@@ -67,74 +58,34 @@ def empty_disk(tmp_path: Path) -> Iterator[None]:
         subprocess.run(["umount", "--lazy", str(tmp_path)], check=True)
 
 
-def series(name: str, *labels: dict[str, str]) -> str:
-    """A series as it stands in a test of rules."""
-    pairs = [f'{label}="{value}"' for part in labels for label, value in part.items()]
-    return f"{name}{{{','.join(pairs)}}}"
-
-
 def loki(reading: int) -> dict[str, str]:
     """What Prometheus reads from the Loki beside."""
     counters = {series(name, labels, LOKI): str(100 * reading) for name, labels in LOKI_COUNTERS.items()}
     return counters | {series(name, labels, LOKI): str(value) for name, (labels, value) in LOKI_GAUGES.items()}
 
 
-class Target(Server):
-    """A server as Prometheus sees it."""
+def alerts_at_end(rules: Path, readings: Readings, folder: Path) -> list[dict[str, str]]:
+    used = set(re.findall(r"\b(?:loki|trefoil|cortex|tempo|kube)_[a-z_]+|\bup\b", rules.read_text()))
+    names = {name for reading in readings for name in reading if name.split("{")[0] in used}
+    values = {name: " ".join(reading.get(name, "_") for reading in readings) for name in sorted(names)}
+    return evaluate([rules], values, "30s", "29m", folder)
 
-    def __init__(self, folder: Path, *settings: str, prefix: tuple[str, ...] = (), waits: bool = True) -> None:
-        super().__init__(folder, *settings, prefix=prefix, waits=waits)
-        self.labels = RELEASE | {"pod": folder.name, "instance": f"10.0.0.1:{self.port}", "job": "observability/trefoil"}
 
-    def push(self, text: str = "x", age_s: int = 0) -> int:
-        line = [str(time.time_ns() - age_s * 10**9), text]
-        return self.post("/loki/api/v1/push", {"streams": [{"stream": {"app": "shop"}, "values": [line]}]})
-
-    def post(self, path: str, body: object) -> int:
-        return self.request(path, json.dumps(body).encode())[0]
-
-    def metrics(self) -> dict[str, str]:
-        """What Prometheus reads, with the labels of the process."""
-        found = SERIES.findall(self.call("/metrics").decode())
-        if not IS_ROOT:
-            # The data are on the disk of the host, whose free space no test controls.
-            found = [(name, value) for name, value in found if not name.startswith("trefoil_disk_free_bytes")]
-        own = series("", self.labels).strip("{}")
-        values = {f"{name[:-1]},{own}}}" if name.endswith("}") else f"{name}{{{own}}}": value for name, value in found}
-        return values | {self.series("up"): "1"}
-
-    def series(self, name: str) -> str:
-        return series(name, self.labels)
-
-    def observe(self, load: Callable[[Target], object]) -> Readings:
-        """Readings of the metrics, with `load` between them."""
-        readings = []
-        for _ in range(READINGS):
-            load(self)
-            readings.append(self.metrics())
-            time.sleep(READING_S)
-        return readings
+def current_firing(readings: Readings, folder: Path) -> set[str]:
+    """Alerts that fire at the end of `readings`. Each must name the release, unless nothing was ever there."""
+    alerts = alerts_at_end(RULES, [reading | loki(number) for number, reading in enumerate(readings)], folder)
+    for alert in alerts:
+        assert not any(readings) or RELEASE.items() <= alert.items(), alert
+    return {alert["alertname"] for alert in alerts}
 
 
 def firing(readings: Readings, folder: Path) -> set[str]:
-    """Alerts that fire at the end of `readings`. Each must name the release, unless nothing was ever there."""
-    readings = [reading | loki(number) for number, reading in enumerate(readings)]
-    used = set(re.findall(r"\b(?:loki|trefoil|cortex|tempo|kube)_[a-z_]+|\bup\b", RULES.read_text()))
-    names = {name for reading in readings for name in reading if name.split("{")[0] in used}
-    inputs = [{"series": name, "values": " ".join(r.get(name, "_") for r in readings)} for name in sorted(names)]
-    # A test that expects silence fails, and prints what fires.
-    silence = {"expr": 'ALERTS{alertstate="firing"}', "eval_time": "29m", "exp_samples": []}
-    tests = [{"interval": "30s", "input_series": inputs, "promql_expr_test": [silence]}]
-    file = folder / "test.yaml"
-    # JSON is YAML, and much quicker to write.
-    file.write_text(json.dumps({"rule_files": [str(RULES)], "evaluation_interval": "30s", "tests": tests}))
-    done = subprocess.run([PROGRAM, "rules", "test", str(file)], capture_output=True, text=True, check=False)
-    alerts = [dict(LABEL.findall(alert)) for alert in re.findall(r'\{__name__="ALERTS", .*\}', done.stdout)]
-    assert done.returncode == 0 or alerts, done.stdout + done.stderr
-    has_release = any("trefoil" in name for name in names)
-    for alert in alerts:
-        assert not has_release or RELEASE.items() <= alert.items(), alert
-    return {alert["alertname"] for alert in alerts}
+    """The same, for a fault that earlier charts detected too: each of their rules must fire together with its successor."""
+    alerts = current_firing(readings, folder)
+    rules = yaml.safe_load(EARLIER_RULES.read_text())["groups"][0]["rules"]
+    if expected := {(rule["alert"], rule["labels"]["release"]) for rule in rules if rule["alert"] in alerts}:
+        assert expected <= {(alert["alertname"], alert["release"]) for alert in alerts_at_end(EARLIER_RULES, readings, folder)}
+    return alerts
 
 
 def use(running: Target) -> None:
@@ -158,7 +109,7 @@ def test_one_of_two_releases_is_missing(tmp_path: Path) -> None:
         first = running.metrics()
     other = {series("loki_build_info", {"goversion": "rustc 1.95", "cluster": "other", "namespace": "other"}): "1"}
     readings = [first | other] * 5 + [other] * (READINGS - 5)
-    assert firing(readings, tmp_path) == {"TrefoilMissing"}
+    assert current_firing(readings, tmp_path) == {"TrefoilMissing"}
 
 
 def test_lines_refused(tmp_path: Path) -> None:
@@ -376,24 +327,6 @@ def test_task_panic(task: str, tmp_path: Path) -> None:
     assert firing(readings, tmp_path) == {"TrefoilTaskPanic"}
 
 
-@contextmanager
-def three_nodes(folder: Path) -> Iterator[list[Target]]:
-    """A cluster over one bucket."""
-    ports = [free_port() for _ in range(3)]
-    shared = [
-        f"common.storage.filesystem.chunks_directory={folder}/bucket",
-        f"memberlist.join_members={json.dumps([f'127.0.0.1:{port}' for port in ports])}",
-    ]
-    nodes = []
-    with ExitStack() as running:
-        for number, port in enumerate(ports):
-            own = [f"common.ring.instance_id=node-{number}", f"memberlist.bind_port={port}"]
-            nodes.append(running.enter_context(Target(folder / f"node-{number}", *shared, *own, waits=False)))
-        for node in nodes:
-            node.wait_until_ready()
-        yield nodes
-
-
 def is_missed(node: Target) -> bool:
     """Whether `node` knows one that does not answer."""
     return any("UNHEALTHY" in name and value != "0" for name, value in node.metrics().items())
@@ -430,7 +363,7 @@ def test_node_stays_away(witness: str, tmp_path: Path) -> None:
     # Prometheus cannot scrape it, or Kubernetes finds no node for the pod, which then has no address to scrape.
     labels = nodes[2].labels if witness == "up" else {"condition": "true", "namespace": "observability", "pod": "node-2"}
     away = [reading | {series(witness, labels): "0"} for reading in readings]
-    assert firing([before] * 5 + away[5:], tmp_path) == {"TrefoilNodeAway"}
+    assert current_firing([before] * 5 + away[5:], tmp_path) == {"TrefoilNodeAway"}
     assert firing([before] * 5 + readings[5:], tmp_path) == set(), "removed on purpose"
 
 

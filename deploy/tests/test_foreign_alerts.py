@@ -11,7 +11,6 @@ import json
 import os
 import re
 import signal
-import subprocess
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -22,7 +21,7 @@ from pathlib import Path
 import pytest
 
 from harness import PROGRAM, wait_for
-from test_alerts import Target, three_nodes
+from lib.monitoring import Target, evaluate, three_nodes
 
 GUIDE = Path(__file__).parents[2] / "docs" / "guide" / "monitoring.md"
 MIXINS = os.environ.get("TREFOIL_MIXINS")
@@ -36,7 +35,7 @@ def is_slow(histogram: str) -> str:
     return f"histogram_quantile(0.99, rate({histogram}_bucket[5m])) > 2.5"
 
 
-NOTIFICATIONS_FAIL = rises("prometheus_notifications_errors_total", "prometheus_notifications_sent_total")
+NOTIFICATIONS_FAIL = rises("prometheus_notifications_errors_total") + " and prometheus_notifications_sent_total"
 # The series that each alert needs.
 CONDITIONS = {
     "PrometheusBadConfig": "prometheus_config_last_reload_successful == 0",
@@ -86,7 +85,7 @@ def firing(before: dict[str, str], after: dict[str, str], folder: Path) -> set[s
     """Alerts that fire if what happened between two readings happens twice a minute, for as long as any of them waits."""
     files, minutes = rule_files(folder), 250 if MIXINS else 5
     used = set(re.findall(r"\w+", "".join(file.read_text() for file in files)))
-    inputs = []
+    values = {}
     for series, value in after.items():
         name = series.split("{")[0]
         is_counter = name.endswith(("_total", "_bucket", "_seconds_count", "_sum"))
@@ -95,19 +94,12 @@ def firing(before: dict[str, str], after: dict[str, str], folder: Path) -> set[s
         if (product := name.split("_")[0]) in ("prometheus", "alertmanager"):
             series = series.replace('job="observability/trefoil"', f'job="{product}"')
         if name in used:
-            inputs.append({"series": series, "values": f"{value}+{step:f}x{2 * minutes}"})
-    # A test that expects silence fails, and prints what fires.
-    silence = {"expr": 'ALERTS{alertstate="firing"}', "eval_time": f"{minutes}m", "exp_samples": []}
-    tests = [{"interval": "30s", "input_series": inputs, "promql_expr_test": [silence]}]
-    file = write(folder / "test.yaml", {"rule_files": list(map(str, files)), "evaluation_interval": "4m", "tests": tests})
-    done = subprocess.run([PROGRAM, "rules", "test", str(file)], capture_output=True, text=True, check=False)
-    alerts = set(re.findall(r'alertname="(\w+)"', done.stdout))
-    assert done.returncode == 0 or alerts, done.stdout + done.stderr
-    return alerts
+            values[series] = f"{value}+{step:f}x{2 * minutes}"
+    return {alert["alertname"] for alert in evaluate(files, values, "4m", f"{minutes}m", folder)}
 
 
 def expect_alerts(server: Target, fault: Callable[[], object], folder: Path, *alerts: str) -> None:
-    """Repeats `fault` until `alerts` fire. They must do so twice, because a fault that is counted once would not outlast `for`."""
+    """Repeats `fault` until `alerts` fire. They must fire twice, because a single count would not outlast `for`."""
 
     def fire_since(before: dict[str, str]) -> bool:
         fault()

@@ -13,7 +13,6 @@ import subprocess
 import sys
 import threading
 from pathlib import Path
-from typing import Any
 from xml.sax.saxutils import escape
 
 import flask
@@ -52,7 +51,7 @@ def delete(name: str) -> tuple[str, int]:
     return "", 204
 
 
-def add_headers(response: Any) -> Any:
+def add_headers(response: flask.Response) -> flask.Response:
     response.headers.setdefault("ETag", f'"{response.headers.get("x-goog-hash")}"')
     name = (flask.request.view_args or {}).get("object_name")
     if name and flask.request.method != "PUT" and response.status_code < 300:
