@@ -3,7 +3,7 @@
 //! A joined query is evaluated completely before the query around it reads a row. It has the same tenants, limits and
 //! memory. What stays of it is a set of values ([`Keys`]) or, in PromQL, its series.
 
-mod distant_lines;
+mod by_trace;
 mod explain;
 mod key_steps;
 
@@ -15,7 +15,6 @@ use futures_util::future::BoxFuture;
 use logql::parse::ast::Expr as LogExpr;
 use logql::run::{InstantQuery, LogEngine, RangeQuery, limits};
 use model::attribute::Value;
-use model::filter::KeySet;
 use model::{
     Completeness, Direction, Labels, LabelsBuilder, Limits, PerSignal, QueryResult, Select, Series, TimeRange,
 };
@@ -25,14 +24,14 @@ use query_shared::eval::series::{METRIC_NAME, StepSeries};
 use query_shared::eval::window::Steps;
 use query_shared::join::{
     JOINED_QUERIES_MAX, Join, JoinScope, JoinedQuery, JoinedSeries, Joiner, Joins, Keys, KeysBuilder,
-    label_of_attribute, trace_id,
+    TestedTraces, label_of_attribute, trace_id,
 };
 use std::sync::Arc;
 use traceql::parse::ast::{
     Comparison, Expr as TraceExpr, Field, FieldBinary, FieldExpr, FieldOp, FirstStage, Intrinsic, Literal,
     MetricsAggregate, MetricsExpr, Pipeline, RangeFunction, SpansetExpr, Stage,
 };
-use traceql::run::{NIL, Side, SpanMetricsOutcome, SpanMetricsRequest, TraceEngine};
+use traceql::run::{NIL, SpanMetricsOutcome, SpanMetricsRequest, TraceEngine};
 
 /// Shortest window of joined TraceQL metrics, which name none. It is the step if that is longer.
 const SPAN_WINDOW_NS_MIN: i64 = MINUTE_NS;
@@ -85,8 +84,7 @@ impl Stores {
         Self { stores, pool, clock, completeness: None }
     }
 
-    /// Makes joins report the long traces whose log lines they have not read completely. Rules do without that, because one unrelated
-    /// span would freeze them.
+    /// Makes joins report the traces that they could not follow. Rules do without that, because one long trace would freeze them.
     #[must_use]
     pub fn reporting_to(self, completeness: Completeness) -> Self {
         Self { completeness: Some(completeness), ..self }
@@ -124,7 +122,7 @@ impl Stores {
         &self,
         join: &Join,
         outer: TimeRange,
-        tested: Option<&KeySet>,
+        tested: Option<&TestedTraces>,
         scope: &JoinScope<'_>,
     ) -> Result<Keys> {
         let JoinedQuery { language, text, is_by_trace } = &join.query;
@@ -143,21 +141,15 @@ impl Stores {
         if let Some(LogExpr::Log(log)) = &lines {
             let engine = self.logs_within(scope);
             let keys = engine.line_keys((join, log), range, scope.tenants, scope.limits).await?;
-            if !is_by_trace {
-                return Ok(keys);
-            }
-            return Box::pin(self.add_distant_lines((join, log), (outer, tested), scope, keys)).await;
+            let Some(tested) = tested else { return Ok(keys) };
+            return Box::pin(self.add_distant_lines((join, log), outer, tested, scope, keys)).await;
         }
         if *language == Language::TraceQl
             && let TraceExpr::Spans(spans) = traceql::parse(text)?.expr
         {
             let field = span_field(join)?;
             if field == Field::Intrinsic(Intrinsic::TraceId) && *is_by_trace {
-                let sides = Side::both(outer, join.query.range(outer));
-                return self
-                    .traces_within(scope)
-                    .trace_keys(spans, (range, sides), tested, scope, keys)
-                    .await;
+                return Box::pin(self.traces_of_spans((join, spans), (outer, range), tested, scope)).await;
             }
             return self.span_keys((field, spans), range, scope, keys).await;
         }
@@ -344,7 +336,7 @@ impl Joiner for Stores {
         &'a self,
         join: &'a Join,
         range: TimeRange,
-        tested: Option<&'a KeySet>,
+        tested: Option<&'a TestedTraces>,
         scope: JoinScope<'a>,
     ) -> BoxFuture<'a, Result<Keys>> {
         Box::pin(async move {

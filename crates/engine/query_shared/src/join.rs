@@ -16,7 +16,7 @@ use crate::words;
 use base::{ByteBudget, Error, Lease, Result};
 use futures_util::future::BoxFuture;
 use model::filter::KeySet;
-use model::span::LONG_SPAN_NS;
+use model::span::{LONG_SPAN_NS, TraceId};
 use model::{Limits, ScanStats, Tenant, TimeRange};
 use std::fmt;
 use std::sync::Arc;
@@ -102,18 +102,39 @@ pub struct JoinScope<'a> {
     pub scan: Arc<ScanStats>,
 }
 
+/// The traces of the rows that reach a join by trace.
+pub struct TestedTraces {
+    pub ids: KeySet,
+    /// Whether there are too many, and `ids` has only some. They can show that a result is incomplete, but do not change it.
+    pub is_sample: bool,
+}
+
+impl TestedTraces {
+    /// Most traces that a join follows. Each costs a lookup in every key index.
+    pub const LEN_MAX: usize = 1000;
+    const SAMPLE_LEN: usize = 64;
+
+    /// `ids` are all traces, or more than [`Self::LEN_MAX`] of them.
+    pub fn new(mut ids: Vec<TraceId>) -> Self {
+        let is_sample = ids.len() > Self::LEN_MAX;
+        if is_sample {
+            ids.truncate(Self::SAMPLE_LEN);
+        }
+        Self { ids: ids.into_iter().collect(), is_sample }
+    }
+}
+
 /// Series of a joined query, with the lease on their memory.
 pub type JoinedSeries = (Vec<StepSeries>, Lease);
 
 /// Evaluates joined queries.
 pub trait Joiner: Send + Sync {
-    /// Values that `join` compares with, for a query that reads `range`. If that query knows all traces that it will test, it passes
-    /// them as `tested`, and they are looked up at any distance from `range`.
+    /// Values that `join` compares with, for a query that reads `range`. The `tested` traces are followed beyond that range.
     fn keys<'a>(
         &'a self,
         join: &'a Join,
         range: TimeRange,
-        tested: Option<&'a KeySet>,
+        tested: Option<&'a TestedTraces>,
         scope: JoinScope<'a>,
     ) -> BoxFuture<'a, Result<Keys>>;
 
@@ -150,7 +171,7 @@ impl Joins {
         &self,
         join: &mut Join,
         range: TimeRange,
-        tested: Option<&KeySet>,
+        tested: Option<&TestedTraces>,
         scope: JoinScope<'_>,
     ) -> Result<()> {
         let keys = self.joiner()?.keys(join, range, tested, scope).await?;

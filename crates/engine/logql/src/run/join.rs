@@ -13,22 +13,18 @@ use crate::run::LogEngine;
 use base::pool::check_cancelled;
 use base::{ByteBudget, Error, Result};
 use logql_syntax::ast::{Grouping, LineJoin, LogExpr, Stage};
-use model::filter::KeySet;
 use model::{
     BoxFuture, Limits, LineFilter, MatchOp, Matcher, Needle, Predicate, Projection, Reduction, Selection,
     Tenant, TimeGrid, TimeRange,
 };
 use parking_lot::Mutex;
-use query_shared::join::{Join, JoinScope, Keys, KeysBuilder, trace_id};
+use query_shared::join::{Join, JoinScope, Keys, KeysBuilder, TestedTraces, trace_id};
 use std::borrow::Cow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 /// Lines that are searched for a trace id before all are.
 const FIRST_LINES: usize = 16;
-
-/// Most traces that a join looks up in all stored times. Each costs a lookup in every key index.
-const TESTED_TRACES_MAX: usize = 64;
 
 /// Lines of a run, for each value that is needed, after which the values are counted.
 const FIRST_LINES_PER_VALUE: usize = 4;
@@ -103,7 +99,7 @@ impl QueryContext<'_> {
             if stage.join.query.is_by_trace {
                 stage.searches_text = stage.join.label == trace_id::ANY_LABEL
                     && Box::pin(self.has_ids_in_texts(log, at, range)).await?;
-                tested = Box::pin(self.few_traces((&log.matchers, earlier), stage, range)).await?;
+                tested = Box::pin(self.tested_traces((&log.matchers, earlier), stage, range)).await?;
             }
             let (budget, scan) = (self.budget.clone(), self.scan.clone());
             let scope = JoinScope { tenants: self.tenants, limits: self.limits, budget, scan };
@@ -112,21 +108,21 @@ impl QueryContext<'_> {
         Ok(Cow::Owned(joined))
     }
 
-    /// The traces of the lines that reach the join `stage`; `None` if they are more than [`TESTED_TRACES_MAX`].
-    async fn few_traces(
+    /// The traces of the lines that reach the join `stage`.
+    async fn tested_traces(
         &self,
         (matchers, stages): (&[Matcher], &[Stage]),
         stage: &LineJoin,
         range: TimeRange,
-    ) -> Result<Option<KeySet>> {
+    ) -> Result<Option<TestedTraces>> {
         let label = Some(&*stage.join.label).filter(|label| *label != trace_id::ANY_LABEL);
         // The error is reported when all stages are compiled.
         let Ok(mut sink) = LineKeys::new(stages, label, KeysBuilder::new(true, &self.budget)?) else {
             return Ok(None);
         };
-        (sink.searches_text, sink.count_max) = (stage.searches_text, Some(TESTED_TRACES_MAX));
+        (sink.searches_text, sink.count_max) = (stage.searches_text, Some(TestedTraces::LEN_MAX));
         let keys = sink.collect(self, matchers, range).await?;
-        Ok((keys.count() <= TESTED_TRACES_MAX).then(|| keys.build().ids().clone()))
+        Ok(Some(TestedTraces::new(keys.build().ids().iter().copied().collect())))
     }
 
     /// Whether trace ids have to be searched in the texts of the lines that come out of the first `stage_count` stages.

@@ -436,6 +436,53 @@ fn slow_requests(count: u32) -> Vec<Request> {
 }
 
 #[test]
+fn joins_follow_delayed_messages_or_say_so() {
+    for (count, has_long_span) in [(90, false), (1001, false), (1001, true)] {
+        let mut all = slow_requests(count);
+        for request in &mut all {
+            (request.has_failed, request.pay_delays_ns) = (true, (30 * MINUTE_NS, 30 * MINUTE_NS));
+            request.web_ms += i64::from(has_long_span) * 30 * 60_000;
+        }
+        block_on(async {
+            let stores = stores(&all, 0).await;
+            for (query, is_exact) in [
+                (r#"{service_name="web"} | trace.status = error"#, count <= 1000 || has_long_span),
+                (r#"{service_name="web"} | trace in logql({service_name="pay"})"#, count <= 1000),
+                (r#"{ trace:id in logql({service_name="pay"}) }"#, count <= 1000),
+            ] {
+                let partial = model::PartialResponse::default();
+                let stores = stores.clone().reporting_to(partial.completeness());
+                let found = match logql::parse(query) {
+                    Ok(_) => line_times(&stores, query, 2000).await.len(),
+                    Err(_) => trace_ids(&stores, query).await.len(),
+                };
+                assert_eq!(
+                    (found == all.len(), partial.reasons().is_empty()),
+                    (is_exact, is_exact),
+                    "{count} {query}"
+                );
+            }
+        });
+    }
+}
+
+#[test]
+fn a_long_trace_that_is_not_tested_causes_no_warning() {
+    let mut all = slow_requests(2);
+    (all[0].user, all[0].is_declined, all[0].web_ms) = (2, false, 5 * 3_600_000);
+    block_on(async {
+        let partial = model::PartialResponse::default();
+        let stores = stores(&all, 0).await.reporting_to(partial.completeness());
+        for (user, expected) in [(1, (1, 0)), (2, (0, 1))] {
+            let query = format!(
+                r#"{{ .user = "u{user}" && trace:id in logql({{service_name="pay"}} |= "declined") }}"#
+            );
+            assert_eq!((trace_ids(&stores, &query).await.len(), partial.reasons().len()), expected);
+        }
+    });
+}
+
+#[test]
 fn a_joined_query_has_the_limits_of_the_tenant() {
     block_on(async {
         let stores = stores(&slow_requests(600), 0).await;

@@ -1,7 +1,7 @@
 //! TraceQL on both sides of a join: spans that are tested, and spans whose fields are the values to compare with.
 
 use super::TraceEngine;
-use super::candidates::Pass;
+use super::candidates::{Candidates, Pass};
 use super::fetch::{SpanFetcher, SpanRun};
 use super::long_traces::{Side, long_candidates};
 use super::metrics::{SpanSink, is_local_pipeline, local_condition, read_last_versions};
@@ -10,9 +10,9 @@ use super::pipeline::Trace;
 use super::trace_reader::TraceReader;
 use base::{ByteBudget, Error, ErrorKind, Result};
 use model::filter::KeySet;
-use model::span::TraceId;
+use model::span::{LONG_SPAN_NS, TraceId};
 use model::{BoxFuture, Estimate, Limits, Predicate, Selection, Signal, SpanRef, Tenant, TimeRange};
-use query_shared::join::{Join, JoinScope, Keys, KeysBuilder};
+use query_shared::join::{Join, JoinScope, Keys, KeysBuilder, Language, TestedTraces};
 use std::sync::Arc;
 use traceql_syntax::ast::{Field, FieldExpr, FirstStage, MetricsAggregate, Pipeline, SpansetExpr, Stage};
 use traceql_syntax::prefilter::{operand_prefilters, pipeline_prefilters};
@@ -28,9 +28,9 @@ impl TraceEngine {
         pipeline: &mut Pipeline,
         range: TimeRange,
     ) -> Result<()> {
-        let mut joins = Vec::new();
+        let (tested, mut joins) = (Box::pin(tested_traces(fetcher, pipeline, range)).await?, Vec::new());
         pipeline_joins(pipeline, &mut joins);
-        self.evaluate_joins(fetcher, joins, range).await
+        self.evaluate_joins(fetcher, joins, range, tested).await
     }
 
     /// Evaluates the joined queries of `aggregate`, which reads `range`.
@@ -40,12 +40,13 @@ impl TraceEngine {
         aggregate: &mut MetricsAggregate,
         range: TimeRange,
     ) -> Result<()> {
-        let mut joins = Vec::new();
+        let (tested, mut joins) =
+            (Box::pin(tested_traces(fetcher, &mut aggregate.spans, range)).await?, Vec::new());
         pipeline_joins(&mut aggregate.spans, &mut joins);
         if let FirstStage::Compare(compare) = &mut aggregate.stage {
             field_joins(&mut compare.selection, &mut joins);
         }
-        self.evaluate_joins(fetcher, joins, range).await
+        self.evaluate_joins(fetcher, joins, range, tested).await
     }
 
     async fn evaluate_joins(
@@ -53,11 +54,13 @@ impl TraceEngine {
         fetcher: &SpanFetcher<'_>,
         joins: Vec<FieldJoin<'_>>,
         range: TimeRange,
+        tested: Option<TestedTraces>,
     ) -> Result<()> {
         for (_, join) in joins {
             let (budget, scan) = (fetcher.budget.clone(), fetcher.scan_stats.clone());
             let scope = JoinScope { tenants: fetcher.tenants, limits: fetcher.limits, budget, scan };
-            self.joins.evaluate(join, range, None, scope).await?;
+            let tested = tested.as_ref().filter(|_| joins_lines_by_trace(join));
+            self.joins.evaluate(join, range, tested, scope).await?;
             // Many ids take long to copy, and the planner runs on a thread that must not wait.
             let keys = join.keys.clone();
             self.pool.run(move || keys.map(|keys| keys.ids().len())).await?;
@@ -65,40 +68,41 @@ impl TraceEngine {
         Ok(())
     }
 
-    /// Adds the ids of the traces to `keys` in which `pipeline` selects a span, and which have spans in `range` or reach into
-    /// its `sides`. With `tested`, it adds such traces among these instead, wherever they lie, unless they are too large or some stored
-    /// spans cannot be read.
+    /// Returns those of the traces `ids` in which `pipeline` selects a span at any time; `None` if they are too large, or some stored
+    /// spans cannot be read. The joins of `pipeline` read `range`.
+    pub fn matching_traces<'a>(
+        &'a self,
+        mut pipeline: Pipeline,
+        range: TimeRange,
+        ids: &'a KeySet,
+        scope: &'a JoinScope<'a>,
+    ) -> BoxFuture<'a, Result<Option<Keys>>> {
+        Box::pin(async move {
+            let fetcher = self.fetcher(scope.tenants, scope.limits);
+            self.join(&fetcher, &mut pipeline, range).await?;
+            let ((tolerant, missing), mut prefilters) = (fetcher.tolerant(), operand_prefilters(&pipeline));
+            prefilters.iter_mut().for_each(|one| one.predicates.push(Predicate::Keys(ids.clone())));
+            let (pass, mut keys) = ((TimeRange::ALL, prefilters), KeysBuilder::new(true, &scope.budget)?);
+            match add_matching_traces(&tolerant, &Arc::new(pipeline), pass, Vec::new(), &mut keys).await {
+                // A trace that lacks spans may have matched wrongly.
+                Ok(()) => Ok(missing.reasons().is_empty().then(|| keys.build())),
+                Err(error) if error.kind() == ErrorKind::Limit => Ok(None),
+                Err(error) => Err(error),
+            }
+        })
+    }
+
+    /// Returns the traces in which `pipeline` selects a span, and which have spans in `range` or reach into its `sides`.
     pub fn trace_keys<'a>(
         &'a self,
         mut pipeline: Pipeline,
         (range, sides): (TimeRange, [Side; 2]),
-        tested: Option<&'a KeySet>,
         scope: &'a JoinScope<'a>,
-        mut keys: KeysBuilder,
     ) -> BoxFuture<'a, Result<Keys>> {
         Box::pin(async move {
             let fetcher = self.fetcher(scope.tenants, scope.limits);
             self.join(&fetcher, &mut pipeline, range).await?;
-            let pipeline = Arc::new(pipeline);
-            if let Some(ids) = tested {
-                let ((tolerant, missing), mut prefilters) =
-                    (fetcher.tolerant(), operand_prefilters(&pipeline));
-                prefilters.iter_mut().for_each(|one| one.predicates.push(Predicate::Keys(ids.clone())));
-                match add_matching_traces(
-                    &tolerant,
-                    &pipeline,
-                    (TimeRange::ALL, prefilters),
-                    Vec::new(),
-                    &mut keys,
-                )
-                .await
-                {
-                    Ok(()) if missing.reasons().is_empty() => return Ok(keys.build()),
-                    Err(error) if error.kind() != ErrorKind::Limit => return Err(error),
-                    // A trace that lacks spans may have matched wrongly.
-                    _ => keys = KeysBuilder::new(true, &scope.budget)?,
-                }
-            }
+            let (pipeline, mut keys) = (Arc::new(pipeline), KeysBuilder::new(true, &scope.budget)?);
             let prefilters = if is_local_pipeline(&pipeline) {
                 let columns = NeededColumns::of(&pipeline.fields());
                 let (condition, sink) = (local_condition(&pipeline), Arc::new(TraceIds));
@@ -144,6 +148,31 @@ impl TraceEngine {
             Ok(((tenants.len() * prefilters.len()) as u64, estimate))
         })
     }
+}
+
+fn joins_lines_by_trace(join: &Join) -> bool {
+    join.query.is_by_trace && join.query.language == Language::LogQl
+}
+
+/// The traces of `range` that pass the other conditions of `pipeline`, if it joins log lines by trace.
+async fn tested_traces(
+    fetcher: &SpanFetcher<'_>,
+    pipeline: &mut Pipeline,
+    range: TimeRange,
+) -> Result<Option<TestedTraces>> {
+    let mut joins = Vec::new();
+    pipeline_joins(pipeline, &mut joins);
+    if !joins.iter().any(|(_, join)| joins_lines_by_trace(join)) {
+        return Ok(None);
+    }
+    let count = TestedTraces::LEN_MAX + 1;
+    let mut ids = Candidates::new(fetcher, vec![(range, operand_prefilters(pipeline))], Some(count))
+        .next_batch(count)
+        .await?;
+    if ids.len() < count {
+        ids.extend(long_candidates(fetcher, pipeline, Side::both(range, range.widened(LONG_SPAN_NS))).await?);
+    }
+    Ok(Some(TestedTraces::new(ids)))
 }
 
 /// Adds the traces of `pass` and `more` to `keys` in which `pipeline` selects a span.

@@ -19,7 +19,7 @@ use traceql_syntax::prefilter::{Prefilter, operand_prefilters};
 /// Estimated memory of an entry of [`Extents`].
 const EXTENT_BYTES: u64 = 64;
 
-/// For each trace, the times that it covers on one [`Side`].
+/// For each trace, the time from the start of its first span to the end of its last one.
 pub type Extents = (BTreeMap<TraceId, TimeRange>, Lease);
 
 /// The times before or after the surroundings of a range.
@@ -42,43 +42,32 @@ impl Side {
 }
 
 impl TraceEngine {
-    /// Returns the traces with a span that reaches from the range into `side`, or else those of `tested` with any span there.
-    pub fn long_traces<'a>(
-        &'a self,
-        side: Side,
-        tested: Option<&'a KeySet>,
-        scope: &'a JoinScope<'a>,
-    ) -> BoxFuture<'a, Result<Extents>> {
-        Box::pin(async move { extents(&self.fetcher(scope.tenants, scope.limits), side, tested).await })
+    /// Returns the extents of those of the traces `ids` that have stored spans.
+    pub fn extents<'a>(&'a self, ids: KeySet, scope: &'a JoinScope<'a>) -> BoxFuture<'a, Result<Extents>> {
+        let prefilter = Prefilter { predicates: vec![Predicate::Keys(ids)], ..Prefilter::default() };
+        Box::pin(extents(self.fetcher(scope.tenants, scope.limits).tolerant().0, prefilter, TimeRange::ALL))
     }
 }
 
-/// Unreadable data is skipped, because a lost block of any age would otherwise make every query incomplete.
-async fn extents(fetcher: &SpanFetcher<'_>, side: Side, tested: Option<&KeySet>) -> Result<Extents> {
-    let (mut fetcher, mut prefilter, mut starts) =
-        (fetcher.tolerant().0, Prefilter::default(), TimeRange::ALL);
-    match tested {
-        Some(ids) => prefilter.predicates.push(Predicate::Keys(ids.clone())),
-        None => (starts.end_ns, fetcher.running_at_ns) = (side.margin.start_ns, Some(side.margin.end_ns)),
-    }
+/// The extents of the spans that pass `prefilter`, start within `starts`, and do not end before [`SpanFetcher::running_at_ns`].
+async fn extents(fetcher: SpanFetcher<'_>, prefilter: Prefilter, starts: TimeRange) -> Result<Extents> {
     let columns = NeededColumns::of_any_span(&[Field::Intrinsic(Intrinsic::Duration)]);
     let mut runs = fetcher.prefiltered_runs(&[prefilter], starts, &columns, None);
     let (mut extents, mut lease) = (BTreeMap::new(), fetcher.budget.lease(0)?);
-    let end_ns_min = fetcher.running_at_ns.unwrap_or(side.times.start_ns);
+    let end_ns_min = fetcher.running_at_ns.unwrap_or(i64::MIN);
     while let Some((_, run)) = fetcher.next_spans(&mut runs).await? {
         for span in run.spans.spans().filter(|span| span.end_ns() >= end_ns_min) {
-            let own = TimeRange::new(span.start_ns(), span.end_ns().saturating_add(1));
-            if let Some(own) = own.intersection(side.times) {
-                let extent = extents.entry(span.trace_id()).or_insert(own);
-                *extent = own.hull(*extent);
-                lease.resize(extents.len() as u64 * EXTENT_BYTES)?;
-            }
+            let own = TimeRange::new(span.start_ns(), span.end_ns().max(span.start_ns()).saturating_add(1));
+            let extent = extents.entry(span.trace_id()).or_insert(own);
+            *extent = own.hull(*extent);
+            lease.resize(extents.len() as u64 * EXTENT_BYTES)?;
         }
     }
     Ok((extents, lease))
 }
 
 /// Returns the traces that reach from the range into one of `sides`, and may have a span of an operand of `pipeline` there.
+/// Unreadable data is skipped, because a lost block of any age would otherwise make every query incomplete.
 pub(super) fn long_candidates<'a>(
     fetcher: &'a SpanFetcher<'a>,
     pipeline: &'a Pipeline,
@@ -94,7 +83,10 @@ pub(super) fn long_candidates<'a>(
             tolerant.next_spans(&mut later).await?.is_some()
         };
         for side in std::iter::once(past).chain(has_future.then_some(future)) {
-            let (long, _lease) = extents(fetcher, side, None).await?;
+            let running = SpanFetcher { running_at_ns: Some(side.margin.end_ns), ..tolerant.clone() };
+            let (long, _lease) =
+                extents(running, Prefilter::default(), TimeRange::new(i64::MIN, side.margin.start_ns))
+                    .await?;
             if long.is_empty() {
                 continue;
             }

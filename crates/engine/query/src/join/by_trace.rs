@@ -1,0 +1,108 @@
+//! Joins by trace, which follow the tested traces beyond the margin of their time range.
+
+use super::Stores;
+use base::unit::HOUR_NS;
+use base::{ErrorKind, Result};
+use logql::parse::ast::LogExpr;
+use logql::run::limits::clip_to_lookback;
+use model::TimeRange;
+use model::span::TraceId;
+use query_shared::join::{Join, JoinScope, Keys, TestedTraces};
+use traceql::parse::ast::Pipeline;
+use traceql::run::Side;
+
+/// Lines are read this far beyond the margin, or as far as the range is long. One span with a wrong time must not make a join read
+/// all stored lines.
+const DISTANCE_NS_MIN: i64 = HOUR_NS;
+
+impl Stores {
+    /// The traces in which `spans` selects a span, for a query that reads `range`. `near` is that range with its margin.
+    pub(super) async fn traces_of_spans(
+        &self,
+        (join, spans): (&Join, Pipeline),
+        (range, near): (TimeRange, TimeRange),
+        tested: Option<&TestedTraces>,
+        scope: &JoinScope<'_>,
+    ) -> Result<Keys> {
+        let (engine, mut sampled) = (self.traces_within(scope), Vec::new());
+        if let Some(tested) = tested.filter(|tested| self.follows(tested))
+            && let Some(exact) = engine.matching_traces(spans.clone(), near, &tested.ids, scope).await?
+        {
+            if !tested.is_sample {
+                return Ok(exact);
+            }
+            sampled.extend(exact.ids().iter().copied());
+        }
+        let keys =
+            engine.trace_keys(spans, (near, Side::both(range, join.query.range(range))), scope).await?;
+        self.report_missed(join, &keys, sampled)?;
+        Ok(keys)
+    }
+
+    /// Adds the `tested` traces to `keys` that have a line of `log` beyond the margin of `range`. Lines are stored by time, so the
+    /// spans of a trace tell where to look.
+    pub(super) async fn add_distant_lines(
+        &self,
+        (join, log): (&Join, &LogExpr),
+        range: TimeRange,
+        tested: &TestedTraces,
+        scope: &JoinScope<'_>,
+        mut keys: Keys,
+    ) -> Result<Keys> {
+        if !self.follows(tested) {
+            return Ok(keys);
+        }
+        let (near, now_ns) = (join.query.range(range), self.clock.now_ns());
+        let stored = TimeRange::new(
+            clip_to_lookback(scope.limits, i64::MIN, now_ns, now_ns).unwrap_or(now_ns),
+            now_ns,
+        );
+        let readable = near.widened(range.length_ns().max(DISTANCE_NS_MIN));
+        let undecided = tested.ids.iter().copied().filter(|id| !keys.contains_id(*id)).collect();
+        let (extents, _lease) = self.traces_within(scope).extents(undecided, scope).await?;
+        let (mut found, mut unread) = (Vec::new(), Vec::new());
+        for side in Side::both(range, near).iter().filter_map(|side| side.times.intersection(stored)) {
+            let part_of =
+                |extent: &TimeRange| join.query.range(extent.intersection(side)?).intersection(side);
+            let mut parts: Vec<_> =
+                extents.iter().filter_map(|(id, extent)| Some((*id, part_of(extent)?))).collect();
+            if let Some(read) =
+                parts.iter().filter_map(|(_, part)| part.intersection(readable)).reduce(TimeRange::hull)
+            {
+                match self.logs_within(scope).line_keys((join, log), read, scope.tenants, scope.limits).await
+                {
+                    Ok(lines) => {
+                        found.extend(parts.iter().map(|(id, _)| *id).filter(|id| lines.contains_id(*id)));
+                        parts.retain(|(_, part)| read.hull(*part) != read);
+                    }
+                    // The user's own range was within the limits, so its result is returned with a warning.
+                    Err(error) if error.kind() == ErrorKind::Limit => {}
+                    Err(error) => return Err(error),
+                }
+            }
+            unread.extend(parts.into_iter().map(|(id, _)| id));
+        }
+        if !tested.is_sample {
+            keys = keys.with_ids(found.iter().copied())?;
+        }
+        self.report_missed(join, &keys, [found, unread].concat())?;
+        Ok(keys)
+    }
+
+    /// A sample serves only the warning.
+    fn follows(&self, tested: &TestedTraces) -> bool {
+        !tested.is_sample || self.completeness.is_some()
+    }
+
+    /// Warns if `keys` lacks one of the traces `ids`, which match or may match.
+    fn report_missed(&self, join: &Join, keys: &Keys, ids: Vec<TraceId>) -> Result<()> {
+        let missed = ids.into_iter().filter(|id| !keys.contains_id(*id)).min();
+        let (Some(id), Some(completeness)) = (missed, &self.completeness) else { return Ok(()) };
+        completeness.report_missing(format!(
+            "the joined query {} could not follow all traces that reach beyond the time range, such as {:032x}; choose a range \
+             that contains the traces of interest, or filter the others out before the join",
+            join.query,
+            u128::from_be_bytes(id),
+        ))
+    }
+}
