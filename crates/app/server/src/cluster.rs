@@ -430,7 +430,7 @@ impl ClusterNode {
             }
             self.members.update_own(|own| own.state = State::Active);
             tracing::info!(state = "ACTIVE", "this node has joined the ring");
-            self.metrics.update(&self.members.view());
+            self.metrics.update(&self.members.view(), &[]);
             if let Some(network) = &self.network {
                 network.gossip.announce().await;
             }

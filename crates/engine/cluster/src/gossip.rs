@@ -177,7 +177,7 @@ impl Gossip {
                         self.begin_round(&mut exchanges);
                         let previous = std::mem::replace(&mut view, self.members.view());
                         log_changes(&previous, &view);
-                        self.metrics.update(&view);
+                        self.metrics.update(&view, &self.members.read(|membership, _| membership.vanished()));
                     }
                     Some(_) = exchanges.join_next() => {}
                     () = &mut search => {}

@@ -49,12 +49,24 @@ pub struct Membership {
     woke_ns: Option<i64>,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 struct Tombstone {
     /// Last heartbeat that was heard.
     beat: Beat,
     /// When the member was forgotten. Every peer forgets it within [`FORGET_NS`], so the tombstone is kept twice as long.
     since_ns: i64,
+    departure: Departure,
+}
+
+/// Why a member was forgotten.
+#[derive(Clone, Debug)]
+enum Departure {
+    /// It has left, or another node has reported that an operator removed it.
+    Expected,
+    /// An operator has removed it on this node, which tells the others.
+    Removed,
+    /// It fell silent without leaving.
+    Vanished(Arc<Member>),
 }
 
 #[derive(Clone, Debug)]
@@ -95,6 +107,9 @@ struct DigestEntry {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct News {
     entries: Vec<NewsEntry>,
+    /// Members that an operator has removed on the sender, each with its last heartbeat.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    removed: Vec<(Arc<str>, Beat)>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -210,8 +225,13 @@ impl Membership {
             entry.member.roles.contains(&Role::Ingester) && entry.member.reports() && may_have_rows
         };
         let silent = self.entries.values().filter(|entry| is_silent(entry) && !is_needed(entry));
-        for name in silent.map(|entry| entry.member.name.clone()).collect::<Vec<_>>() {
-            self.forget(&name, now_ns);
+        for member in silent.map(|entry| entry.member.clone()).collect::<Vec<_>>() {
+            let has_left = member.state == State::Leaving;
+            self.add_tombstone(
+                &member.name,
+                if has_left { Departure::Expected } else { Departure::Vanished(member.clone()) },
+                now_ns,
+            );
         }
         self.forgotten.retain(|_, tombstone| now_ns.saturating_sub(tombstone.since_ns) < 2 * FORGET_NS);
         // Unhealthy members are called, too: that is how the two halves of a healed network find each other again.
@@ -231,13 +251,29 @@ impl Membership {
         self.entries.len() > 1 && own.heartbeat > 1 && now_ns.saturating_sub(own.heard_ns) > PAUSE_NS
     }
 
-    /// Drops a member permanently. It rejoins only with a new heartbeat.
+    /// Drops a member here, and soon on the nodes for which it is unhealthy. It rejoins only with a new heartbeat.
     pub fn forget(&mut self, name: &str, now_ns: i64) {
-        if *name != *self.own_name
+        self.add_tombstone(name, Departure::Removed, now_ns);
+    }
+
+    fn add_tombstone(&mut self, name: &str, departure: Departure, now_ns: i64) {
+        if let Some(tombstone) = self.forgotten.get_mut(name) {
+            tombstone.departure = departure;
+        } else if *name != *self.own_name
             && let Some((name, entry)) = self.entries.remove_entry(name)
         {
-            self.forgotten.insert(name, Tombstone { beat: entry.beat(), since_ns: now_ns });
+            self.forgotten.insert(name, Tombstone { beat: entry.beat(), since_ns: now_ns, departure });
         }
+    }
+
+    /// Members that were forgotten lately, although they had not left. Mimir's and Tempo's alerts on unhealthy members wait for 15
+    /// minutes, which is longer than [`FORGET_NS`].
+    pub fn vanished(&self) -> Vec<Arc<Member>> {
+        let member = |tombstone: &Tombstone| match &tombstone.departure {
+            Departure::Vanished(member) => Some(member.clone()),
+            Departure::Expected | Departure::Removed => None,
+        };
+        self.forgotten.values().filter_map(member).collect()
     }
 
     /// Notes that a connection to `name` was rejected, so that it counts as unhealthy until its next heartbeat.
@@ -269,8 +305,10 @@ impl Membership {
             Some(own) => own.order() < (entry.beat, entry.version),
             None => self.forgotten.get(&entry.name).is_none_or(|last| last.beat < entry.beat),
         };
+        let removed = self.forgotten.iter().filter(|(_, last)| matches!(last.departure, Departure::Removed));
         Reply {
             news: News {
+                removed: removed.map(|(name, last)| (name.clone(), last.beat)).collect(),
                 entries: self.entries.values().filter(is_news).map(|entry| entry.news(now_ns)).collect(),
             },
             wanted: digest.entries.iter().filter(is_wanted).map(|entry| entry.name.clone()).collect(),
@@ -280,7 +318,7 @@ impl Membership {
     /// News about the members called `wanted`.
     pub fn news_of(&self, wanted: &[Arc<str>], now_ns: i64) -> News {
         let entries = wanted.iter().filter_map(|name| self.entries.get(name));
-        News { entries: entries.map(|entry| entry.news(now_ns)).collect() }
+        News { entries: entries.map(|entry| entry.news(now_ns)).collect(), ..News::default() }
     }
 
     /// Takes over what another node knows.
@@ -305,6 +343,14 @@ impl Membership {
                 is_released: false,
                 earlier: None,
             });
+        }
+        for (name, beat) in news.removed {
+            let silent = self.entries.get(&name).filter(|entry| !self.is_healthy(entry, now_ns));
+            let vanished =
+                self.forgotten.get(&name).filter(|last| matches!(last.departure, Departure::Vanished(_)));
+            if silent.map(Entry::beat).or(vanished.map(|last| last.beat)).is_some_and(|known| known <= beat) {
+                self.add_tombstone(&name, Departure::Expected, now_ns);
+            }
         }
         conflict.map_or(Ok(()), Err)
     }

@@ -3,10 +3,11 @@
 use crate::fitness;
 use crate::health::{Health, Problem};
 use crate::losses::Losses;
-use crate::member::{Role, State};
+use crate::member::{Member, Role, State};
 use crate::view::View;
 use base::metrics::{Gauge, Metric, Registry};
 use model::BoxFuture;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 
@@ -109,8 +110,8 @@ impl MemberMetrics {
         })
     }
 
-    /// Shows `view`.
-    pub fn update(&self, view: &View) {
+    /// Shows `view`. The `vanished` members count only in the state that Mimir's and Tempo's alerts select.
+    pub fn update(&self, view: &View, vanished: &[Arc<Member>]) {
         self.all.set(view.members().len() as f64);
         let own = view.member(view.own_name()).map(|own| &own.member);
         if let Some(own) = own.filter(|own| own.configured_roles().contains(&Role::Ingester)) {
@@ -132,7 +133,8 @@ impl MemberMetrics {
                 };
                 counts[state] += 1;
             }
-            for (gauge, count) in gauges.iter().zip(counts.into_iter().chain([counts[3]])) {
+            let vanished = vanished.iter().filter(|member| member.roles.contains(role)).count() as u32;
+            for (gauge, count) in gauges.iter().zip(counts.into_iter().chain([counts[3] + vanished])) {
                 gauge.set(f64::from(count));
             }
         }

@@ -31,7 +31,7 @@ impl Network {
         let node = |at: usize| {
             let mut node = Membership::new(member(&format!("node-{at:03}"), 1), 0);
             let news = NewsEntry { member: Arc::new(first.clone()), heartbeat: 0, age_ns: 0 };
-            node.merge(News { entries: vec![news] }, 0).unwrap();
+            node.merge(News { entries: vec![news], ..News::default() }, 0).unwrap();
             Some(node)
         };
         let nodes = (0..count).map(node).collect();
@@ -139,6 +139,25 @@ fn the_dead_are_unhealthy_then_forgotten_and_stay_so() {
 }
 
 #[test]
+fn a_dead_member_is_counted_until_an_operator_forgets_it_on_one_node() {
+    for minutes in [1, 20] {
+        let mut network = Network::new(5, 2);
+        network.rounds_to_agree(20);
+        network.nodes[3] = None;
+        let counts_after = |network: &mut Network, rounds| {
+            (0..rounds).for_each(|_| network.round());
+            let count = |node: &Membership| node.members(network.now_ns).len() + node.vanished().len();
+            Vec::from_iter(network.nodes.iter().flatten().map(count))
+        };
+        assert_eq!(counts_after(&mut network, minutes * 60), [5; 4]);
+        for name in ["node-003", "node-002"] {
+            network.nodes[1].as_mut().unwrap().forget(name, network.now_ns);
+        }
+        assert_eq!(counts_after(&mut network, 30), [4; 4], "the living member stays");
+    }
+}
+
+#[test]
 fn halves_of_a_network_find_each_other_again() {
     let mut network = Network::new(10, 4);
     network.rounds_to_agree(20);
@@ -196,7 +215,7 @@ fn a_refused_connection_counts_until_the_next_heartbeat() {
 fn a_dead_member_does_not_look_alive_to_a_new_node() {
     let mut old = Membership::new(member("old", 1), 0);
     let dead = NewsEntry { member: Arc::new(member("dead", 1)), heartbeat: 5, age_ns: 0 };
-    old.merge(News { entries: vec![dead] }, 0).unwrap();
+    old.merge(News { entries: vec![dead], ..News::default() }, 0).unwrap();
     let now_ns = UNHEALTHY_NS + 1;
     let mut new = Membership::new(member("new", 1), now_ns);
     new.merge(old.reply(&new.digest(), now_ns).news, now_ns).unwrap();
@@ -227,7 +246,7 @@ fn a_record_without_a_disk_gives_way_to_the_complete_one() {
     let mut node = Membership::new(member("a", 1), 0);
     for (record, heartbeat) in [(&cut, 1), (&complete, 2), (&cut, 3)] {
         let news = NewsEntry { member: Arc::new(record.clone()), heartbeat, age_ns: 0 };
-        node.merge(News { entries: vec![news] }, 0).unwrap();
+        node.merge(News { entries: vec![news], ..News::default() }, 0).unwrap();
     }
     let members = node.members(0);
     assert_eq!(*members.last().unwrap().member, complete);
@@ -235,7 +254,7 @@ fn a_record_without_a_disk_gives_way_to_the_complete_one() {
     let next = Member { version: 2, is_ready: true, ..complete.clone() };
     for (record, expected) in [(Member { version: 2, ..cut }, &complete), (next.clone(), &next)] {
         let news = NewsEntry { member: Arc::new(record), heartbeat: 4, age_ns: 0 };
-        node.merge(News { entries: vec![news] }, 0).unwrap();
+        node.merge(News { entries: vec![news], ..News::default() }, 0).unwrap();
         assert_eq!(*node.members(0).last().unwrap().member, *expected);
     }
 }
@@ -245,7 +264,11 @@ fn announcements_are_not_relied_on_beside_an_older_node_or_an_unknown_server() {
     let all_announce = |node: &Membership| View::new(node, 0).all_announce_changes();
     let hear = |node: &mut Membership, incarnation, protocol| {
         let member = Arc::new(Member { protocol, ..member("b", incarnation) });
-        node.merge(News { entries: vec![NewsEntry { member, heartbeat: 0, age_ns: 0 }] }, 0).unwrap();
+        node.merge(
+            News { entries: vec![NewsEntry { member, heartbeat: 0, age_ns: 0 }], ..News::default() },
+            0,
+        )
+        .unwrap();
     };
     let mut node = Membership::new(Member { protocol: PROTOCOL, ..member("a", 1) }, 0);
     assert!(!all_announce(&node), "the bucket has not told its disks");
