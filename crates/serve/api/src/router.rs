@@ -649,9 +649,11 @@ fn ruler_endpoints(context: &Context, queue: &QueryQueue) -> Table {
         .nest("/config/v1/rules", rule_endpoints(Origin::PrometheusApi))
         .merge(integrations::endpoints())
         .merge(data_source_rules());
-    // Grafana takes the Alertmanager for one without tenants if `/api/v2/status` exists.
     let alerts = Table::new()
-        .nest("/api/v2", alertmanager_endpoints())
+        .nest(
+            "/api/v2",
+            alertmanager_endpoints().route("/status", get(active::status_at_root)).admit(AnyPolicy),
+        )
         .nest(
             "/alertmanager/api/v2",
             alertmanager_endpoints().route("/status", get(active::status)).admit(AnyPolicy),

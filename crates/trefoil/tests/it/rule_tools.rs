@@ -130,6 +130,7 @@ async fn grafana_edits_rules_and_shows_the_alertmanager() {
     let (status, text) = send(&server, grafana, Method::GET, "/api/v1/alerts", "").await;
     let config: Value = config::yaml::from_str(&text).unwrap();
     assert_eq!((status, config), (200, json!({"alertmanager_config": "", "template_files": {}})));
+    assert_eq!(send(&server, grafana, Method::GET, "/api/v2/status", "").await.0, 404);
     let (_, text) = send(&server, grafana, Method::GET, "/alertmanager/api/v2/status", "").await;
     let state: Value = serde_json::from_str(&text).unwrap();
     assert!(state["config"]["original"].as_str().unwrap().contains("receiver: none"), "{text}");

@@ -140,7 +140,7 @@ fn member_table(members: &[MemberInfo]) -> String {
         // Writing to a string cannot fail.
         let _ = write!(
             table,
-            "<tr><td>{name}<td>{}{read_only}<td>{}<td>{}<td>{}<td>{}<td>{}<td>{percent:.1} %\
+            "\n<tr><td>{name}<td>{}{read_only}<td>{}<td>{}<td>{}<td>{}<td>{}<td>{percent:.1} %\
              <td><form method=post><button name=forget value=\"{name}\">Forget</button></form></tr>",
             member.state,
             escape(&member.address),

@@ -15,7 +15,7 @@ use axum::extract::{Path, State};
 use axum::response::{IntoResponse as _, Redirect};
 use base::Error;
 use bytes::Bytes;
-use http::StatusCode;
+use http::{HeaderMap, StatusCode};
 use model::Labels;
 use model::go_regex::GoRegex;
 use model::time::rfc3339;
@@ -126,7 +126,18 @@ pub async fn test_receiver(
     Ok(json_response(&results.collect()))
 }
 
-/// `GET /api/v2/status`
+/// `GET /api/v2/status`. Grafana's health check of a data source of the kind Mimir fails if this path answers.
+pub async fn status_at_root(context: State<Context>, tenants: Tenants, headers: HeaderMap) -> HttpResult {
+    if super::config::is_grafana(&headers) {
+        return Err(HttpError::new(
+            StatusCode::NOT_FOUND,
+            "choose the implementation Mimir in this data source",
+        ));
+    }
+    status(context, tenants).await
+}
+
+/// `GET /alertmanager/api/v2/status`
 pub async fn status(State(context): State<Context>, tenants: Tenants) -> HttpResult {
     let setup = alertmanager(&context, &tenants).await?.setup();
     let config = if tenants.is_restricted() { HIDDEN_CONFIG } else { &setup.config.masked_text };
