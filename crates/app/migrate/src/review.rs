@@ -196,7 +196,8 @@ impl Review {
 
     /// The hint that names the protective key which the one at `path` stands for.
     fn meant(&self, path: &str, value: &Value, depth: usize, place: Place<'_>) -> Option<String> {
-        if tree::is_empty(value) {
+        // These flags of Prometheus only open endpoints, so a misspelt one protects no less.
+        if tree::is_empty(value) || path.starts_with("--web.enable-") {
             return None;
         }
         let (written, is_off) = (Spelling::of(path), is_unset(value));

@@ -82,7 +82,7 @@ fn every_key_has_an_effect_with_a_reason() {
         effect(MIMIR, "limits.max_label_names_per_series"),
         used_as("limits_config.max_label_names_per_metric_series")
     );
-    assert!(matches!(effect(MIMIR, "ingester.ring"), KeyEffect::NotNeeded(_)));
+    assert!(matches!(effect(MIMIR, "ingester.ring.replication_factor"), KeyEffect::NotNeeded(_)));
     assert!(matches!(effect(MIMIR, "alertmanager.data_dir"), KeyEffect::NotNeeded(_)));
     assert!(matches!(effect(MIMIR, "server.tls_cipher_suites"), KeyEffect::NotNeeded(_)));
     assert_eq!(
