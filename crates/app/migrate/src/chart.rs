@@ -6,6 +6,7 @@
 //! | module | job |
 //! |---|---|
 //! | `recognition`, `umbrella` | tell the chart from the keys of a file |
+//! | `defaults` | merges the file over the defaults of its chart, and turns all other features off |
 //! | `stores`, `configuration`, `config_text`, `pods`, `promtail`, `tables` | translate the charts of Loki, Mimir and Tempo |
 //! | `stacks` | translates kube-prometheus-stack and k8s-monitoring |
 //! | `exposure`, `ingress` | decide who can reach the server |
@@ -16,6 +17,7 @@
 
 mod config_text;
 mod configuration;
+mod defaults;
 mod exposure;
 mod ingress;
 mod needs;
@@ -37,7 +39,7 @@ pub(crate) use recognition::{has_common_values, is_undecided};
 
 use crate::effect::{Effects, KeyEffect};
 use crate::product::Product;
-use crate::tree;
+use crate::tree::{self, is_within};
 use serde_json::Value;
 use std::fmt;
 
@@ -97,6 +99,11 @@ impl Chart {
     /// The chart that `file` has values for; `None` if it is a configuration, or if its keys do not tell the chart.
     pub fn of(file: &Value) -> Option<Self> {
         recognition::chart_of(file)
+    }
+
+    /// Its values in `file`, where they may stand below its name.
+    pub(crate) fn own_values(self, file: &Value) -> &Value {
+        file.get(self.name()).filter(|_| self == Self::PrometheusStack).unwrap_or(file)
     }
 
     /// The product that the chart installs.
@@ -186,23 +193,44 @@ impl TranslatedValues {
 
 /// Translates `file`, which has values for `chart`.
 pub fn translate(chart: Chart, file: &Value) -> TranslatedValues {
-    let file = file.get("kube-prometheus-stack").filter(|_| chart == Chart::PrometheusStack).unwrap_or(file);
+    let written = chart.own_values(file);
+    let file = &defaults::effective(&defaults::of(chart)["values"], written);
     let mut translated = match chart {
         Chart::PrometheusStack => stacks::prometheus_stack(file),
         Chart::K8sMonitoring => stacks::k8s_monitoring(file),
         _ => stores::translate(chart, file),
     };
+    defaults::complete(&mut translated);
     resources::complete(&mut translated);
     volumes::complete(&mut translated);
     objects::complete(file, &mut translated);
     service_aliases::add(file, &mut translated);
     remainder::find_harmless(file, &mut translated.effects);
     remainder::refuse_lost_retention(file, &mut translated.effects);
-    translated.notes.extend(crate::limits::unapplied_retention(&translated.values["config"]));
+    note_differences(file, &mut translated);
     exposure::judge(file, &mut translated);
     needs::judge(&mut translated);
-    recognition::judge(file, &mut translated);
+    recognition::judge(written, &mut translated);
+    defaults::report(written, &mut translated);
     translated
+}
+
+/// Adds the warnings that a server would give for the original's configuration, jobs and rules in `file`.
+fn note_differences(file: &Value, translated: &mut TranslatedValues) {
+    let TranslatedValues { chart, values, notes, .. } = translated;
+    let mut own = serde_json::json!({"scrape_configs": items(values, "agent.scrapeConfigs")});
+    tree::merge(&mut own, values["config"].clone());
+    // A variable in place of a number hides only the differences that need typed settings.
+    let config = config::Config::from_value(own.clone()).unwrap_or_default();
+    // Only this chart has a table_manager without a pod for it, and the result no longer has that section.
+    let keys = tree::at(file, "loki.config")
+        .filter(|keys| *chart == Chart::LokiStack && keys.is_object())
+        .unwrap_or(&own);
+    let rules = texts(file, "").into_iter().filter(|(path, _)| path.ends_with(".expr"));
+    let rules = Vec::from_iter(rules.map(|(path, text)| (path, text.to_owned())));
+    let found =
+        crate::differences::of_server(chart.product(), keys, &config, &values["runtimeConfig"], &rules);
+    notes.extend(found.unwrap_or_else(|error| vec![error.to_string()]));
 }
 
 /// The items of the list at `path`; none if there is no list.
@@ -227,16 +255,13 @@ fn texts<'a>(tree: &'a Value, path: &str) -> Vec<(String, &'a str)> {
     found
 }
 
-/// Whether the dotted `path` is `section` or a key below it.
-fn is_within(path: &str, section: &str) -> bool {
-    path.strip_prefix(section).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
-}
-
 /// Whether the `path` of a file or URL is `folder` or lies in it.
 fn is_in_folder(path: &str, folder: &str) -> bool {
     path.strip_prefix(folder.trim_end_matches('/'))
         .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
+#[cfg(test)]
+mod proofs;
 #[cfg(test)]
 mod tests;

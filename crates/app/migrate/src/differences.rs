@@ -1,14 +1,27 @@
 //! Settings whose effect differs from the one that they have in their product, or that their author probably expects. The start,
-//! `trefoil check` and `trefoil compose` report the same ones.
+//! `trefoil check`, `trefoil compose` and the translation of charts report the same ones.
 
-use crate::product::Product;
-use crate::{limits, number_labels, storage, tree};
+use crate::product::{self, Product, SPAN_PROCESSORS};
+use crate::{number_labels, prerequisites, storage, tree};
 use anyhow::Result;
 use config::Config;
 use serde_json::Value;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-/// Returns the warnings about `file`, which has Trefoil's keys and has led to `config`. `rule_files` are paths on this host.
+/// Keys whose default in Tempo a server does not get from Tempo's file, each with its warning.
+const DEFAULTS_OF_TEMPO: [(&str, &str); 2] = [
+    (
+        SPAN_PROCESSORS,
+        "span metrics are on, although Tempo generates none with this file; if a collector generates them, calls count twice unless \
+         you set overrides.defaults.metrics_generator.processors to []",
+    ),
+    (
+        "limits_config.block_retention",
+        "traces are kept forever, not for Tempo's default of 14 days; set compactor.compaction.block_retention to delete older ones",
+    ),
+];
+
+/// Returns the warnings about `file`, which has Trefoil's keys and has led to `config`. `rules` are texts with their names.
 ///
 /// # Errors
 /// A [`crate::RefusedKey`] for a difference that would leave data unprotected.
@@ -16,17 +29,41 @@ pub fn of_server(
     product: Product,
     file: &Value,
     config: &Config,
-    rule_files: &[PathBuf],
+    runtime: &Value,
+    rules: &[(String, String)],
 ) -> Result<Vec<String>> {
     let mut notes = storage::overridden_stores(config)?;
-    notes.extend(limits::unapplied_retention(file));
+    let unmet = prerequisites::unmet(&product::translate(Product::Trefoil, file).file, runtime);
+    notes.extend(unmet.iter().map(|(key, reason)| format!("{key}: {reason}")));
     match product {
         Product::Loki | Product::Trefoil => notes.extend(retention_of_tables(file, config)),
-        Product::Prometheus => notes.extend(number_labels::warnings(config, rule_files)),
-        Product::Tempo => notes.extend(azure_emulator(config)),
+        Product::Prometheus => notes.extend(number_labels::warnings(config, rules)),
+        Product::Tempo => {
+            let unset = DEFAULTS_OF_TEMPO.into_iter().filter(|(key, _)| tree::at(file, key).is_none());
+            notes.extend(unset.map(|(_, warning)| warning.to_owned()).chain(azure_emulator(config)));
+        }
         Product::Mimir | Product::Alertmanager => {}
     }
     Ok(notes)
+}
+
+/// The names and texts of rule `files`. The ruler reports those that cannot be read.
+pub fn read_rules(files: impl IntoIterator<Item = PathBuf>) -> Vec<(String, String)> {
+    files
+        .into_iter()
+        .filter_map(|path| Some((path.display().to_string(), base::text_file::read(&path).ok()?)))
+        .collect()
+}
+
+/// The keys of the runtime files of `config`, which `locate` finds on this host. The server reports those that cannot be read.
+pub fn read_runtime_files(config: &Config, locate: &dyn Fn(&Path) -> Option<PathBuf>) -> Value {
+    let mut keys = Value::Null;
+    let paths = config.runtime_config.file.split(',').filter_map(|name| locate(name.trim().as_ref()));
+    // A pipe can be read only once.
+    for path in paths.filter(|path| path.is_file()) {
+        tree::merge(&mut keys, crate::read_yaml(&path, false).unwrap_or_default());
+    }
+    keys
 }
 
 fn retention_of_tables(file: &Value, config: &Config) -> Option<String> {

@@ -18,6 +18,17 @@ pub enum KeyEffect {
     Refused(Cow<'static, str>),
 }
 
+impl KeyEffect {
+    /// The key of Trefoil as which the key at `path` is read, if it is used.
+    pub(crate) fn target<'a>(&'a self, path: &'a str) -> Option<&'a str> {
+        match self {
+            Self::Used => Some(path),
+            Self::UsedAs(target) => Some(target),
+            _ => None,
+        }
+    }
+}
+
 /// Effects by the dotted paths of keys.
 pub type Effects = Vec<(String, KeyEffect)>;
 

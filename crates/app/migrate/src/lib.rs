@@ -11,6 +11,7 @@
 //! | `effect` | effects of keys |
 //! | `verdicts` | the test whether a key that counts as used changes a setting |
 //! | `differences` | settings with another effect than in their product |
+//! | `prerequisites` | settings that need another one |
 //! | `protective` | the keys that protect the server and its data |
 //! | `review` | misspelt and misplaced keys |
 //! | `spelling` | comparison of keys by their spelling |
@@ -49,6 +50,7 @@ mod limits;
 mod mixed_file;
 mod number_labels;
 mod policies;
+mod prerequisites;
 pub mod product;
 mod protective;
 mod public;

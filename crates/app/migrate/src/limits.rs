@@ -63,17 +63,6 @@ pub fn check_retention(config: &Config) -> Result<()> {
     }
 }
 
-/// Returns a warning for each retention period in the configuration `file` that deletes nothing. Loki accepts such a file too.
-pub fn unapplied_retention(file: &Value) -> Vec<String> {
-    let names =
-        ["retention_period", "retention_stream", "compactor_blocks_retention_period", "block_retention"];
-    let keys = names.into_iter().map(|name| format!("limits_config.{name}"));
-    keys.filter(|_| !tree::is_true(file, "compactor.retention_enabled"))
-        .filter(|key| tree::at(file, key).is_some_and(|value| !crate::review::is_unset(value)))
-        .map(|key| format!("{key} deletes nothing unless compactor.retention_enabled is true"))
-        .collect()
-}
-
 /// Parses the values in `flags` of limits that are maps, which Mimir's flags have as JSON.
 ///
 /// # Errors

@@ -6,7 +6,6 @@
 use config::Config;
 use config::alerting::RelabelConfig;
 use regex::Regex;
-use std::path::PathBuf;
 use std::sync::LazyLock;
 
 const LABELS: [&str; 2] = ["le", "quantile"];
@@ -19,17 +18,15 @@ static MATCHER: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(r#"[{,]\s*((?:le|quantile)\s*(?:=~?|![=~])\s*\\?["']+[0-9][0-9|]*\\?["']+)"#).ok()
 });
 
-/// Returns a warning for each of `rule_files` and each job of `config` that expects a whole number.
-pub fn warnings(config: &Config, rule_files: &[PathBuf]) -> Vec<String> {
+/// Returns a warning for each named text of `rules` and each job of `config` that expects a whole number.
+pub fn warnings(config: &Config, rules: &[(String, String)]) -> Vec<String> {
     let mut found = Vec::new();
-    // The ruler reports files that cannot be read.
-    for path in rule_files {
-        if let Some(matcher) = first_matcher(&base::text_file::read(path).unwrap_or_default()) {
-            found.push(format!(
-                "{} has the matcher {matcher}, which may match nothing. {ADVICE}",
-                path.display()
-            ));
-        }
+    for (name, text) in rules {
+        found.extend(
+            first_matcher(text).map(|matcher| {
+                format!("{name} has the matcher {matcher}, which may match nothing. {ADVICE}")
+            }),
+        );
     }
     for job in &config.scrape_configs {
         if let Some(label) = job.metric_relabel_configs.iter().find_map(compared_label) {

@@ -13,10 +13,8 @@ mod tempo;
 mod tempo_remote_write;
 
 pub use mimir::target_warning;
-pub(crate) use prometheus::{
-    has_retention, lift_limits as lift_prometheus_limits, set_retention as set_prometheus_retention,
-    take_own_sections,
-};
+pub(crate) use prometheus::{has_retention, set_retention as set_prometheus_retention, take_own_sections};
+pub(crate) use stored_objects::RULES_NOT_READ;
 pub(crate) use tempo_remote_write::SPAN_METRICS;
 
 pub use prometheus::{
@@ -29,7 +27,7 @@ use crate::effect::{Effects, KeyEffect, ignored};
 use crate::protective;
 use crate::review::Review;
 use crate::storage::puts_bucket_into_host;
-use crate::tree;
+use crate::tree::{self, is_within};
 use crate::walk::{self, OWN_KEYS, Translation, Walk};
 use config::yaml::ToTree;
 use config::{Config, Limits};
@@ -79,6 +77,17 @@ pub enum Product {
     Prometheus,
     /// Alertmanager.
     Alertmanager,
+}
+
+/// Groups of a product's defaults, by the occasion on which they apply.
+#[derive(Clone, Copy)]
+pub(crate) enum Defaults {
+    /// Whenever its file is read.
+    File,
+    /// After the flags, which may set them under other names.
+    Server,
+    /// Only in a newly written configuration. They would make a server that already runs from the file delete or lose data.
+    Migration,
 }
 
 impl Product {
@@ -164,6 +173,13 @@ impl Product {
         }
     }
 
+    /// Its defaults that differ from Trefoil's, in Trefoil's keys.
+    pub(crate) fn defaults(self, group: Defaults) -> &'static Value {
+        static ALL: LazyLock<Value> =
+            LazyLock::new(|| config::yaml::parse(include_str!("product/defaults.yaml")).unwrap_or_default());
+        &ALL[self.name()][["file", "server", "migration"][group as usize]]
+    }
+
     pub(crate) fn table(self) -> Vec<(&'static str, KeyEffect)> {
         match self {
             Self::Trefoil | Self::Loki => [OWN_KEYS, cortex::KEYS, access::KEYS].concat(),
@@ -219,7 +235,6 @@ pub fn lost_key(file: &Value, meant: Product, read: Product) -> Option<String> {
     };
     let kept = used_keys(read);
     // One table may judge a whole section, and the other one each key in it.
-    let is_within = |key: &str, section: &str| format!("{key}.").starts_with(&format!("{section}."));
     let is_kept = |key: &String| kept.iter().any(|kept| is_within(kept, key) || is_within(key, kept));
     let loses_tenants = meant == Product::Loki && tree::at(file, protective::TENANTS).is_none();
     let default = loses_tenants.then(|| format!("the default of {}", protective::TENANTS));
@@ -248,6 +263,7 @@ pub(crate) fn translate_with_flags(product: Product, file: &Value, flags: &Value
     };
     product.review().refuse_nulls(&mut translation.effects, safe);
     access::complete(file, &mut translation.effects);
+    tree::add_defaults(&mut translation.file, product.defaults(Defaults::File));
     match product {
         Product::Trefoil | Product::Loki => {
             loki::complete(file, &mut translation.file);
@@ -267,24 +283,9 @@ pub(crate) fn translate_with_flags(product: Product, file: &Value, flags: &Value
 /// Gives `effect` to the keys that are read as `target`.
 fn replace_effect(effects: &mut Effects, (target, effect): (&str, KeyEffect)) {
     for (path, replaced) in effects {
-        let is_target = match &*replaced {
-            KeyEffect::Used => path == target,
-            KeyEffect::UsedAs(key) => key == target,
-            _ => false,
-        };
-        if is_target {
+        if replaced.target(path) == Some(target) {
             replaced.clone_from(&effect);
         }
-    }
-}
-
-/// Adds the defaults of `product` that allow more than Trefoil's. `file` has Trefoil's keys, with those of flags. Loki has no such
-/// default, and the translation of Prometheus' files already has them.
-pub(crate) fn keep_higher_limits(product: Product, file: &mut Value) {
-    match product {
-        Product::Mimir => tree::set_default(file, "limits_config.query_timeout", "2m".into()),
-        Product::Tempo => tree::set_default(file, "limits_config.max_query_series", 0.into()),
-        Product::Trefoil | Product::Loki | Product::Prometheus | Product::Alertmanager => {}
     }
 }
 
@@ -334,11 +335,10 @@ fn keep_backend(file: &mut Value, backend: &str) {
     }
 }
 
-/// Gives the translated `file` of a Tempo its default of no span metrics, which a Collector may already make. Returns a note if
-/// that default applies.
-pub(crate) fn keep_span_metrics_off(file: &mut Value) -> Option<String> {
-    tree::at(file, SPAN_PROCESSORS).is_none().then(|| {
-        tree::set(file, SPAN_PROCESSORS, Value::Array(Vec::new()));
+/// Makes a newly written configuration generate and delete what `product` did. Returns a note if that turns span metrics off.
+pub(crate) fn add_migration_defaults(product: Product, file: &mut Value) -> Option<String> {
+    tree::add_defaults(file, product.defaults(Defaults::Migration));
+    tree::at(file, SPAN_PROCESSORS).is_some_and(tree::is_empty).then(|| {
         format!(
             "Span metrics are off, as in the original. For the service map and for request rates, set {SPAN_PROCESSORS} to \
              [service-graphs, span-metrics], unless a collector generates them."
@@ -346,16 +346,7 @@ pub(crate) fn keep_span_metrics_off(file: &mut Value) -> Option<String> {
     })
 }
 
-/// Warns if a server that runs from the translated `file` of a Tempo generates span metrics that Tempo did not.
-pub(crate) fn added_span_metrics(file: &Value) -> Option<String> {
-    tree::at(file, SPAN_PROCESSORS).is_none().then(|| {
-        "span metrics are on, although Tempo generates none with this file; if a collector generates them, calls count twice unless \
-         you set overrides.defaults.metrics_generator.processors to []"
-            .to_owned()
-    })
-}
-
-const SPAN_PROCESSORS: &str = "limits_config.metrics_generator_processors";
+pub(crate) const SPAN_PROCESSORS: &str = "limits_config.metrics_generator_processors";
 
 #[cfg(test)]
 mod tests;

@@ -2,7 +2,7 @@
 
 use crate::effect::{self, KeyEffect, RefusedKey};
 use crate::kind::FileKind;
-use crate::product::{self, Product};
+use crate::product::{self, Defaults, Product};
 use crate::{
     access_values, differences, limits, public, read_yaml, review, scraping, storage, tree, variables,
     web_config,
@@ -70,12 +70,9 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
     // The ruler reports patterns that cannot be searched.
     let rule_files =
         loaded.config.rule_files.iter().flat_map(|pattern| matching_files(pattern).unwrap_or_default());
-    loaded.notes.extend(differences::of_server(
-        loaded.product,
-        &file,
-        &loaded.config,
-        &Vec::from_iter(rule_files),
-    )?);
+    let runtime = differences::read_runtime_files(&loaded.config, &|path| Some(path.to_owned()));
+    let rules = differences::read_rules(rule_files);
+    loaded.notes.extend(differences::of_server(loaded.product, &file, &loaded.config, &runtime, &rules)?);
     Ok(loaded)
 }
 
@@ -100,11 +97,7 @@ pub(crate) fn resolve(sources: &Sources<'_>, original: &Value) -> Result<(Loaded
             product::set_prometheus_retention(&mut file);
         }
     }
-    if product == Product::Loki {
-        // Loki keeps tenants apart unless its file says otherwise.
-        tree::set_default(&mut file, "auth_enabled", true.into());
-    }
-    product::keep_higher_limits(product, &mut file);
+    tree::add_defaults(&mut file, product.defaults(Defaults::Server));
     scraping::prepare(&mut file)?;
     // All keys are those of Trefoil now.
     let translation = product::translate_with_flags(Product::Trefoil, &file, &flags);
@@ -134,7 +127,6 @@ pub(crate) fn resolve(sources: &Sources<'_>, original: &Value) -> Result<(Loaded
     config.limits_config.drop_labels.extend(dropped.filter(|name| !name.is_empty()).map(str::to_owned));
     limits::check(&mut config.limits_config)?;
     limits::check_retention(&config)?;
-    notes.extend(product::added_span_metrics(&file).filter(|_| product == Product::Tempo));
     let unmapped = crate::policies::warnings(&config.limits_config);
     warnings.extend(unmapped.iter().map(|warning| format!("limits_config.{warning}")));
     if config.ruler.external_labels.is_empty() {

@@ -16,6 +16,11 @@ pub fn joined(path: &str, key: &str) -> String {
     }
 }
 
+/// Whether the dotted `path` is `section` or a key below it.
+pub fn is_within(path: &str, section: &str) -> bool {
+    path.strip_prefix(section).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+}
+
 /// Characters that no key has. After a typing error in `key: value`, they separate the key from its value, which may be a secret.
 pub const KEY_ENDS: [char; 4] = [' ', '\t', ':', '='];
 
@@ -106,6 +111,12 @@ pub fn set_default(tree: &mut Value, path: &str, value: Value) {
     if at(tree, path).is_none() {
         set(tree, path, value);
     }
+}
+
+/// Adds the keys of `defaults` for which `tree` has no value.
+pub fn add_defaults(tree: &mut Value, defaults: &Value) {
+    let given = std::mem::replace(tree, defaults.clone());
+    merge(tree, given);
 }
 
 /// Removes the value at `path` and returns it.

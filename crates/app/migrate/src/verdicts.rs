@@ -1,8 +1,11 @@
 //! Tests the verdicts of the tables against the result: a key is used only if it changes the settings that the program reads.
 
+use crate::chart::{self, TranslatedValues};
 use crate::effect::{Effects, KeyEffect, ignored, not_needed};
+use crate::product::{self, Product};
 use crate::server::{Sources, resolve};
-use crate::tree;
+use crate::tree::{self, is_within};
+use crate::{differences, prerequisites};
 use config::Config;
 use config::storage::{AzureConfig, GcsConfig, LegacyStorageConfig, S3Config};
 use serde_json::Value;
@@ -10,11 +13,52 @@ use serde_json::Value;
 const REASON: &str =
     "other keys override it or leave it off, so neither changing nor removing it changes a setting";
 
-/// Corrects the `effects` of the single values in `file` that count as used, but change nothing. `file` is that of `sources`.
+/// Keys that choose among fixed names. An invented name acts like their default, which would then seem to be without effect.
+const CHOICES: [&str; 5] =
+    [".backend", ".bucket_lookup_type", ".environment", ".gatherMethod", ".translation_strategy"];
+
+/// Corrects the `effects` of the values in `file` that count as used, but change nothing. `file` is that of `sources`.
 pub fn verify(sources: &Sources<'_>, file: &Value, effects: &mut Effects) {
-    let settings = |file: &Value| resolve(sources, file).ok().map(|(loaded, _)| read_settings(loaded.config));
+    let Ok((loaded, own)) = resolve(sources, file) else { return };
+    let runtime = differences::read_runtime_files(&loaded.config, &|path| Some(path.to_owned()));
+    mark_unmet(&product::translate(Product::Trefoil, &own).file, &runtime, "", effects);
+    mark_overridden(sources, file, effects);
+}
+
+/// Like [`verify`], but without the settings that lack a prerequisite, which are among the differences too.
+pub(crate) fn mark_overridden(sources: &Sources<'_>, file: &Value, effects: &mut Effects) {
+    mark_idle(file, effects, &|file| {
+        resolve(sources, file).ok().map(|(loaded, _)| read_settings(loaded.config))
+    });
+}
+
+/// Like [`verify`], for the translation of the Helm values in `file`.
+pub fn verify_values(file: &Value, translated: &mut TranslatedValues) {
+    let TranslatedValues { chart, values, effects, .. } = translated;
+    mark_unmet(&values["config"], &values["runtimeConfig"], "config", effects);
+    mark_idle(chart.own_values(file), effects, &|file| {
+        let TranslatedValues { values, mut effects, .. } = chart::translate(*chart, file);
+        effects.retain(|(_, effect)| matches!(effect, KeyEffect::Ignored(_) | KeyEffect::Refused(_)));
+        // A removed value can leave an empty section.
+        effects.retain(|(path, _)| !tree::at(file, path).is_some_and(tree::is_empty));
+        Some((values, effects))
+    });
+}
+
+/// Marks the keys that lack a prerequisite. The targets of `effects` have the `settings` in `section`.
+fn mark_unmet(settings: &Value, runtime: &Value, section: &str, effects: &mut Effects) {
+    for (key, reason) in prerequisites::unmet(settings, runtime) {
+        for (path, effect) in effects.iter_mut() {
+            if effect.target(path).is_some_and(|target| is_within(target, &tree::joined(section, &key))) {
+                *effect = KeyEffect::Ignored(reason.clone().into());
+            }
+        }
+    }
+}
+
+fn mark_idle<T: PartialEq>(file: &Value, effects: &mut Effects, settings: &dyn Fn(&Value) -> Option<T>) {
     let Some(original) = settings(file) else { return };
-    for path in tree::paths(file) {
+    for path in tree::paths(file).into_iter().filter(|path| !CHOICES.iter().any(|end| path.ends_with(end))) {
         let Some(value) = tree::at(file, &path).filter(|_| counts_as_used(effects, &path)) else { continue };
         let Some(other) = another(value) else { continue };
         let (mut changed, mut removed) = (file.clone(), file.clone());
@@ -32,10 +76,10 @@ pub fn verify(sources: &Sources<'_>, file: &Value, effects: &mut Effects) {
     }
 }
 
-/// The verdict on a key is that on its innermost section that has one.
+/// The verdict on a key is that on its innermost section that has one. A value that another one replaces may have none.
 fn counts_as_used(effects: &Effects, path: &str) -> bool {
-    let covering = effects.iter().filter(|(key, _)| format!("{path}.").starts_with(&format!("{key}.")));
-    matches!(covering.max_by_key(|(key, _)| key.len()), Some((_, KeyEffect::Used | KeyEffect::UsedAs(_))))
+    let covering = effects.iter().filter(|(key, _)| is_within(path, key));
+    covering.max_by_key(|(key, _)| key.len()).is_none_or(|(_, effect)| effect.target(path).is_some())
 }
 
 /// Another value of the same type. A digit in front keeps names, sizes and durations valid.
@@ -43,8 +87,9 @@ fn another(value: &Value) -> Option<Value> {
     match value {
         Value::Bool(flag) => Some((!flag).into()),
         Value::Number(number) => Some(number.as_i64().unwrap_or(0).wrapping_add(1).into()),
-        Value::String(text) => Some(format!("1{text}").into()),
-        Value::Null | Value::Array(_) | Value::Object(_) => None,
+        Value::String(text) if !text.is_empty() => Some(format!("1{text}").into()),
+        Value::Array(items) if !items.is_empty() => Some(Value::Array(Vec::new())),
+        _ => None,
     }
 }
 
@@ -68,7 +113,6 @@ fn read_settings(mut config: Config) -> Config {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Product;
 
     #[test]
     fn exactly_the_overridden_keys_lose_their_verdict() {

@@ -1,10 +1,11 @@
 //! The configuration of Loki, Mimir or Tempo, as its chart makes it of the values, translated like a configuration file.
 
 use super::config_text::ConfigText;
+use super::remainder::is_disabled;
 use super::tables::{self, CHART_SETS, LIFTED, OLD_STORES, OPEN_TO_ALL_PODS, STORES};
-use super::{Chart, TranslatedValues, is_within, items, runtime_file, texts};
+use super::{Chart, TranslatedValues, defaults, is_within, items, runtime_file, texts};
 use crate::effect::{KeyEffect, ignored, not_needed, used_as};
-use crate::product::{self, Product};
+use crate::product::{self, Defaults, Product};
 use crate::tree::{self, is_empty, merge, take};
 use crate::walk::Translation;
 use config::Config;
@@ -20,7 +21,15 @@ pub const UNREAD_STORE: KeyEffect =
 
 const LISTEN_ADDRESSES: [&str; 2] = ["server.http_listen_address", "server.grpc_listen_address"];
 
-const TEMPO_RETENTION: &str = "compactor.compaction.block_retention";
+const TEMPO_RETENTION: &str = "limits_config.block_retention";
+
+/// Pods that a release may lack, each with a key of the configuration that only these pods act on.
+const OPTIONAL_PODS: [(&str, &str); 4] = [
+    ("compactor", "compactor.retention_enabled"),
+    ("tableManager", "table_manager.retention_deletes_enabled"),
+    ("metricsGenerator", "overrides.defaults.metrics_generator.processors"),
+    ("metricsGenerator", "overrides.metrics_generator_processors"),
+];
 
 /// Receivers beside OTLP: their values in the chart tempo-distributed, their keys, and their ports.
 pub const TRACE_RECEIVERS: [(&str, &str, u16); 5] = [
@@ -36,7 +45,13 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
     let original = file.clone();
     let chart = translated.chart;
     let mut found = Vec::new();
-    let mut configuration = defaults(chart, &original);
+    // A complete text replaces the template that has the chart's defaults and inserts its other values.
+    let template = sections(chart).first().and_then(|(place, _)| tree::text(file, place));
+    let has_own_file = template.is_some_and(|text| ConfigText::read(text).is_complete);
+    let mut configuration = tree::empty();
+    if !has_own_file {
+        merge(&mut configuration, defaults::of(chart)["configuration"].clone());
+    }
     take_tempo_switches(file, &mut configuration, translated);
     for (place, section) in sections(chart) {
         let value = match take(file, place).filter(|value| !is_empty(value)) {
@@ -48,6 +63,13 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
                     .extend(text.effect_of_rest(chart).map(|effect| ((*place).to_owned(), effect)));
                 text.sections
             }
+            Some(value) if has_own_file && !section.is_empty() && !place.starts_with("loki.storage.") => {
+                if tree::at(&defaults::of(chart)["values"], place) != Some(&value) {
+                    translated
+                        .report(*place, ignored("the text in `config` replaces it, as in the original"));
+                }
+                continue;
+            }
             Some(value) => value,
         };
         found.push((*place, *section, value.clone()));
@@ -58,13 +80,14 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
         }
         merge(&mut configuration, nested);
     }
+    remove_work_of_missing_pods(&original, &mut configuration, translated);
     let Translation { file: mut own, effects } = product::translate(chart.product(), &configuration);
     for (path, effect) in effects {
         // Defaults of the chart have no place in the values.
         match (place_of(&found, &path), &effect) {
             (Some(place), _) => translated.report(place, effect_in_values(chart, &path, effect, &own)),
             (None, KeyEffect::Refused(_)) => translated.report(path, effect),
-            (None, _) if path == TEMPO_RETENTION => note_default_retention(&own, translated),
+            (None, KeyEffect::Ignored(reason)) => translated.notes.push(format!("{path}: {reason}")),
             (None, _) => {}
         }
     }
@@ -74,9 +97,12 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
     {
         unescape_dollars(&mut own);
     }
-    if chart.product() == Product::Tempo {
-        translated.notes.extend(product::keep_span_metrics_off(&mut own));
+    // The templates of Loki's charts always decide about tenants.
+    if has_own_file || chart.product() != Product::Loki {
+        tree::add_defaults(&mut own, chart.product().defaults(Defaults::Server));
     }
+    translated.notes.extend(product::add_migration_defaults(chart.product(), &mut own));
+    note_defaults(&original, &configuration, &own, translated);
     runtime_file::refuse_mounts(&original, &own, translated);
     lift(own, translated);
 }
@@ -93,33 +119,24 @@ fn sections(chart: Chart) -> &'static [(&'static str, &'static str)] {
     }
 }
 
-/// Configuration that the chart sets unless the values say otherwise.
-fn defaults(chart: Chart, file: &Value) -> Value {
-    let mut defaults = tree::empty();
-    // A complete `config` replaces the file in which Tempo's charts define their defaults.
-    let has_own_file = tree::text(file, "config").is_some_and(|text| ConfigText::read(text).is_complete);
-    match chart {
-        Chart::Loki => tree::set(&mut defaults, "auth_enabled", true.into()),
-        Chart::Mimir => tree::set(&mut defaults, "blocks_storage.backend", "s3".into()),
-        Chart::TempoDistributed if !has_own_file => tree::set(&mut defaults, TEMPO_RETENTION, "48h".into()),
-        Chart::Tempo if !has_own_file => {
-            tree::set(&mut defaults, TEMPO_RETENTION, "24h".into());
-            for (_, key, port) in TRACE_RECEIVERS.iter().filter(|(_, key, _)| key.starts_with("jaeger")) {
-                // Null removes a default.
-                let pointers =
-                    ["jaeger", key].map(|key| format!("/tempo/receivers/{}", key.replace('.', "/")));
-                if !pointers.iter().any(|pointer| file.pointer(pointer).is_some_and(Value::is_null)) {
-                    tree::set(
-                        &mut defaults,
-                        &format!("distributor.receivers.{key}.endpoint"),
-                        format!(":{port}").into(),
-                    );
-                }
-            }
+/// Turns off what the `configuration` asks of pods that the original does not run. Trefoil always has all roles.
+fn remove_work_of_missing_pods(
+    original: &Value,
+    configuration: &mut Value,
+    translated: &mut TranslatedValues,
+) {
+    for (name, key) in OPTIONAL_PODS {
+        let is_missing = match translated.chart {
+            Chart::Loki if name == "compactor" && original["deploymentMode"] != "Distributed" => false,
+            Chart::Tempo => !tree::is_true(original, "tempo.metricsGenerator.enabled"),
+            _ => is_disabled(&original[name]) || original[name]["replicas"] == 0,
+        };
+        if let Some(value) = tree::at(configuration, key).filter(|value| is_missing && !tree::is_off(value)) {
+            let off = if value.is_array() { json!([]) } else { false.into() };
+            tree::set(configuration, key, off);
+            translated.notes.push(format!("{key} is turned off, because the original runs no {name}."));
         }
-        _ => {}
     }
-    defaults
 }
 
 /// Takes the values of Tempo's charts out of `file` that turn parts of the configuration on.
@@ -149,6 +166,8 @@ fn take_tempo_switches(file: &mut Value, configuration: &mut Value, translated: 
     if !texts(file, "tempo").iter().any(|(path, _)| path.ends_with("processors")) {
         let processors = json!(["service-graphs", "span-metrics"]);
         tree::set(configuration, "overrides.defaults.metrics_generator.processors", processors);
+        let note = "Span metrics are on, as in older versions of the chart tempo; its latest version generates none without processors.";
+        translated.notes.push(note.to_owned());
     }
     if let Some(url) = take(file, "tempo.metricsGenerator.remoteWriteUrl") {
         tree::set(configuration, "metrics_generator.storage.remote_write", json!([{"url": url}]));
@@ -159,9 +178,27 @@ fn take_tempo_switches(file: &mut Value, configuration: &mut Value, translated: 
     }
 }
 
-fn note_default_retention(own: &Value, translated: &mut TranslatedValues) {
-    let period = tree::text(own, "limits_config.block_retention").unwrap_or_default();
-    translated.notes.push(format!("Traces are deleted after {period}, as in the original; config.limits_config.block_retention sets that."));
+/// Names the defaults that decide about stored data. `own` is the translation of `configuration`.
+fn note_defaults(original: &Value, configuration: &Value, own: &Value, translated: &mut TranslatedValues) {
+    let is_named = |wanted: &KeyEffect| translated.effects.iter().any(|(_, effect)| effect == wanted);
+    let key = format!("config.{TEMPO_RETENTION}");
+    if let Some(period) =
+        tree::text(own, TEMPO_RETENTION).filter(|_| !is_named(&KeyEffect::UsedAs(key.clone().into())))
+    {
+        translated
+            .notes
+            .push(format!("Traces are deleted after {period}, as in the original; {key} sets that."));
+    }
+    let store = tree::text(configuration, "ruler.storage.type").or(tree::text(original, "loki.storage.type"));
+    if translated.chart == Chart::Loki
+        && !matches!(store, Some("local" | "filesystem"))
+        && !is_named(&product::RULES_NOT_READ)
+    {
+        translated
+            .notes
+            .extend(crate::effect::warnings(&vec![("ruler.storage".to_owned(), product::RULES_NOT_READ)]));
+        translated.notes.dedup();
+    }
 }
 
 /// Returns the path in the Helm values from which the configuration key `path` came. `found` has the path in the values, the
@@ -249,10 +286,12 @@ fn unescape_dollars(value: &mut Value) {
 /// Adds the translated configuration `own` to the values. Settings for which the chart has dedicated values are moved there
 /// first.
 fn lift(mut own: Value, translated: &mut TranslatedValues) {
-    // Stores are moved from their legacy keys to the current ones, so that the chart's own settings are merged into them.
+    // Stores are moved from their legacy keys to the current ones, so that the chart's own settings are merged into them. In Loki,
+    // the legacy keys win.
     for (from, to) in OLD_STORES {
         let Some(mut store) = take(&mut own, from) else { continue };
-        merge(&mut store, take(&mut own, to).unwrap_or(Value::Null));
+        tree::remove_empty(&mut store);
+        tree::add_defaults(&mut store, &take(&mut own, to).unwrap_or_default());
         tree::set(&mut own, to, store);
     }
     for (from, kind) in STORES {

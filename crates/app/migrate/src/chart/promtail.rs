@@ -7,19 +7,6 @@ use crate::tree::{self, take};
 use crate::walk::Table;
 use serde_json::{Value, json};
 
-/// Features of the agent that Promtail does not have.
-const OTHER_FEATURES: [&str; 9] = [
-    "events",
-    "hostMetrics",
-    "containers",
-    "state",
-    "kubelet",
-    "apiServer",
-    "operator",
-    "dashboards",
-    "otlp",
-];
-
 const OWN_JOBS: KeyEffect = refused(
     "these jobs may leave out or change logs; write their rules into agent.logs.relabelConfigs and agent.logs.stages of the \
      translated values, and remove the key",
@@ -98,8 +85,5 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
     let own_rules = items(values, "agent.logs.relabelConfigs").to_vec();
     tree::set(values, "agent.logs.relabelConfigs", default_rules().into_iter().chain(own_rules).collect());
     tree::set(values, "agent.enabled", true.into());
-    tree::set(values, "agent.rules", json!({"alerts": false, "records": false}));
-    for feature in OTHER_FEATURES {
-        tree::set(values, &format!("agent.{feature}.enabled"), false.into());
-    }
+    tree::set(values, "agent.logs.enabled", true.into());
 }

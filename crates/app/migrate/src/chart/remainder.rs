@@ -8,7 +8,7 @@ use crate::walk::{Table, Translation, Walk};
 use serde_json::Value;
 
 /// Lists whose default has items, so that an empty one is a setting.
-const LISTS_WITH_DEFAULTS: [&str; 2] = ["group_by", "metrics_generator_processors"];
+const LISTS_WITH_DEFAULTS: [&str; 3] = ["group_by", "inhibit_rules", "metrics_generator_processors"];
 
 /// Effect of a value that is in no table.
 pub const UNKNOWN: KeyEffect = ignored("not translated; see whether Trefoil's chart has a value for it");

@@ -7,10 +7,11 @@ use crate::tree::{self, joined};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 
-/// The section of a Service in the values, the end of its name, and its default ports.
+/// The section of a Service in the values, its name, and its default ports. `*` stands for the full name of the release, and
+/// `+` for the name of the chart.
 type Service = (&'static str, &'static str, &'static [u16]);
 
-const GATEWAY: Service = ("gateway", "-gateway", &[80]);
+const GATEWAY: Service = ("gateway", "*-gateway", &[80]);
 const OTLP_GRPC_PORT: u16 = 4317;
 
 /// Values that change the HTTP port of all servers, and with it that of their Services.
@@ -24,11 +25,14 @@ const LISTEN_PORTS: [&str; 4] = [
 /// Lists the Services of the original `file` in `serviceAliases`. They stay off, because both releases run side by side at first: Helm
 /// would reject the names, and Argo CD would take the Services away from the original.
 pub fn add(file: &Value, translated: &mut TranslatedValues) {
-    let (prefix, release) = full_name(translated.chart, file);
+    let (name, prefix, release) = names(translated.chart, file);
     let mut aliases = Map::new();
-    for service @ (section, suffix, _) in services(file, translated) {
+    for service @ (section, pattern, _) in services(file, translated) {
         if !is_disabled(&file[*section]) {
-            aliases.insert(format!("{prefix}{suffix}"), json!(ports(service, file, &translated.values)));
+            aliases.insert(
+                pattern.replace('*', &prefix).replace('+', name),
+                json!(ports(service, file, &translated.values)),
+            );
         }
     }
     if aliases.is_empty() {
@@ -43,8 +47,8 @@ pub fn add(file: &Value, translated: &mut TranslatedValues) {
     ));
 }
 
-/// The beginning of the Services' names, and the name of the release if it had to be assumed. Values do not contain that name.
-fn full_name(chart: Chart, file: &Value) -> (String, Option<&'static str>) {
+/// The name of the chart, the full name of the release, and its own name if that had to be assumed. Values do not contain it.
+fn names(chart: Chart, file: &Value) -> (&str, String, Option<&'static str>) {
     let (values, release, name) = match chart {
         Chart::LokiStack => (&file["loki"], "loki", "loki"),
         Chart::Loki | Chart::LokiDistributed => (file, "loki", chart.name()),
@@ -57,46 +61,46 @@ fn full_name(chart: Chart, file: &Value) -> (String, Option<&'static str>) {
         text.starts_with(|c: char| c.is_ascii_lowercase())
             && text.chars().all(|c| matches!(c, 'a'..='z' | '0'..='9' | '-'))
     };
-    if let Some(name) = tree::text(values, "fullnameOverride").filter(is_name) {
-        return (name.to_owned(), None);
-    }
     let name = tree::text(values, "nameOverride").filter(is_name).unwrap_or(name);
-    (if release.contains(name) { release.to_owned() } else { format!("{release}-{name}") }, Some(release))
+    let (mut full_name, assumed) = match tree::text(values, "fullnameOverride").filter(is_name) {
+        Some(full_name) => (full_name.to_owned(), None),
+        None if release.contains(name) => (release.to_owned(), Some(release)),
+        None => (format!("{release}-{name}"), Some(release)),
+    };
+    full_name.truncate(if chart == Chart::PrometheusStack { 26 } else { 63 });
+    (name, full_name.trim_end_matches('-').to_owned(), assumed)
 }
 
 fn services(file: &Value, translated: &TranslatedValues) -> &'static [Service] {
     // Older versions of Tempo's charts have the port 3100.
-    const TEMPO_DISTRIBUTOR: Service = ("distributor", "-distributor", &[OTLP_GRPC_PORT, 4318]);
-    const TEMPO_FRONTEND: Service = ("queryFrontend", "-query-frontend", &[3100, 3200]);
+    const TEMPO_DISTRIBUTOR: Service = ("distributor", "*-distributor", &[OTLP_GRPC_PORT, 4318]);
+    const TEMPO_FRONTEND: Service = ("queryFrontend", "*-query-frontend", &[3100, 3200, 9095]);
     match translated.chart {
-        Chart::Loki if super::pods::is_single_binary(file) => &[GATEWAY, ("singleBinary", "", &[3100])],
+        Chart::Loki if super::pods::is_single_binary(file) => &[GATEWAY, ("singleBinary", "*", &[3100])],
         Chart::Loki if translated.values.get("mode").is_none() => &[
             GATEWAY,
-            ("write", "-write", &[3100]),
-            ("read", "-read", &[3100]),
-            ("backend", "-backend", &[3100]),
+            ("write", "+-write", &[3100]),
+            ("read", "+-read", &[3100]),
+            ("backend", "+-backend", &[3100]),
         ],
         Chart::Loki | Chart::LokiDistributed => &[
             GATEWAY,
-            ("distributor", "-distributor", &[3100]),
-            ("queryFrontend", "-query-frontend", &[3100]),
+            ("distributor", "*-distributor", &[3100]),
+            ("queryFrontend", "*-query-frontend", &[3100]),
         ],
-        Chart::LokiStack => &[("loki", "", &[3100])],
+        Chart::LokiStack => &[("loki", "*", &[3100])],
         Chart::Mimir => &[
-            ("gateway", "-gateway", &[80, 8080]),
-            ("nginx", "-nginx", &[80]),
-            ("distributor", "-distributor", &[8080]),
-            ("query_frontend", "-query-frontend", &[8080]),
-            ("ruler", "-ruler", &[8080]),
-            ("alertmanager", "-alertmanager", &[8080]),
+            ("gateway", "*-gateway", &[80, 8080]),
+            ("nginx", "*-nginx", &[80]),
+            ("distributor", "*-distributor", &[8080]),
+            ("query_frontend", "*-query-frontend", &[8080]),
+            ("ruler", "*-ruler", &[8080]),
+            ("alertmanager", "*-alertmanager", &[8080]),
         ],
-        Chart::Tempo => &[("", "", &[3100, 3200, OTLP_GRPC_PORT, 4318])],
-        Chart::TempoDistributed if tree::is_true(file, "gateway.enabled") => {
-            &[GATEWAY, TEMPO_DISTRIBUTOR, TEMPO_FRONTEND]
-        }
-        Chart::TempoDistributed => &[TEMPO_DISTRIBUTOR, TEMPO_FRONTEND],
+        Chart::Tempo => &[("", "*", &[3100, 3200, OTLP_GRPC_PORT, 4318])],
+        Chart::TempoDistributed => &[GATEWAY, TEMPO_DISTRIBUTOR, TEMPO_FRONTEND],
         Chart::PrometheusStack => {
-            &[("prometheus", "-prometheus", &[9090]), ("alertmanager", "-alertmanager", &[9093])]
+            &[("prometheus", "*-prometheus", &[9090]), ("alertmanager", "*-alertmanager", &[9093])]
         }
         Chart::K8sMonitoring => &[],
     }
@@ -111,6 +115,9 @@ fn ports((section, _, defaults): &Service, file: &Value, values: &Value) -> BTre
     }
     if !["gateway", "nginx"].contains(section) {
         ports.extend(LISTEN_PORTS.into_iter().filter_map(port));
+    }
+    if *section == "gateway" && tree::is_true(file, "traces.otlp.grpc.enabled") {
+        ports.insert(OTLP_GRPC_PORT);
     }
     if defaults.contains(&OTLP_GRPC_PORT) {
         ports.extend(TRACE_RECEIVERS.iter().filter_map(|(_, key, _)| {

@@ -7,8 +7,9 @@ mod objects;
 
 use super::remainder::{self, replaced_pods};
 use super::tables::{NO_GRAFANA, OLD_LABELS, OPEN_TO_ALL_PODS, OTLP_PORTS};
-use super::{Chart, TranslatedValues, exposure, ingress, items};
+use super::{Chart, TranslatedValues, defaults, exposure, ingress, items};
 use crate::effect::{KeyEffect, ignored, not_needed, refused, used_as};
+use crate::product::{Defaults, Product};
 use crate::tree::{self, at, is_empty, take};
 use crate::walk::Table;
 use serde_json::{Value, json};
@@ -32,14 +33,15 @@ const PROMETHEUS_STACK_KEYS: [&str; 11] = [
 const SPEC: &str = "prometheus.prometheusSpec";
 
 const OWN_NAMES: KeyEffect = not_needed("the release gives the names");
-const CONTROL_PLANE: KeyEffect = ignored("add a job to agent.scrapeConfigs, or keep its ServiceMonitor");
+const CONTROL_PLANE: KeyEffect =
+    ignored("it is not scraped; add a job to agent.scrapeConfigs, or keep its ServiceMonitor");
 const LINKS: KeyEffect = ignored("links lead to ingress.host, or to config.ruler.external_url");
 const NO_EXPORTER: KeyEffect = not_needed("the agents make these series, so the exporter has no pods");
 const NO_PROTECTION: KeyEffect = refused(
     "the server would be open to everybody; set config.trefoil.require_token and config.server.http_tls_config, and remove the key",
 );
 
-const PROMETHEUS_STACK: &Table<'_> = &[
+pub(super) const PROMETHEUS_STACK: &Table<'_> = &[
     ("nameOverride|fullnameOverride|namespaceOverride|kubeVersionOverride", OWN_NAMES),
     ("commonLabels", used_as("commonLabels")),
     ("crds", not_needed("the chart installs the CRDs that the cluster lacks")),
@@ -146,6 +148,7 @@ const PROMETHEUS_STACK: &Table<'_> = &[
     ("prometheus.networkPolicy.enabled", OPEN_TO_ALL_PODS),
     ("prometheus.prometheusSpec.listenLocal", OPEN_TO_ALL_PODS),
     ("prometheus.serviceAccount.annotations", used_as("serviceAccount.annotations")),
+    ("prometheus.prometheusSpec.enableAdminAPI", used_as("config.trefoil.enable_admin_api")),
     ("prometheus.prometheusSpec.web", NO_PROTECTION),
     ("prometheus.prometheusSpec.scrapeInterval", used_as("agent.interval")),
     ("prometheus.prometheusSpec.scrapeTimeout", used_as("agent.config.prometheus.global.scrape_timeout")),
@@ -242,8 +245,12 @@ const REPLACED: [(&str, &str, &str); 3] = [
 const READS_SECRETS: &str = "Like the operator, agents and server may read Secrets in all namespaces. Before you turn on tokens or sign-in, \
                              list only the namespaces that need it in agent.operator.secretNamespaces.";
 
-/// Settings that the stack's own route has unless the values replace them.
-const DEFAULT_ROUTE: [(&str, &str); 2] = [("receiver", "null"), ("repeat_interval", "12h")];
+/// Values that remove monitors of the stack, each with the features of the agent that stand for these monitors.
+const MONITORS: [(&str, &[&str]); 3] = [
+    ("kubernetesServiceMonitors.enabled", &["apiServer", "kubelet", "containers"]),
+    ("kubeApiServer.serviceMonitor.enabled", &["apiServer"]),
+    ("kubelet.serviceMonitor.enabled", &["kubelet", "containers"]),
+];
 
 /// Kinds of the operator as its values call them, and where their selectors are in the values of this chart.
 const SELECTED: [(&str, &str); 5] = [
@@ -257,13 +264,15 @@ const SELECTED: [(&str, &str); 5] = [
 const DESTINATIONS: KeyEffect = ignored(
     "the agents send to the server of this release; for another one, set server.enabled to false and agent.client",
 );
+const STORES_ALL: &str = "The agents collect metrics without the original's default allow lists, and the server keeps all data forever; \
+                          set config.compactor.retention_enabled and the retention periods in config.limits_config.";
 const COLLECTORS: &str =
     "collectorCommon alloy-metrics alloy-logs alloy-singleton alloy-receiver alloy-operator";
 const OWN_RULES: KeyEffect = refused(
     "these rules may remove data; write them into agent.logs.stages, agent.logs.relabelConfigs or agent.config, and remove the key",
 );
 
-const K8S_MONITORING: &Table<'_> = &[
+pub(super) const K8S_MONITORING: &Table<'_> = &[
     ("cluster.name", used_as("agent.cluster")),
     ("global.scrapeInterval", used_as("agent.interval")),
     ("global.scrapeTimeout", used_as("agent.config.prometheus.global.scrape_timeout")),
@@ -334,6 +343,10 @@ const K8S_MONITORING: &Table<'_> = &[
         "prometheusOperatorObjects.podMonitors.namespaces",
         used_as("agent.config.prometheus_operator.pod_monitors.namespaces"),
     ),
+    (
+        "prometheusOperatorObjects.scrapeConfigs.enabled",
+        used_as("agent.config.prometheus_operator.scrape_configs.enabled"),
+    ),
     ("prometheusOperatorObjects.probes.enabled", used_as("agent.config.prometheus_operator.probes.enabled")),
     (
         "prometheusOperatorObjects.probes.namespaces",
@@ -363,6 +376,13 @@ pub fn prometheus_stack(file: &Value) -> TranslatedValues {
         own.report("prometheus.enabled", refused("the release has no Prometheus that Trefoil could replace"));
     }
     remainder::take_disabled(&mut file, &mut own);
+    for (path, features) in MONITORS {
+        let Some(switch) = take(&mut file, path) else { continue };
+        own.report(path, KeyEffect::Used);
+        for feature in features.iter().filter(|_| tree::is_off(&switch)) {
+            tree::set(&mut own.values, &format!("agent.{feature}.enabled"), false.into());
+        }
+    }
     take_selectors(&mut file, &mut own);
     take_allowlists(&mut file, &mut own);
     objects::take_all(&mut file, &mut own);
@@ -384,29 +404,21 @@ pub fn prometheus_stack(file: &Value) -> TranslatedValues {
     exposure::take_services(&mut file, &["prometheus", "alertmanager"], &mut own);
     let rows = REPLACED.map(|(place, more, reason)| replaced_pods(place, more, reason));
     remainder::walk(PROMETHEUS_STACK, &rows, &file, &mut own);
-    add_defaults(&file, &mut own);
+    complete(&file, &mut own);
     own.notes.push(READS_SECRETS.to_owned());
     alert_names::add_notes(&mut own);
     own
 }
 
-/// Adds the defaults of kube-prometheus-stack, unless the values in `file` override them.
-fn add_defaults(file: &Value, translated: &mut TranslatedValues) {
+/// Translates the values of kube-prometheus-stack in `file` that stand for several settings, and adds the limits of Prometheus.
+fn complete(file: &Value, translated: &mut TranslatedValues) {
     let values = &mut translated.values;
-    tree::set(values, "agent.enabled", true.into());
-    // The original has only metrics, and its volume is sized for them.
-    for part in ["logs", "events", "otlp"] {
-        tree::set(values, &format!("agent.{part}.enabled"), false.into());
-    }
-    // The operator reads the secrets of monitors everywhere, and Prometheus keeps samples for ten days.
-    tree::set(values, "agent.operator.secretNamespaces", json!(["ALL"]));
-    tree::set_default(values, "config.limits_config.compactor_blocks_retention_period", "10d".into());
-    tree::set(values, "config.compactor.retention_enabled", true.into());
-    if let Some(creates) = at(values, "agent.rules.alerts").cloned() {
-        tree::set(values, "agent.rules.records", creates);
-        tree::set(values, "agent.rules.trefoil", true.into());
-    }
-    tree::set_default(values, "config.ruler.evaluation_interval", "30s".into());
+    let limits = &Product::Prometheus.defaults(Defaults::File)["limits_config"];
+    let records = tree::is_true(values, "agent.rules.alerts");
+    tree::add_defaults(
+        values,
+        &json!({"config": {"limits_config": limits}, "agent": {"rules": {"records": records}}}),
+    );
     if let Some(labels) = at(file, &format!("{SPEC}.externalLabels")) {
         tree::set(values, "config.global.external_labels", labels.clone());
     }
@@ -415,7 +427,6 @@ fn add_defaults(file: &Value, translated: &mut TranslatedValues) {
         let reason = "in rules: scraped series get the label, but a PrometheusRule can read all namespaces";
         translated.effects.push((enforced, ignored(reason)));
     }
-    limits::lift(values);
     for (path, effect) in &mut translated.effects {
         let is_count = [".replicas", ".shards"].iter().any(|key| path.strip_prefix(SPEC) == Some(key));
         if is_count && at(file, path).is_some_and(|count| count == 1) {
@@ -423,11 +434,10 @@ fn add_defaults(file: &Value, translated: &mut TranslatedValues) {
         }
     }
     if at(values, "alertmanager").is_some() {
-        // Helm adds these values to those of the chart, whose routes end at a receiver that does nothing.
-        for (key, value) in DEFAULT_ROUTE {
-            tree::set_default(values, &format!("alertmanager.route.{key}"), value.into());
-        }
-        tree::set_default(values, "alertmanager.route.group_by", json!(["namespace"]));
+        tree::add_defaults(
+            &mut values["alertmanager"],
+            &defaults::of(Chart::PrometheusStack)["alertmanager"],
+        );
         let has_null =
             items(values, "alertmanager.receivers").iter().any(|receiver| receiver["name"] == "null");
         if !has_null && values["alertmanager"]["route"]["receiver"] == "null" {
@@ -448,11 +458,13 @@ fn take_selectors(file: &mut Value, own: &mut TranslatedValues) {
         take_selector_pair(file, own, &format!("{SPEC}.{kind}"), place);
         let path = format!("{SPEC}.{kind}SelectorNilUsesHelmValues");
         if let Some(uses_release) = take(file, &path) {
-            let effect = if tree::is_off(&uses_release) {
+            let effect = if at(&own.values, &format!("{place}.selector")).is_some() {
+                not_needed("the selector is set")
+            } else if tree::is_off(&uses_release) {
                 not_needed("without a selector, all objects are followed")
             } else {
                 ignored(
-                    "without a selector, all objects are followed; set agent.operator.selector to release=NAME",
+                    "without a selector, all objects are followed; set agent.operator.selector and agent.operator.ruleSelector to release=NAME",
                 )
             };
             own.effects.push((path, effect));
@@ -561,7 +573,7 @@ pub fn k8s_monitoring(file: &Value) -> TranslatedValues {
     let rows: Vec<_> =
         COLLECTORS.split_whitespace().map(|place| replaced_pods(place, "controller", reason)).collect();
     remainder::walk(K8S_MONITORING, &rows, &file, &mut translated);
-    tree::set(&mut translated.values, "agent.enabled", true.into());
+    translated.notes.push(STORES_ALL.to_owned());
     for (path, effect) in &mut translated.effects {
         let feature = path.split('.').next().unwrap_or(path);
         let is_off = at(&file, &format!("{feature}.enabled")).is_some_and(tree::is_off);
@@ -579,17 +591,17 @@ pub fn k8s_monitoring(file: &Value) -> TranslatedValues {
     if section == POD_LOGS[3] || tree::text(&file, "podLogs.gatherMethod") == Some("kubernetesApi") {
         tree::set(values, "agent.hostAccess", false.into());
     }
-    // In k8s-monitoring, each feature is disabled by default.
     let has_metrics = is_on(&file, "clusterMetrics");
     for part in ["kubelet", "containers", "state"] {
         let path = format!("agent.{part}.enabled");
         tree::set(values, &path, (has_metrics && !at(values, &path).is_some_and(tree::is_off)).into());
     }
-    tree::set_default(values, "agent.hostMetrics.enabled", has_metrics.into());
-    for part in ["logs", "events", "otlp", "operator", "apiServer"] {
-        tree::set_default(values, &format!("agent.{part}.enabled"), false.into());
-    }
-    tree::set_default(values, "agent.interval", "60s".into());
+    // From version 4 on, which names its collectors, metrics of hosts are a feature of their own.
+    tree::set_default(
+        values,
+        "agent.hostMetrics.enabled",
+        (has_metrics && file.get("collectors").is_none()).into(),
+    );
     translated
 }
 

@@ -24,8 +24,6 @@ pub fn translate(chart: Chart, file: &Value) -> TranslatedValues {
     let mut translated = TranslatedValues::new(chart);
     let mut rest = file.clone();
     configuration::take_all(&mut rest, &mut translated);
-    // The collectors of the original release go on sending. An agent would store their data twice, and add that of the whole cluster.
-    tree::set(&mut translated.values, "agent.enabled", false.into());
     if chart == Chart::LokiStack {
         promtail::take_all(&mut rest, &mut translated);
         if remainder::is_disabled(&rest["loki"]) {
@@ -160,13 +158,19 @@ fn complete_bucket(file: &Value, translated: &mut TranslatedValues) {
     let is_in_minio = kind == "s3"
         && tree::is_true(file, "minio.enabled")
         && endpoint.is_none_or(|endpoint| endpoint.contains("minio"));
+    if is_in_minio && !translated.has_several_pods() {
+        // The pod's volume takes the place of MinIO's.
+        tree::set(&mut translated.values, "persistence.enabled", true.into());
+    }
     if kind == "filesystem" || is_in_minio {
         take(&mut translated.values, "bucket");
         for store in ["s3", "azure", "gcs"] {
             take(&mut translated.values, &format!("config.common.storage.{store}"));
         }
-        let is_of_store =
-            |target: &str| target.starts_with("bucket.") || target.starts_with("config.common.storage.");
+        let is_of_store = |target: &str| {
+            target.starts_with("bucket.")
+                || target.starts_with("config.common.storage.") && !target.ends_with("rules_directory")
+        };
         for (_, effect) in &mut translated.effects {
             if matches!(effect, KeyEffect::UsedAs(target) if is_of_store(target)) {
                 *effect = not_needed(if is_in_minio {

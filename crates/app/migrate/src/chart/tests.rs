@@ -69,7 +69,7 @@ serviceAliases:
 config:
   common: {storage: {s3: {s3forcepathstyle: false, insecure: false}}}
   compactor: {retention_enabled: true}
-  limits_config: {retention_period: 744h, ingestion_rate_mb: 20, ingestion_burst_size_mb: 40}
+  limits_config: {retention_period: 744h, ingestion_rate_mb: 20, ingestion_burst_size_mb: 40, query_timeout: 300s}
 "#,
     );
     let translated = example("loki");
@@ -291,7 +291,7 @@ fn services_and_the_ingresses_of_the_stack_are_reported_and_not_exposed() {
     });
     for (chart, pods, value) in of_stores.into_iter().chain(of_stack) {
         let TranslatedValues { values, effects, .. } =
-            translate(chart, &parse(&format!("{pods}: {{{value}}}")));
+            translate(chart, &parse(&format!("{pods}: {{enabled: true, {value}}}")));
         assert!(values.get("service").is_none() && values["ingress"]["enabled"] != true, "{chart}");
         let key = if value == service { "service" } else { "ingress.enabled" };
         assert_eq!(ignored_keys(&effects), [format!("{pods}.{key}")], "{chart}");
@@ -391,6 +391,9 @@ fn no_section_hides_an_unknown_value() {
         for section in sections.split(' ') {
             let mut file = tree::empty();
             tree::set(&mut file, section, parse("{novel: 1}"));
+            if section == "metricsGenerator" {
+                file[section]["enabled"] = true.into();
+            }
             assert_eq!(ignored_keys(&translate(chart, &file).effects).len(), 1, "{chart}: {section}");
         }
     }
@@ -625,7 +628,22 @@ fn services_keep_their_names_and_ports() {
         (
             Chart::TempoDistributed,
             "traces: {zipkin: {enabled: true}}",
-            "{tempo-distributor: [4317, 4318, 9411], tempo-query-frontend: [3100, 3200]}",
+            "{tempo-distributor: [4317, 4318, 9411], tempo-query-frontend: [3100, 3200, 9095]}",
+        ),
+        (
+            Chart::TempoDistributed,
+            "{gateway: {enabled: true}, traces: {otlp: {grpc: {enabled: true}}}}",
+            "{tempo-gateway: [80, 4317], tempo-distributor: [4317, 4318], tempo-query-frontend: [3100, 3200, 9095]}",
+        ),
+        (
+            Chart::Loki,
+            "fullnameOverride: a",
+            "{a-gateway: [80], loki-write: [3100], loki-read: [3100], loki-backend: [3100]}",
+        ),
+        (
+            Chart::PrometheusStack,
+            "{nameOverride: metrics, alertmanager: {enabled: false}}",
+            "{kube-prometheus-stack-metr-prometheus: [9090]}",
         ),
     ] {
         let expected = parse(&format!("{{enabled: false, services: {services}}}"));

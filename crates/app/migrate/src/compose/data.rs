@@ -19,9 +19,6 @@ const METRICS: &str = "limits_config.compactor_blocks_retention_period";
 const METRICS_SIZE: &str = "compactor.blocks_retention_size";
 const TRACES: &str = "limits_config.block_retention";
 
-/// Time for which Tempo keeps traces by default.
-const TEMPO_RETENTION: &str = "14d";
-
 /// Sections in which Loki names its store.
 const STORE_SECTIONS: [&str; 3] = ["common.storage", "storage_config", "schema_config"];
 /// Directories of the local disk in these sections, which the new container does not have.
@@ -35,10 +32,6 @@ const LOCAL_STORES: [&str; 4] = [
 /// Makes each signal keep its retention. One switch turns on the periods of all signals, also those that Loki has not applied.
 pub fn keep_retention(sources: &mut [Source], notes: &mut Notes) {
     keep_metrics_as_long_as_mimir(sources, notes);
-    for tempo in sources.iter_mut().filter(|source| source.product == Product::Tempo) {
-        tree::set_default(&mut tempo.settings, TRACES, TEMPO_RETENTION.into());
-        tree::set(&mut tempo.settings, ENABLED, true.into());
-    }
     if !sources.iter().any(|source| tree::is_true(&source.settings, ENABLED)) {
         return;
     }

@@ -139,6 +139,12 @@ pub fn ports(sources: &[Source], address: &Address, variables: &Variables, notes
                 list.push(format!("{name}: the port {shown} is not published, because {reason}"));
                 continue;
             }
+            if matches!(source.product, Product::Tempo | Product::Alertmanager) {
+                let path = format!("{}/{}", address.prefix, source.product.name());
+                notes.attention.push(format!(
+                    "{name}: clients that query the port {shown} must add {path} to their URL"
+                ));
+            }
             let ip = variables.interpolate(&port.host_ip);
             let is_local = ip.starts_with("127.") || ip == "[::1]";
             let hidden = names(sources.iter().filter(|other| !is_local && !is_published_on(other, &ip)));

@@ -123,17 +123,13 @@ pub fn combine(sources: &[Source], variables: &Variables, notes: &mut Notes) -> 
             tree::take(&mut settings, "limits_config.max_query_length");
         }
         let mut defaults = product::translate(source.product, &tree::empty()).file;
-        product::keep_higher_limits(source.product, &mut defaults);
+        tree::add_defaults(&mut defaults, source.product.defaults(product::Defaults::Server));
         if source.product == Product::Prometheus {
             product::set_prometheus_retention(&mut defaults);
         }
         merger.add_section("", &settings, source, &defaults);
     }
     let mut merged = merger.merged;
-    if sources.iter().any(|source| source.product == Product::Tempo) {
-        notes.summary.extend(product::keep_span_metrics_off(&mut merged));
-    }
-    notes.attention.extend(crate::limits::unapplied_retention(&merged));
     open_receivers(sources, &mut merged);
     limit_apis(sources, &mut merged, notes);
     let storing = sources.iter().filter(|source| source.stores_data()).count();

@@ -5,8 +5,8 @@ use super::mounts::{Content, Mounts, normalized};
 use super::notes::Notes;
 use super::project::{self, Project, change_texts, text};
 use super::variables::{Environment, Variables};
-use crate::product::{self, Product};
-use crate::{limits, public, scraping, storage, tree, web_config};
+use crate::product::{self, Defaults, Product};
+use crate::{Sources, differences, limits, public, scraping, storage, tree, verdicts, web_config};
 use anyhow::{Context as _, Result, anyhow, bail};
 use config::{Config, Role};
 use serde_json::Value;
@@ -277,6 +277,30 @@ impl Reader<'_> {
         translation.file
     }
 
+    /// Notes the overridden keys and the known differences of `source`, whose keys and `flags` have led to `file`.
+    fn note_differences(&mut self, source: &Source, file: &Value, flags: &[String]) -> Result<()> {
+        let original = self.variables.resolved(&source.original);
+        let mut effects = product::translate(source.product, &original).effects;
+        let reported = effects.clone();
+        let sources = Sources {
+            file: source.config_file.as_deref(),
+            product: Some(source.product),
+            flags,
+            ..Sources::default()
+        };
+        if sources.file.is_some() {
+            verdicts::mark_overridden(&sources, &original, &mut effects);
+        }
+        effects.retain(|effect| !reported.contains(effect));
+        self.notes.add_effects(self.name, &effects);
+        let locate = |path: &Path| source.mounts.host_path(&source.working_directory.join(path));
+        let runtime = differences::read_runtime_files(&source.config, &locate);
+        let rules = differences::read_rules(super::rule_files::files(source));
+        let found = differences::of_server(source.product, file, &source.config, &runtime, &rules)?;
+        self.notes.attention.extend(found.iter().map(|note| format!("{}: {note}", self.name)));
+        Ok(())
+    }
+
     /// Adds the flags and the product's defaults to `file`, and completes `source` with the result.
     fn add_flags(&mut self, source: &mut Source, mut line: CommandLine, mut file: Value) -> Result<()> {
         for pair in line.take(&[web_config::FLAG]) {
@@ -289,19 +313,17 @@ impl Reader<'_> {
         if source.product == Product::Prometheus && !product::has_retention(&self.variables.resolved(&file)) {
             product::set_prometheus_retention(&mut file);
         }
-        tree::set_default(&mut file, "auth_enabled", (source.product == Product::Loki).into());
+        tree::add_defaults(&mut file, source.product.defaults(Defaults::Server));
+        self.notes.summary.extend(product::add_migration_defaults(source.product, &mut file));
+        tree::set_default(&mut file, "auth_enabled", false.into());
         tree::set_default(&mut file, "server.http_listen_port", self.image.port.into());
-        product::keep_higher_limits(source.product, &mut file);
         let translation = product::translate_with_flags(Product::Trefoil, &file, &flags);
         self.notes.add_effects(self.name, &translation.effects);
         source.config = Config::from_value(self.variables.resolved(&translation.file))
             .map_err(|error| anyhow!("invalid configuration: {}", public::value_error(&error.with_path())))?;
         let resolved = self.variables.resolved(&file);
         storage::apply(&mut source.config, &resolved)?;
-        let rule_files = super::rule_files::files(source);
-        let differences =
-            crate::differences::of_server(source.product, &resolved, &source.config, &rule_files)?;
-        self.notes.attention.extend(differences.iter().map(|note| format!("{}: {note}", self.name)));
+        self.note_differences(source, &resolved, &line.pairs)?;
         storage::check_backend(&source.original, &source.config)?;
         let roles = Role::of_target(&source.config.target)?;
         if !Role::ALL.iter().all(|role| roles.contains(role)) {

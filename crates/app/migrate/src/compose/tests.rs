@@ -379,3 +379,19 @@ fn known_differences_and_dropped_variables_and_flags_need_attention() {
         assert_noted(&notes.attention, part);
     }
 }
+
+#[test]
+fn overridden_keys_and_new_paths_of_published_ports_need_attention() {
+    let files = [("tempo.yaml", "storage: {trace: {backend: local, s3: {bucket: a}}}")];
+    let notes = migration(
+        &[TEMPO, ALERTMANAGER],
+        "tempo: {ports: ['3200:3200']}, am: {ports: ['9093:9093']}",
+        &files,
+    )
+    .notes;
+    for part in
+        ["s3.bucket: other keys override", "3200:3200 must add /tempo", "9093:9093 must add /alertmanager"]
+    {
+        assert_noted(&notes.attention, part);
+    }
+}

@@ -1,8 +1,8 @@
 //! Keys of Grafana Loki that Trefoil does not have, or has under a newer name. Limits of Mimir stand here, too, because the runtime
 //! files of both look alike.
 
-use super::stored_objects::RULES_NOT_READ;
-use super::{NO_SUCH_SETTING, STORE_OF_ONE_RING};
+use super::stored_objects::{CONFIGURATIONS_NOT_READ, RULES_NOT_READ};
+use super::{NO_SUCH_SETTING, PLAIN_OBJECTS, STORE_OF_ONE_RING};
 use crate::effect::{KeyEffect, ignored, not_needed, refused, used_as};
 use crate::tree::{self, set_default};
 use crate::walk::Table;
@@ -30,7 +30,7 @@ const UNKNOWN_LIMIT: KeyEffect = refused(
 const ONE_REMOTE_WRITE: KeyEffect = ignored(
     "results of recording rules are in Trefoil's own metrics, and all tenants have the clients of ruler.remote_write",
 );
-const SAFE_TLS: KeyEffect = not_needed("only safe ciphers and TLS 1.2 or newer are used");
+const SAFE_TLS: KeyEffect = ignored("only safe ciphers and TLS 1.2 or newer are used");
 const ORIGINS: KeyEffect = used_as("trefoil.allowed_origins");
 const NO_TLS: KeyEffect = refused(
     "the port would not be encrypted like this; set server.http_tls_config or server.grpc_tls_config instead",
@@ -50,7 +50,7 @@ const OWN_LOG: KeyEffect = not_needed("the log names each query, and with log_le
 pub const OTHER_KEYS: &Table<'_> = &[
     ("schema_config", KeyEffect::Used),
     ("ballast_bytes", not_needed("there is no garbage collector")),
-    ("no_auth_tenant", not_needed("without tenants, data belongs to the tenant `fake`")),
+    ("no_auth_tenant", ignored("without tenants, data belongs to the tenant `fake`")),
     ("metrics_namespace", not_needed("metrics have Loki's default names")),
     ("internal_server", not_needed("the main port has all endpoints")),
     ("ui", not_needed("the main port serves the UI")),
@@ -137,7 +137,7 @@ pub const OTHER_KEYS: &Table<'_> = &[
     ("ruler.remote_write.client", used_as("ruler.remote_write.clients.default")),
     ("ruler.wal", OWN_METRICS),
     ("ruler.wal_cleaner", OWN_METRICS),
-    ("ruler.for_grace_period", not_needed("restored alerts fire as soon as `for` has passed")),
+    ("ruler.for_grace_period", ignored("restored alerts fire as soon as `for` has passed")),
     ("ruler.enable_alertmanager_v2", not_needed("alerts are always sent to version 2 of the API")),
     ("ruler.query_frontend|frontend_client", not_needed("rules are evaluated in this process")),
     ("ruler.alertmanager_client.tls_enabled", not_needed("the scheme of the Alertmanager's URL decides it")),
@@ -147,7 +147,8 @@ pub const OTHER_KEYS: &Table<'_> = &[
         ignored("the certificate must have the host name in the URL"),
     ),
     ("ruler.alertmanager_client.oauth2|proxy_url", ignored("set it in alerting.alertmanagers")),
-    ("alertmanager.alertmanager_client|cluster|sharding_ring|storage", NOT_NEEDED),
+    ("alertmanager.alertmanager_client|cluster|sharding_ring", NOT_NEEDED),
+    ("alertmanager.storage", CONFIGURATIONS_NOT_READ),
     ("runtime_config.azure|gcs|s3|swift", ignored("the runtime file is read from the local disk")),
     ("compactor.deletion_mode", used_as("limits_config.deletion_mode")),
     ("ruler.storage", RULES_IN_BUCKET),
@@ -177,14 +178,14 @@ pub const OTHER_KEYS: &Table<'_> = &[
     ("storage_config.aws.dynamodb", INDEX_IN_BLOCKS),
     ("storage_config.aws.backoff_config", RETRIES),
     ("storage_config.aws.signature_version", not_needed("requests are signed with version 4")),
-    ("storage_config.aws.storage_class", not_needed("objects have the default class of the bucket")),
+    ("storage_config.aws.storage_class", PLAIN_OBJECTS),
     ("storage_config.azure.environment", KeyEffect::Used),
     ("storage_config.azure.use_managed_identity", MACHINE_IDENTITY),
     ("storage_config.azure.use_federated_token", MACHINE_IDENTITY),
     ("storage_config.azure.use_service_principal", not_needed("client_id and client_secret suffice")),
     ("common.storage.s3.backoff_config", RETRIES),
     ("common.storage.s3.signature_version", not_needed("requests are signed with version 4")),
-    ("common.storage.s3.storage_class", not_needed("objects have the default class of the bucket")),
+    ("common.storage.s3.storage_class", PLAIN_OBJECTS),
     ("common.storage.azure.environment", KeyEffect::Used),
     ("common.storage.azure.use_managed_identity", MACHINE_IDENTITY),
     ("common.storage.azure.use_federated_token", MACHINE_IDENTITY),
@@ -247,7 +248,10 @@ pub const OTHER_KEYS: &Table<'_> = &[
         ),
     ),
     // Flags of Prometheus that have no key stand here under their own names.
-    ("--web.cors", ignored("pages of other sites cannot query the server; those in trefoil.allowed_origins may push")),
+    (
+        "--web.cors",
+        ignored("pages of other sites cannot query the server; those in trefoil.allowed_origins may push"),
+    ),
     (
         "--storage.remote.read-sample-limit|read-concurrent-limit",
         ignored(

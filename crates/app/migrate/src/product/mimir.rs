@@ -187,7 +187,7 @@ pub fn target_warning(target: &str) -> Option<String> {
     has_exporter(target).then(|| format!("{EXPORTER_TARGET}: {NO_EXPORTER}"))
 }
 
-/// Adds Mimir's defaults where they decide who is answered, and where data lie.
+/// Translates the keys whose meaning depends on others.
 pub fn complete(original: &Value, translation: &mut Translation) {
     let Translation { file, effects } = translation;
     let text = |path: &str| tree::text(original, path);
@@ -197,9 +197,6 @@ pub fn complete(original: &Value, translation: &mut Translation) {
     if text("target").is_some_and(has_exporter) {
         effects.push((EXPORTER_TARGET.to_owned(), ignored(NO_EXPORTER)));
     }
-    set_default(file, "auth_enabled", true.into());
-    set_default(file, "server.http_listen_port", 8080.into());
-    set_default(file, "ruler.prefer_promql", true.into());
     let lookup = ["blocks_storage.s3.bucket_lookup_type", "common.storage.s3.bucket_lookup_type"];
     match lookup.into_iter().find_map(text) {
         Some("path") => tree::set(file, "common.storage.s3.s3forcepathstyle", true.into()),

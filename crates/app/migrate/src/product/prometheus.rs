@@ -2,7 +2,7 @@
 
 use super::NO_SUCH_SETTING;
 use crate::effect::{KeyEffect, ignored, not_needed, refused, used_as};
-use crate::tree::{self, set_default};
+use crate::tree;
 use crate::variables;
 use crate::walk::Table;
 use base::unit::{ByteSize, DAY_NS, Period};
@@ -89,34 +89,8 @@ fn has_size(file: &Value, path: &str) -> bool {
     size.is_some_and(|size| size.0 > 0)
 }
 
-/// Lifts the limits of tenants that Prometheus does not have, unless `file` sets them.
-pub fn lift_limits(file: &mut Value) {
-    for (key, value) in [
-        ("limits_config.max_global_series_per_user", Value::from(0)),
-        ("limits_config.max_label_names_per_metric_series", 1000.into()),
-        ("limits_config.max_label_value_length", (1 << 20).into()),
-        ("limits_config.max_query_length", "0s".into()),
-        ("limits_config.query_timeout", "2m".into()),
-        ("limits_config.max_label_names_per_info_series", 1000.into()),
-    ] {
-        set_default(file, key, value);
-    }
-}
-
-/// Adds Prometheus' defaults: it has one port and no limits for tenants. The retention period depends on flags; see [`has_retention`].
+/// Translates the keys whose values have another form here. The retention period depends on flags; see [`has_retention`].
 pub fn complete(original: &Value, file: &mut Value) {
-    for (key, value) in [
-        ("server.http_listen_port", Value::from(9090)),
-        ("server.otlp_http_port", 0.into()),
-        ("server.otlp_grpc_port", 0.into()),
-        ("common.path_prefix", format!("data/{DATA_DIRECTORY}").into()),
-        ("ruler.prefer_promql", true.into()),
-        ("compactor.retention_enabled", true.into()),
-        ("trefoil.enable_admin_api", false.into()),
-    ] {
-        set_default(file, key, value);
-    }
-    lift_limits(file);
     if let Some(names) = original.pointer("/otlp/promote_resource_attributes").and_then(Value::as_array) {
         let names: Vec<_> = names.iter().filter_map(Value::as_str).collect();
         tree::set(file, "limits_config.promote_otel_resource_attributes", names.join(",").into());

@@ -67,8 +67,7 @@ pub const KEYS: &Table<'_> = &[
     ("distributor", NO_SUCH_SETTING),
     ("storage.trace.backend", KeyEffect::Used),
     (
-        "storage.trace.s3.part_size|hedge_requests_|list_blocks_concurrency|tls_cipher_suites|tls_min_version\
-         |enable_dual_stack|native_aws_auth_enabled|retry_",
+        "storage.trace.s3.part_size|hedge_requests_|list_blocks_concurrency|enable_dual_stack|retry_",
         not_needed("requests to the store have fixed limits"),
     ),
     ("storage.trace.s3.tags|metadata|storage_class", PLAIN_OBJECTS),
@@ -477,8 +476,7 @@ fn with_endpoints(file: &Value) -> Value {
     file
 }
 
-/// Adds Tempo's port, and keeps the store that it uses. A file without a retention period deletes nothing, although Tempo does after
-/// 14 days: nobody has asked for it.
+/// Translates the keys whose meaning depends on others.
 pub fn complete(original: &Value, translation: &mut Translation) {
     // Either key separates the tenants.
     if ["auth_enabled", "multitenancy_enabled"].iter().any(|key| tree::is_true(original, key)) {
@@ -486,7 +484,6 @@ pub fn complete(original: &Value, translation: &mut Translation) {
     }
     tempo_remote_write::complete(original, translation);
     let file = &mut translation.file;
-    set_default(file, "server.http_listen_port", 3200.into());
     keep_backend(file, tree::text(original, "storage.trace.backend").unwrap_or("local"));
     if tree::at(file, BLOCK_RETENTION).is_some() {
         set_default(file, "compactor.retention_enabled", true.into());

@@ -70,7 +70,15 @@ fn attention(effects: &Effects, notes: &[String]) -> String {
         };
         let _ = writeln!(text, "- {}{more}: {reason}", named.join(", "));
     }
-    for note in notes {
+    // A setting that lacks its prerequisite is both an ignored key and a note.
+    let is_repeated = |note: &str| {
+        note.split_once(": ").is_some_and(|(key, text)| {
+            reasons
+                .iter()
+                .any(|(reason, keys)| *reason == text && keys.iter().any(|named| named.ends_with(key)))
+        })
+    };
+    for note in notes.iter().filter(|note| !is_repeated(note)) {
         let _ = writeln!(text, "- {note}");
     }
     if text.is_empty() { text } else { format!("\nThis needs your attention:\n{text}") }

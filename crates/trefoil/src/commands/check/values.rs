@@ -46,7 +46,8 @@ fn check_part(options: &CheckOptions, named: Option<Chart>, file: &Value) -> Res
 }
 
 fn check_values(options: &CheckOptions, chart: Chart, file: &Value) -> Result<()> {
-    let translated = chart::translate(chart, file);
+    let mut translated = chart::translate(chart, file);
+    migrate::verdicts::verify_values(file, &mut translated);
     let mut refused = translated.effects.clone();
     refused.retain(|(_, effect)| matches!(effect, KeyEffect::Refused(_)));
     if !options.translate {

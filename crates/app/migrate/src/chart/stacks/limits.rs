@@ -34,14 +34,3 @@ pub fn take_scrape_limits(file: &mut Value, own: &mut TranslatedValues) {
         }
     }
 }
-
-/// Lifts the limits of Trefoil and of its chart that `values` do not set.
-pub fn lift(values: &mut Value) {
-    let mut config = take(values, "config").unwrap_or_else(tree::empty);
-    crate::product::lift_prometheus_limits(&mut config);
-    tree::set(values, "config", config);
-    tree::set_default(values, "agent.config.prometheus.global.body_size_limit", "0B".into());
-    // Null removes a default.
-    tree::set_default(values, "resources.limits.memory", Value::Null);
-    tree::set_default(values, "agent.resources.limits.memory", Value::Null);
-}

@@ -1,0 +1,26 @@
+# Defaults of other products that differ from Trefoil's, in Trefoil's keys. `Defaults` says when each section applies.
+loki:
+  server: {auth_enabled: true}
+mimir:
+  file: {auth_enabled: true, server: {http_listen_port: 8080}, ruler: {prefer_promql: true}}
+  server: {limits_config: {query_timeout: 2m}}
+  # Mimir has no switch for retention, so the periods of single tenants always apply.
+  migration: {compactor: {retention_enabled: true}}
+tempo:
+  file: {server: {http_listen_port: 3200}}
+  server: {limits_config: {max_query_series: 0}}
+  migration: {compactor: {retention_enabled: true}, limits_config: {block_retention: 14d, metrics_generator_processors: []}}
+prometheus:
+  file:
+    server: {http_listen_port: 9090, otlp_http_port: 0, otlp_grpc_port: 0}
+    common: {path_prefix: data/trefoil}
+    ruler: {prefer_promql: true}
+    compactor: {retention_enabled: true}
+    trefoil: {enable_admin_api: false}
+    limits_config:
+      max_global_series_per_user: 0
+      max_label_names_per_metric_series: 1000
+      max_label_names_per_info_series: 1000
+      max_label_value_length: 1048576
+      max_query_length: 0s
+      query_timeout: 2m
