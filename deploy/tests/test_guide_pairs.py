@@ -59,6 +59,8 @@ def combinations(examples: dict[str, Object]) -> Iterator[tuple[list[str], Objec
         for name in dict.fromkeys(
             [*pair, *sorted(examples, key=lambda name: sum((name, other) in covered for other in examples))]
         ):
+            if names and all((name, other) in covered for other in names):
+                continue
             try:
                 file = cast(Object, merged(file, examples[name]))
                 names.append(name)

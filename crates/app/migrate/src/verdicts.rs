@@ -60,6 +60,10 @@ fn mark_idle<T: PartialEq>(file: &Value, effects: &mut Effects, settings: &dyn F
     let Some(original) = settings(file) else { return };
     for path in tree::paths(file).into_iter().filter(|path| !CHOICES.iter().any(|end| path.ends_with(end))) {
         let Some(value) = tree::at(file, &path).filter(|_| counts_as_used(effects, &path)) else { continue };
+        // Sign-in requires tokens too, but a protection that holds must not be called ignored.
+        if path == "trefoil.require_token" && !tree::is_off(value) {
+            continue;
+        }
         let Some(other) = another(value) else { continue };
         let (mut changed, mut removed) = (file.clone(), file.clone());
         tree::set(&mut changed, &path, other);

@@ -275,7 +275,7 @@ fn check_and_config_explain_a_file() {
         printed.out,
         format!(
             "This is a configuration of Trefoil.\n\n\
-             used        limits_config.retention_period\n\
+             ignored     limits_config.retention_period  it has no effect without compactor.retention_enabled\n\
              used        memberlist.join_members\n\
              ignored     nonsense                        unknown key; see `trefoil config --reference`\n\
              used        server.http_listen_port\n\
