@@ -140,6 +140,7 @@ impl Agent {
                 clock: options.clock.clone(),
             })?;
             place.claim();
+            tracing::info!(directory = %place.directory.display(), "the disk buffer is open");
             if config.detail.enabled {
                 let (clock, registry) = (options.clock.clone(), options.registry.clone());
                 outbox.set_detail(Detail::open(outbox.directory(), &config.detail, clock, registry)?);
@@ -202,9 +203,10 @@ impl Agent {
         configs: Vec<(ClientConfig, OutboxPart)>,
         new: Vec<Client>,
         names: &[String],
-        earlier: &Destinations,
     ) {
-        for (_, name) in configs.iter().zip(names).filter(|((config, _), _)| earlier.is_stranger(config)) {
+        for (_, name) in
+            configs.iter().zip(names).filter(|((config, _), _)| state.destinations.is_stranger(config))
+        {
             self.outbox.add_client(name);
         }
         let former: Vec<_> =

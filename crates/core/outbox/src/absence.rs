@@ -2,6 +2,7 @@
 
 use crate::positions::Positions;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::{Duration, Instant};
 use wal::Position;
 
@@ -15,12 +16,14 @@ const UNTIL: &str = " (absent until)";
 pub type Absences = BTreeMap<String, Absence>;
 
 /// The records that were appended while a server was removed. It never gets them: they may belong to another tenant.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Absence {
     /// First of these records.
     pub from: Position,
     /// First record after them; `None` while the server is removed.
     pub until: Option<Position>,
+    /// Earlier absences that the server has not passed yet.
+    pub earlier: Vec<Range<Position>>,
     /// Time at which the server is forgotten unless it has returned.
     pub deadline: Instant,
 }
@@ -28,12 +31,13 @@ pub struct Absence {
 impl Absence {
     /// An absence that begins now, with the record at `from`.
     pub fn new(from: Position) -> Self {
-        Self { from, until: None, deadline: Instant::now() + GRACE }
+        Self { from, until: None, earlier: Vec::new(), deadline: Instant::now() + GRACE }
     }
 
     /// Whether the record at `position` was appended during the absence.
     pub fn contains(&self, position: Position) -> bool {
-        position >= self.from && self.until.is_none_or(|until| position < until)
+        (position >= self.from && self.until.is_none_or(|until| position < until))
+            || self.earlier.iter().any(|range| range.contains(&position))
     }
 }
 
@@ -45,7 +49,12 @@ pub fn take_from(positions: &mut Positions) -> Absences {
     for name in names {
         let until = positions.remove(&format!("{name}{UNTIL}"));
         if let Some(from) = positions.remove(&format!("{name}{FROM}")) {
-            absences.insert(name, Absence { until, ..Absence::new(from) });
+            let range = |number| {
+                let [from, until] = keys_of_earlier(&name, number).map(|key| positions.remove(&key));
+                Some(from?..until?)
+            };
+            let earlier = (1..).map_while(range).collect();
+            absences.insert(name, Absence { until, earlier, ..Absence::new(from) });
         }
     }
     absences
@@ -55,8 +64,15 @@ pub fn take_from(positions: &mut Positions) -> Absences {
 pub fn add_to(positions: &mut Positions, absences: &Absences) {
     for (name, absence) in absences {
         positions.insert(format!("{name}{FROM}"), absence.from);
+        for (number, range) in (1..).zip(&absence.earlier) {
+            positions.extend(keys_of_earlier(name, number).into_iter().zip([range.start, range.end]));
+        }
         if let Some(until) = absence.until {
             positions.insert(format!("{name}{UNTIL}"), until);
         }
     }
+}
+
+fn keys_of_earlier(name: &str, number: u32) -> [String; 2] {
+    [FROM, UNTIL].map(|limit| format!("{name}{limit} {number}"))
 }

@@ -103,22 +103,24 @@ impl Servers {
             let at = *self.positions.entry(name.clone()).or_insert(new);
             let Some(absence) = self.absences.get_mut(name) else { continue };
             let until = *absence.until.get_or_insert(end);
-            // While there was no server at all, no record was meant for another one.
-            if at >= until || !has_servers {
+            if at >= until {
                 self.absences.remove(name);
+            } else if !has_servers {
+                // While there was no server at all, no record was meant for another one.
+                absence.from = until;
             }
         }
         (gone, has_new)
     }
 
-    /// Keeps the position of a removed server. Returns `false` if it still has to skip the records of an earlier absence.
-    fn keep(&mut self, name: &str, at: Position, end: Position) -> bool {
-        if self.absences.get(name).is_some_and(|earlier| earlier.until.is_some_and(|until| at < until)) {
-            return false;
-        }
+    /// Keeps the position of a removed server.
+    fn keep(&mut self, name: &str, at: Position, end: Position) {
+        let last = self.absences.remove(name).into_iter();
+        let ranges =
+            last.flat_map(|last| last.earlier.into_iter().chain([last.from..last.until.unwrap_or(end)]));
+        let earlier = ranges.filter(|range| at < range.end).collect();
         self.positions.insert(name.to_owned(), at);
-        self.absences.insert(name.to_owned(), Absence::new(end));
-        true
+        self.absences.insert(name.to_owned(), Absence { earlier, ..Absence::new(end) });
     }
 }
 
@@ -245,7 +247,8 @@ impl Queue {
                 }
                 if has_successor {
                     warn_of_replaced(&name, bytes);
-                } else if has_grace && servers.keep(&name, at, end) {
+                } else if has_grace {
+                    servers.keep(&name, at, end);
                     warn_of_kept(&name, bytes);
                 } else {
                     warn_of_discarded(&name, bytes);
@@ -314,14 +317,14 @@ impl Queue {
 
     /// The next record for `server`. `end` is an earlier result of [`Queue::end`].
     pub(crate) fn read(&self, server: &str, reader: &mut Reader, end: Position) -> Result<Option<Bytes>> {
-        let absence = self.0.servers.lock().absences.get(server).copied();
+        let absence = self.0.servers.lock().absences.get(server).cloned();
         let mut reading = self.0.reading.lock();
         if reader.position() < reading.start {
             reader.skip_to(reading.start);
         }
         let mut record = reader.next_record();
         while let Ok(Some(found)) = &record
-            && absence.is_some_and(|absence| absence.contains(found.position))
+            && absence.as_ref().is_some_and(|absence| absence.contains(found.position))
         {
             record = reader.next_record();
         }

@@ -51,6 +51,12 @@ impl Client {
             // A proxy may answer 404 while a server that takes reports is down.
             let is_unknown = !takes_reports
                 && matches!(status, Some(StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED));
+            if is_unknown && asks_for_detail {
+                tracing::warn!(
+                    server = base::masked::url(&self.server),
+                    "this server takes no reports, so it cannot request the debug logs that stay on this host; turn off detail.enabled to send them"
+                );
+            }
             for tenant in self.other_detail_tenants().iter().filter(|_| !is_unknown) {
                 self.send_report(tenant, only_detail()).await;
             }

@@ -7,8 +7,10 @@ use std::path::{Path, PathBuf};
 use xxhash_rust::xxh3::xxh3_64;
 
 const DIRECTORY: &str = "accepted";
-/// Most pairs that are remembered. Senders may choose the tenants.
+/// Most pairs that are remembered. Senders may choose the tenants. Beyond it, one mark stands for all tenants of an address.
 const TARGETS_MAX: usize = 10_000;
+/// No tenant can have this name.
+const ALL_TENANTS: &str = "*/*";
 
 pub struct WorkingTargets {
     directory: PathBuf,
@@ -24,12 +26,24 @@ impl WorkingTargets {
     }
 
     pub fn insert(&self, url: &str, tenant: &str) {
-        let (file, mut files) = (self.file_of(url, tenant), self.files.lock());
-        if files.len() >= TARGETS_MAX || !files.insert(file.clone()) {
+        let mut files = self.files.lock();
+        if files.contains(&self.file_of(url, tenant)) {
             return;
         }
-        if let Err(error) = std::fs::create_dir_all(&self.directory).and_then(|()| std::fs::write(&file, []))
-        {
+        let is_full = files.len() >= TARGETS_MAX;
+        let file = self.file_of(url, if is_full { ALL_TENANTS } else { tenant });
+        if !files.insert(file.clone()) {
+            return;
+        }
+        if is_full {
+            tracing::warn!(
+                server = masked::url(url),
+                "more than {TARGETS_MAX} tenants have sent metrics or traces; from now on, status 404 for any tenant makes all data wait"
+            );
+        }
+        // If the directory cannot be created, the next step fails too.
+        _ = base::file::create_directory(&self.directory);
+        if let Err(error) = base::replace_file(&file, &[]) {
             tracing::warn!(
                 file = %file.display(), %error,
                 "cannot note that a server accepts metrics or traces; after a restart, status 404 would drop them"
@@ -39,7 +53,9 @@ impl WorkingTargets {
 
     /// The file that says that `url` has accepted data of `tenant`.
     pub fn proof(&self, url: &str, tenant: &str) -> Option<PathBuf> {
-        self.files.lock().get(&self.file_of(url, tenant)).cloned()
+        [tenant, ALL_TENANTS]
+            .into_iter()
+            .find_map(|tenant| self.files.lock().get(&self.file_of(url, tenant)).cloned())
     }
 
     /// The name is stored, so it must never change. A new password leaves it as it is.
@@ -51,6 +67,19 @@ impl WorkingTargets {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn tenants_beyond_the_limit_share_a_mark() {
+        let directory = tempfile::tempdir().unwrap();
+        let targets = WorkingTargets::open(directory.path());
+        targets.files.lock().extend((0..TARGETS_MAX).map(|number| PathBuf::from(number.to_string())));
+        targets.insert("http://127.0.0.1/a", "shop");
+        targets.insert("http://127.0.0.1/a", "bank");
+        let restarted = WorkingTargets::open(directory.path());
+        assert_eq!(restarted.files.lock().len(), 1);
+        assert!(restarted.proof("http://127.0.0.1/a", "bank").is_some());
+        assert_eq!(restarted.proof("http://127.0.0.1/b", "bank"), None);
+    }
 
     #[test]
     fn a_target_is_known_after_a_restart_until_its_file_is_removed() {

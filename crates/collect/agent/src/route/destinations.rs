@@ -127,6 +127,22 @@ impl Destinations {
         !self.list.is_empty() && !signals_of(client).any(is_known)
     }
 
+    /// Warns of each destination that has another address or tenant than in `earlier`. A correction looks like a replacement.
+    pub fn warn_of_changed_targets(&self, earlier: &Self) {
+        for new in &self.list {
+            let old = earlier.list.iter().find(|old| old.id == new.id && old.signal == new.signal);
+            if let Some(old) = old.filter(|old| (&old.address, &old.tenant) != (&new.address, &new.tenant)) {
+                tracing::warn!(
+                    client = new.name,
+                    signal = new.signal,
+                    old_address = old.address,
+                    old_tenant = old.tenant,
+                    "a client has a new address or tenant, which also gets any data that was buffered for the old one"
+                );
+            }
+        }
+    }
+
     /// Gives `clients` their ids, which [`buffer_name`] then returns. Returns the destinations after that change.
     pub fn assign(&self, clients: &mut [&mut ClientConfig]) -> Self {
         let pairs = clients

@@ -20,6 +20,7 @@ use kubernetes::Membership;
 use probe::Prober;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 /// The parts of a configuration that can be built on any host. `trefoil check` builds them too.
 pub struct CheckedParts {
@@ -165,20 +166,11 @@ impl Agent {
         let Reload { config, checked, new_sources, new_clients, destinations, membership, served_prober } =
             reload;
         let only_adds = only_adds_clients(state, &checked);
-        let earlier = self.change_destinations(state, destinations);
         self.warn_if_outbox_moves(&config);
         self.push_memory.set_limits(checked.push_limits);
         self.own_prober.set(checked.own_prober);
         *self.served_prober.lock() = served_prober.map(Arc::new);
         self.change_group(state, &config.kubernetes_group, membership).await;
-        // Clients change first: sources cannot stop while a wrong client keeps the outbox full. If clients are only added,
-        // they start later, because the last data of the old sources may be addressed to all clients.
-        let mut added = None;
-        if only_adds {
-            added = Some((checked.clients, new_clients));
-        } else {
-            self.change_clients(state, checked.clients, new_clients, &checked.client_names, &earlier).await;
-        }
         let mut obsolete = Vec::new();
         for running in std::mem::take(&mut state.sources) {
             if let Some(plan) = checked.plans.iter().find(|plan| plan.is_same(running.plan())) {
@@ -189,15 +181,26 @@ impl Agent {
             }
         }
         // All old sources end before a new one starts, which may need their ports and positions.
-        let has_positions =
-            obsolete.iter().any(|source| matches!(source.plan().emits, Emits::Lines | Emits::Otlp));
-        let must_flush = has_positions || (added.is_some() && !obsolete.is_empty());
-        RunningSource::stop_all(obsolete).await;
-        if must_flush {
-            self.intake.store(Delivery::default()).await;
-        }
-        if let Some((configs, clients)) = added {
-            self.change_clients(state, configs, clients, &checked.client_names, &earlier).await;
+        let must_flush = obsolete
+            .iter()
+            .any(|source| only_adds || matches!(source.plan().emits, Emits::Lines | Emits::Otlp));
+        let mut stopping = std::pin::pin!(async {
+            RunningSource::stop_all(obsolete).await;
+            if must_flush {
+                self.intake.store(Delivery::default()).await;
+            }
+        });
+        // Their last data belongs to the old clients. But they cannot stop while a wrong client keeps the outbox full.
+        let patience = if only_adds { Duration::MAX } else { super::SOURCES_TIMEOUT };
+        let has_stopped = tokio::time::timeout(patience, &mut stopping).await.is_ok();
+        self.change_clients(state, checked.clients, new_clients, &checked.client_names).await;
+        // A stored identity without a position would take over that of a removed client after a kill.
+        self.change_destinations(state, destinations);
+        if !has_stopped {
+            tracing::warn!(
+                "the old sources could not stop before the clients changed; removed clients do not get their last data"
+            );
+            stopping.await;
         }
         if !Arc::ptr_eq(&checked.graph, &state.graph) {
             self.change_graph(state, checked.graph).await;
@@ -216,14 +219,14 @@ impl Agent {
         }
     }
 
-    /// Returns the earlier destinations.
-    fn change_destinations(&self, state: &mut State, new: Destinations) -> Destinations {
+    fn change_destinations(&self, state: &mut State, new: Destinations) {
+        new.warn_of_changed_targets(&state.destinations);
         if new != state.destinations
             && let Err(error) = new.save(self.outbox.directory())
         {
             tracing::warn!(%error, "cannot save the identities of clients; do not edit the clients until the disk buffer is empty");
         }
-        std::mem::replace(&mut state.destinations, new)
+        state.destinations = new;
     }
 
     async fn change_graph(&self, state: &mut State, graph: Arc<Graph>) {

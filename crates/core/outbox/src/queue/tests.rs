@@ -103,6 +103,19 @@ async fn a_server_that_returns_gets_only_what_was_waiting_for_it() {
 }
 
 #[tokio::test]
+async fn a_server_skips_each_of_several_absences() {
+    let directory = tempfile::tempdir().unwrap();
+    for record in ["1", "2", "3"] {
+        let queue = open(directory.path(), &["a", "b"]);
+        append(&queue, &[record]).await;
+        queue.set_servers_with_grace(&names(&["a"]));
+        append(&queue, &["only for a"]).await;
+        queue.close().await;
+    }
+    assert_eq!(waiting(&open(directory.path(), &["a", "b"]), "b"), ["1", "2", "3"]);
+}
+
+#[tokio::test]
 async fn a_renamed_server_keeps_its_own_place() {
     let directory = tempfile::tempdir().unwrap();
     let queue = open(directory.path(), &["a", "away"]);
