@@ -1,8 +1,9 @@
-//! Ports, child processes and schemas for the tests, the benchmarks and the development tasks.
+//! Ports, child processes, rotated logs and schemas for the tests, the benchmarks and the development tasks.
 
 mod campaign;
 mod child;
 mod ports;
+pub mod rotation;
 pub mod schemas;
 
 pub use campaign::{FULL_CAMPAIGNS_VARIABLE, campaign};

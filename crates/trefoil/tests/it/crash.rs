@@ -7,6 +7,7 @@
 
 mod agent;
 mod cluster;
+mod delivery;
 mod disk_space;
 mod load;
 mod server;

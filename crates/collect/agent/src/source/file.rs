@@ -42,7 +42,7 @@ use logfile::content::{Content, detect};
 use position::FileId;
 use reader::{Chunk, FileReader, ReadBuffer};
 use records::FileRecords;
-use rotation::LogState;
+use rotation::{Horizon, LogState};
 use spacing::LogSpacer;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fs::File;
@@ -69,6 +69,8 @@ const LEARNED_BYTES: u64 = 256 << 10;
 const POSITION_NS_MAX: i64 = 30 * base::unit::DAY_NS;
 /// Kind of the position that says since when a job looks for its files.
 const SEARCH_KIND: &str = "search";
+/// Kind of the positions with the [`Horizon`] of a log.
+const HORIZON_KIND: &str = "horizon";
 /// Logs that were rotated this short a time before the first search count as new. On a busy host it begins long after the start.
 const START_NS_MAX: i64 = 30 * base::unit::SECOND_NS;
 
@@ -103,6 +105,7 @@ pub struct FileFollower {
     /// The log that last opened each file. Closed files stay until the next search.
     opened_by: HashMap<FileId, PathBuf>,
     known: KnownPositions,
+    horizons: HashMap<PathBuf, Horizon>,
     listings: Listings,
     /// Positions in the `legacy_positions_file` of the job.
     legacy: OldPositions,
@@ -200,7 +203,11 @@ impl FileFollower {
         }
         // The Collector, too, ignores `start_at` once it has stored positions: a file without one is new.
         let skips_old_text = config.start_at_end && !job.imported().has_storage_of(&job.name);
+        let horizons = job.positions(HORIZON_KIND).into_iter();
         Ok(Self {
+            horizons: horizons
+                .filter_map(|(path, text)| Some((path.into(), serde_json::from_str(&text).ok()?)))
+                .collect(),
             legacy,
             folders: FolderWatch::default(),
             since_ns: job.clock.now_ns(),
@@ -272,7 +279,13 @@ impl FileFollower {
         let old =
             self.known.all().filter(|(_, position)| position.read_ns < oldest_ns && !position.path.exists());
         let old: Vec<_> = old.map(|(id, position)| (id, position.path.clone())).collect();
-        let positions: Vec<_> = old.iter().filter_map(|(id, path)| self.forget_position(*id, path)).collect();
+        let mut positions: Vec<_> =
+            old.iter().filter_map(|(id, path)| self.forget_position(*id, path)).collect();
+        for (path, _) in
+            self.horizons.extract_if(|path, horizon| horizon.since_ns < oldest_ns && !path.exists())
+        {
+            positions.push((self.job.key(HORIZON_KIND, &path.to_string_lossy()), String::new()));
+        }
         if !positions.is_empty() {
             self.job.deliver(Delivery { positions, ..Delivery::default() }).await;
         }
@@ -465,6 +478,8 @@ impl FileFollower {
                      written to that file after the last read are missing"
                 );
             }
+        } else if !self.horizons.contains_key(path) {
+            self.open_unread(path, log).await;
         }
         if (self.skipped_until_ns.is_some() || (offset > 0 && self.known.get(id, path).is_none()))
             && let Some(file) = &mut log.current
@@ -487,6 +502,9 @@ impl FileFollower {
         // Without a position, all content since the job's first search is unread, including the files into which the log was
         // rotated.
         let since_ns = self.known.last_of_log(path).map(|(_, position)| position.read_ns);
+        let since_ns = since_ns.unwrap_or_else(|| self.since_ns.max(self.forgotten_ns()));
+        // Where reading begins inside the current file, all rotated ones are older.
+        let since_ns = if current.is_new { since_ns } else { self.job.clock.now_ns() };
         let origin = self.listings.origin(path);
         let state = LogState {
             path: &origin,
@@ -495,12 +513,18 @@ impl FileFollower {
             is_open_elsewhere: &|id| self.is_open(id),
             listings: &self.listings,
             known,
-            since_ns: since_ns.unwrap_or_else(|| self.since_ns.max(self.forgotten_ns())),
+            horizon: self.horizons.get(path).cloned().unwrap_or(Horizon { since_ns, skipped: Vec::new() }),
             encoding: self.encoding,
         };
-        let found = state.rotated_files();
+        let mut found = state.rotated_files();
+        found.unread.retain(|_| current.is_new);
         let current = current.id;
         let mut positions = Vec::new();
+        if let Some(horizon) = found.horizon.filter(|new| self.horizons.get(path) != Some(new)) {
+            let key = self.job.key(HORIZON_KIND, &path.to_string_lossy());
+            positions.extend(serde_json::to_string(&horizon).map(|text| (key, text)));
+            self.horizons.insert(path.to_owned(), horizon);
+        }
         // Old positions are removed first, because a new file can reuse the inode of a removed one.
         for from in found.moved.iter().map(|moved| moved.from).filter(|from| *from != current) {
             positions.extend(self.forget_position(from, path));

@@ -61,8 +61,10 @@ impl Agent {
 
     /// Replaces the configuration.
     pub fn write_config(&self, config: &Value) {
-        // JSON is YAML.
-        std::fs::write(self.config(), config.to_string()).unwrap();
+        // JSON is YAML. A reload must not see half of the file.
+        let draft = self.config().with_extension("new");
+        std::fs::write(&draft, config.to_string()).unwrap();
+        std::fs::rename(draft, self.config()).unwrap();
     }
 
     /// The log of all its starts.

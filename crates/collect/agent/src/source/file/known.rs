@@ -1,6 +1,6 @@
 //! The positions of all files that a job has read. Finding those of one log or file does not go through the others.
 
-use super::names::logs_before;
+use super::names::logs_around;
 use super::position::{FileId, FilePosition};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
@@ -19,7 +19,7 @@ impl KnownPositions {
     pub fn insert(&mut self, id: FileId, position: FilePosition) {
         let path = position.path.clone();
         if self.by_log.entry(path.clone()).or_default().insert(id, position).is_none() {
-            self.rotations.extend(logs_before(&path).into_iter().map(|log| (log, path.clone())));
+            self.rotations.extend(logs_around(&path).into_iter().map(|log| (log, path.clone())));
             self.logs_of_file.insert((id, path));
         }
     }
@@ -30,7 +30,7 @@ impl KnownPositions {
         files.remove(&id);
         if files.is_empty() {
             self.by_log.remove(path);
-            for log in logs_before(path) {
+            for log in logs_around(path) {
                 self.rotations.remove(&(log, path.to_owned()));
             }
         }

@@ -46,9 +46,25 @@ pub fn logs_before(other: &Path) -> Vec<PathBuf> {
 
 /// Whether the log at `path` may have become the file at `other`.
 pub fn is_rotated_path(path: &Path, other: &Path) -> bool {
+    is_rotated_name_of(path, other) && path.parent() == other.parent()
+}
+
+/// Like [`is_rotated_path`], in whichever folder `other` is.
+pub fn is_rotated_name_of(path: &Path, other: &Path) -> bool {
     let names = path.file_name().zip(other.file_name());
     names.is_some_and(|(name, other)| is_rotated_name(&name.to_string_lossy(), &other.to_string_lossy()))
-        && path.parent() == other.parent()
+}
+
+/// Like [`logs_before`], and also the logs of these names in the folder above, as with logrotate's `olddir`.
+pub fn logs_around(other: &Path) -> Vec<PathBuf> {
+    let beside = logs_before(other);
+    let above = beside.iter().filter_map(|log| Some(log.parent()?.parent()?.join(log.file_name()?)));
+    above.chain(beside.iter().cloned()).collect()
+}
+
+/// Whether Logback may be compressing the file at `temporary` into `archive`.
+pub fn is_original_of(temporary: &Path, archive: &Path) -> bool {
+    temporary.to_string_lossy().starts_with(&*archive.with_extension("").to_string_lossy())
 }
 
 /// Whether a log called `name` may have become `other`: `app.log.1`, `app.log-20261220.gz`, `app-2026-12-20.log`, `app.1.log`,
@@ -71,7 +87,11 @@ fn mark_of<'a>(name: &str, other: &'a str) -> Option<&'a str> {
     is_mark.then_some(mark)
 }
 
+/// Removes the extension of an archive, or the `NANOSECONDS.tmp` of a file that Logback is about to compress.
 fn unpacked(name: &str) -> &str {
+    if let Some(name) = name.strip_suffix(".tmp") {
+        return name.trim_end_matches(|c: char| c.is_ascii_digit());
+    }
     PACKED.iter().find_map(|extension| name.strip_suffix(extension)).unwrap_or(name)
 }
 

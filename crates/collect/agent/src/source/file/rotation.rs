@@ -1,10 +1,11 @@
 //! Finds rotated files that were not read to their end: renamed, copied or compressed ones.
 
 use super::listings::Listings;
-use super::names::{customary_order, doubtful_scheme, is_packed, is_rotated_path};
+use super::names::{customary_order, doubtful_scheme, is_original_of, is_packed, is_rotated_name_of};
 use super::position::{FileId, FilePosition, HEAD_BYTES, modified_ns, unix_ns};
 use super::reader::FileReader;
 use logfile::Encoding;
+use serde::{Deserialize, Serialize};
 use std::cell::OnceCell;
 use std::collections::HashSet;
 use std::fs::{self, File, Metadata};
@@ -16,6 +17,17 @@ use std::time::{Duration, SystemTime};
 /// Maximum number of listings of a folder. It is listed until two results agree, because logrotate renames files one at a time.
 const LOOKS_MAX: usize = 50;
 const LOOK_PAUSE: Duration = Duration::from_millis(10);
+/// Most files whose text a [`Horizon`] describes. Loggers delay the compression by one or two rotations.
+const SKIPPED_MAX: usize = 4;
+
+/// Tells the rotated files of a log that are older than the job, or done, from unread ones. It is stored before they are read.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Horizon {
+    /// Files without a position that were last written before this time are not read. In Unix nanoseconds.
+    pub since_ns: i64,
+    /// The ends of the newest of these texts, which get a later time when they are compressed.
+    pub skipped: Vec<FilePosition>,
+}
 
 /// Facts about a log when its rotated files are looked at.
 pub struct LogState<'a> {
@@ -29,8 +41,7 @@ pub struct LogState<'a> {
     pub listings: &'a Listings,
     /// Positions in files of the log, oldest first.
     pub known: Vec<(FileId, &'a FilePosition)>,
-    /// If no rotated file has known content, the files that were modified since this time count as unread. In Unix nanoseconds.
-    pub since_ns: i64,
+    pub horizon: Horizon,
     /// The configured encoding; `None` to detect it.
     pub encoding: Option<Encoding>,
 }
@@ -44,6 +55,8 @@ pub struct RotatedFiles {
     pub moved: Vec<MovedPosition>,
     /// Whether any of the files has text that was read.
     pub has_known_text: bool,
+    /// The horizon for the next search; `None` without rotated files.
+    pub horizon: Option<Horizon>,
 }
 
 /// A rotated file with text that was not read.
@@ -71,7 +84,7 @@ struct Sibling {
     id: FileId,
     length: u64,
     modified: SystemTime,
-    /// The latest time at which its text can have been written.
+    /// The latest time at which its text was probably written.
     written: SystemTime,
     /// Part that was read, as far as it is known.
     read: Option<ReadPart>,
@@ -93,18 +106,17 @@ impl LogState<'_> {
     /// Finds the rotated files, and determines which parts of them have been read.
     ///
     /// A log is a sequence of file contents, which are read in order. Content can move: its file is renamed, or it is copied or
-    /// compressed into another file. Each position is therefore first assigned to the file that holds its content now. All files
-    /// after the newest one with a position are unread.
+    /// compressed into another file. Each position is therefore first assigned to the file that holds its content now. The other files are
+    /// unread unless they lie behind the [`Horizon`]. Names only help to put them in order.
     pub fn rotated_files(&self) -> RotatedFiles {
-        let mut siblings = self.own_siblings();
+        // This comes before the listing: no file that is rotated later is older.
+        let mut pending_ns = self.current.1.metadata().and_then(|file| file.modified()).map_or(0, unix_ns);
+        let (mut siblings, mut horizon) = self.own_siblings();
         // The file at the path may have been rotated and compressed since it was opened. Its archive is no older text.
         let current = siblings
             .iter()
             .rposition(|sibling| sibling.id == self.current.0 || sibling.is_compressed_from(self.current.1));
         siblings.truncate(current.unwrap_or(siblings.len()));
-        if siblings.is_empty() {
-            return RotatedFiles::default();
-        }
         let elsewhere = self.assign_positions(&mut siblings);
         let mut found = RotatedFiles::default();
         // The newest position is assigned first, because an older position can point into the same content.
@@ -112,32 +124,64 @@ impl LogState<'_> {
             let moved = move_position(&mut siblings, position, self.is_current(id, position));
             found.moved.extend(moved.map(|(to, position)| MovedPosition { from: id, to, position }));
         }
-        let last_read = siblings.iter().rposition(|sibling| sibling.read.is_some());
-        found.has_known_text = last_read.is_some();
-        let since = SystemTime::UNIX_EPOCH + Duration::from_nanos(u64::try_from(self.since_ns).unwrap_or(0));
-        for (at, sibling) in siblings.into_iter().enumerate() {
-            let offset = match (sibling.read, last_read) {
-                (Some(ReadPart::Open | ReadPart::Whole), _) => continue,
-                (Some(ReadPart::Until(offset)), _) => offset,
-                // Files before the newest one that was read are older than the job.
-                (None, Some(last)) if at < last => continue,
-                (None, None) if sibling.written <= since => continue,
-                (None, _) if self.is_copy_of_current(&sibling) => continue,
-                (None, _) => 0,
+        found.has_known_text = siblings.iter().any(|sibling| sibling.read.is_some());
+        for end in &self.horizon.skipped {
+            let has_text = |sibling: &&mut Sibling| {
+                sibling.read.is_none()
+                    && !(is_packed(&sibling.path) && self.is_old(sibling))
+                    && sibling.find(end).is_some_and(|found| found.is_complete || self.is_old(sibling))
             };
-            if is_packed(&sibling.path) || offset < sibling.length {
-                found.unread.extend(sibling.into_unread(offset, self.encoding));
+            if let Some(sibling) = siblings.iter_mut().find(has_text) {
+                sibling.read = Some(ReadPart::Whole);
+                horizon.skipped.extend(is_packed(&sibling.path).then(|| end.clone()));
             }
         }
-        found
+        let has_files = !siblings.is_empty() || horizon != Horizon::default();
+        for sibling in siblings {
+            let offset = match sibling.read {
+                Some(ReadPart::Whole) => continue,
+                Some(ReadPart::Until(offset)) => offset,
+                None if self.is_old(&sibling) => continue,
+                None | Some(ReadPart::Open) => 0,
+            };
+            if is_packed(&sibling.path) || offset < sibling.length {
+                pending_ns = pending_ns.min(unix_ns(sibling.modified));
+                if sibling
+                    .read
+                    .map_or_else(|| !self.is_copy_of_current(&sibling), |read| read != ReadPart::Open)
+                {
+                    found.unread.extend(sibling.into_unread(offset, self.encoding));
+                }
+            }
+        }
+        horizon.since_ns = horizon.since_ns.max(pending_ns);
+        RotatedFiles { horizon: has_files.then_some(horizon), ..found }
+    }
+
+    fn is_old(&self, sibling: &Sibling) -> bool {
+        unix_ns(sibling.modified) < self.horizon.since_ns
+    }
+
+    /// The earliest horizon behind which the old files without a position stay.
+    fn horizon_of(&self, siblings: &[Sibling]) -> Horizon {
+        let has_position = |sibling: &Sibling| {
+            self.known.iter().any(|(id, position)| *id == sibling.id && sibling.has_read(position))
+        };
+        let mut old =
+            Vec::from_iter(siblings.iter().filter(|sibling| self.is_old(sibling) && !has_position(sibling)));
+        old.sort_by_key(|sibling| sibling.modified);
+        let since_ns = old.last().map_or(0, |newest| unix_ns(newest.modified) + 1);
+        let plain = old.iter().rev().take(SKIPPED_MAX).filter(|old| !is_packed(&old.path));
+        let ends = plain.flat_map(|old| FilePosition::in_file(Path::new(""), &old.file, old.length));
+        Horizon { since_ns, skipped: ends.collect() }
     }
 
     /// Returns the rotated files of this log, oldest first. A file whose name could also belong to another log is included only
     /// in two cases: a file with the same naming scheme has content of this log, or no file has such content and this one was
-    /// last written just before the current file was created.
-    fn own_siblings(&self) -> Vec<Sibling> {
+    /// last written just before the current file was created. The horizon covers the doubtful files too, which may be proven later.
+    fn own_siblings(&self) -> (Vec<Sibling>, Horizon) {
         let is_own = |(id, position): &&(FileId, &FilePosition)| {
-            !is_rotated_path(self.path, &position.path) && !self.is_unmoved(*id, position)
+            !is_rotated_name_of(self.path, &position.path) && !self.is_unmoved(*id, position)
         };
         let own: Vec<_> = self.known.iter().filter(is_own).collect();
         let has_own_text = |sibling: &Sibling| {
@@ -146,7 +190,8 @@ impl LogState<'_> {
             };
             sibling.id == self.current.0 || own.iter().any(is_in)
         };
-        let mut siblings = siblings(self.listings, self.path, !own.is_empty());
+        let mut siblings = without_copies(siblings(self.listings, self.path, !own.is_empty()));
+        let horizon = self.horizon_of(&siblings);
         let mut proven = HashSet::new();
         for sibling in &siblings {
             let scheme = doubtful_scheme(self.path, &sibling.path);
@@ -159,7 +204,7 @@ impl LogState<'_> {
         let lacks_own_text = siblings.iter().any(is_doubtful) && !siblings.iter().any(has_own_text);
         siblings
             .retain(|sibling| !is_doubtful(sibling) || (lacks_own_text && self.has_ended_unseen(sibling)));
-        oldest_first(self.path, without_copies(siblings))
+        (oldest_first(self.path, siblings), horizon)
     }
 
     fn is_open(&self, id: FileId) -> bool {
@@ -172,7 +217,8 @@ impl LogState<'_> {
         let created = self.current.1.metadata().and_then(|metadata| metadata.created());
         sibling.path.parent() == self.path.parent()
             && !self.known.iter().any(|(_, position)| position.path == sibling.path)
-            && unix_ns(sibling.modified) > self.since_ns
+            && unix_ns(sibling.modified)
+                > self.known.last().map_or(self.horizon.since_ns, |(_, last)| last.read_ns)
             && created.is_ok_and(|created| sibling.modified < created)
     }
 
@@ -194,7 +240,12 @@ impl LogState<'_> {
                 sibling.read = Some(ReadPart::Open);
             }
         }
-        elsewhere.retain(|(id, position)| !self.is_open(*id) && !self.is_unmoved(*id, position));
+        // The inode of a removed file may by now belong to an open file of an unrelated log.
+        let is_read_now = |id: FileId, position: &FilePosition| {
+            self.open.iter().any(|(open, _)| *open == id)
+                || (is_rotated_name_of(self.path, &position.path) && self.is_open(id))
+        };
+        elsewhere.retain(|(id, position)| !is_read_now(*id, position) && !self.is_unmoved(*id, position));
         elsewhere
     }
 
@@ -231,7 +282,7 @@ fn move_position(
     if is_cut && siblings.iter().any(|sibling| sibling.read.is_some() && sibling.find(position).is_some()) {
         return None;
     }
-    let last = siblings.len() - 1;
+    let last = siblings.len().checked_sub(1)?;
     let mut unread: Vec<_> =
         siblings.iter_mut().enumerate().filter(|(_, sibling)| sibling.read.is_none()).collect();
     // Several files can have the same short text. Each of them takes one position, and an archive keeps the time of its original.
@@ -367,10 +418,22 @@ fn siblings(listings: &Listings, path: &Path, has_history: bool) -> Vec<Sibling>
 }
 
 /// Leaves out compressed files whose original is still there: they are not complete.
-fn without_copies(siblings: Vec<Sibling>) -> Vec<Sibling> {
-    let originals: HashSet<PathBuf> = siblings.iter().map(|sibling| sibling.path.clone()).collect();
-    let is_complete = |path: &Path| !is_packed(path) || !originals.contains(&path.with_extension(""));
-    siblings.into_iter().filter(|sibling| is_complete(&sibling.path)).collect()
+fn without_copies(mut siblings: Vec<Sibling>) -> Vec<Sibling> {
+    let is_temporary =
+        |sibling: &Sibling| sibling.path.extension().is_some_and(|extension| extension == "tmp");
+    // Logback gives a temporary name to the original, and the kubelet to the archive.
+    siblings
+        .retain(|sibling| !is_temporary(sibling) || (sibling.length > 0 && super::is_text(sibling.head())));
+    let mut originals: HashSet<PathBuf> = siblings.iter().map(|sibling| sibling.path.clone()).collect();
+    for original in siblings.iter().filter(|sibling| is_temporary(sibling)) {
+        let is_copy = |other: &&Sibling| {
+            other.modified >= original.modified && is_original_of(&original.path, &other.path)
+        };
+        originals.extend(siblings.iter().filter(is_copy).map(|archive| archive.path.with_extension("")));
+    }
+    siblings
+        .retain(|sibling| !is_packed(&sibling.path) || !originals.contains(&sibling.path.with_extension("")));
+    siblings
 }
 
 /// Sorts the rotated files of the log at `path` by the times of their last writes, because loggers count in either direction.
@@ -387,13 +450,32 @@ fn oldest_first(path: &Path, mut siblings: Vec<Sibling>) -> Vec<Sibling> {
             next_plain = Some(sibling.written);
         }
     }
-    siblings.sort_by_key(|sibling| sibling.written);
+    siblings.sort_by_key(|sibling| (sibling.written, !is_packed(&sibling.path), sibling.modified));
     siblings
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_position_moves_although_another_log_has_its_inode() {
+        let dir = tempfile::tempdir().unwrap();
+        let (path, reused) = (dir.path().join("a.log"), FileId { device: 0, inode: 0 });
+        let (file, position) = (File::create(&path).unwrap(), FilePosition::new(&path, 2, b"1\n", b"1\n", 0));
+        fs::write(dir.path().join("a.log.1.zst"), zstd::encode_all(&b"1\n2\n"[..], 1).unwrap()).unwrap();
+        let state = LogState {
+            path: &path,
+            current: (FileId::of(&file.metadata().unwrap()), &file),
+            open: Vec::new(),
+            known: vec![(reused, &position)],
+            is_open_elsewhere: &|id| id == reused,
+            listings: &Listings::default(),
+            horizon: Horizon::default(),
+            encoding: None,
+        };
+        assert_eq!(state.rotated_files().unread[0].reader.offset(), 2);
+    }
 
     #[test]
     fn the_archive_of_an_open_file_is_no_older_text() {
@@ -412,7 +494,7 @@ mod tests {
                 known,
                 is_open_elsewhere: &|_| false,
                 listings: &Listings::default(),
-                since_ns: 0,
+                horizon: Horizon::default(),
                 encoding: None,
             };
             state.rotated_files().unread.into_iter().map(|unread| unread.path).collect::<Vec<_>>()

@@ -47,7 +47,15 @@ impl FileFollower {
         let is_copy = |position: &&FilePosition| {
             position.matches(file) && (last.is_none() || (is_newest(position) && fits_into(position)))
         };
-        let originals = names::logs_before(path).into_iter().flat_map(|log| self.known.of_log(&log));
+        // A folder with a log of its own has no rotations of the folder above.
+        let has_own_log = |log: &Path| {
+            log.parent() != path.parent()
+                && log.file_name().is_some_and(|name| self.logs.contains_key(&path.with_file_name(name)))
+        };
+        let originals = names::logs_around(path)
+            .into_iter()
+            .filter(|log| !has_own_log(log))
+            .flat_map(|log| self.known.of_log(&log));
         match originals.map(|(_, position)| position).find(is_copy) {
             Some(position) if self.logs.get(&position.path).is_some_and(|log| log.current.is_some()) => None,
             Some(position) => Some(position.offset),

@@ -152,3 +152,44 @@ async fn a_numbered_rotation_is_read_although_the_known_text_is_gone() {
     assert_eq!(logs.lines(2).await, ["2", "3"]);
     logs.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_in_a_subfolder_that_the_pattern_matches_is_not_read_again() {
+    // The copy has its turn before or after the log.
+    for name in ["a.log", "z.log"] {
+        let mut logs = Logs::new();
+        fs::create_dir(logs.path("old")).unwrap();
+        logs.append(name, "1\n");
+        logs.start("**/*.log*");
+        logs.lines(1).await;
+        logs.stop().await;
+        logs.append(name, "2\n");
+        fs::copy(logs.path(name), logs.path(&format!("old/{name}.1"))).unwrap();
+        fs::write(logs.path(name), "3\n").unwrap();
+        logs.start("**/*.log*");
+        assert_eq!(logs.lines(2).await, ["2", "3"]);
+        logs.stop().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_order_of_names_hides_an_unread_file() {
+    for [old, read, unread] in [[1, 2, 3], [1, 3, 2], [2, 1, 3], [2, 3, 1], [3, 1, 2], [3, 2, 1]] {
+        let mut logs = Logs::new();
+        logs.append(&format!("a.log.{old}"), "older than the job\n");
+        logs.set_modified(&format!("a.log.{old}"), std::time::SystemTime::now() - Duration::from_secs(3600));
+        logs.append("a.log", "1\n");
+        logs.start("a.log");
+        assert_eq!(logs.lines(1).await, ["1"]);
+        logs.stop().await;
+        logs.rename("a.log", &format!("a.log.{read}"));
+        for (number, text) in [(unread, "2\n"), (old, "older than the job\n")] {
+            logs.append(&format!("a.log.{number}.zst"), zstd::encode_all(text.as_bytes(), 1).unwrap());
+        }
+        fs::remove_file(logs.path(&format!("a.log.{old}"))).unwrap();
+        logs.append("a.log", "3\n");
+        logs.start("a.log");
+        assert_eq!(logs.lines(2).await, ["2", "3"]);
+        logs.stop().await;
+    }
+}
