@@ -85,6 +85,12 @@ def test_translated_values(name: str, program: str, tmp_path: Path) -> None:
     assert [yaml.safe_load(text) for files in rules for text in files.values()] == list(own.values())
 
 
+@pytest.mark.parametrize("stages", [[], [{"decolorize": {}}]])
+def test_stack_traces_are_joined_unless_there_are_stages(stages: list[Object]) -> None:
+    files = of_kind(with_agent({"agent": {"logs": {"stages": stages}}}), "ConfigMap")
+    assert ("find_times: true" in str(files)) == (not stages)
+
+
 def test_the_node_is_only_read() -> None:
     pod = agent_pod(with_agent({}))["spec"]
     assert pod["tolerations"] == [{"operator": "Exists"}]

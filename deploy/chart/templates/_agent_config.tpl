@@ -141,6 +141,8 @@ relabel_configs:
   {{- end }}
   - {source_labels: [namespace, service_name], separator: /, target_label: job}
   {{- with $logs.relabelConfigs }}{{ toYaml . | nindent 2 }}{{ end }}
+{{- /* A user's stages were written for single lines: a mask that ends in `$` would miss its text in a joined entry. */}}
+find_times: {{ empty $logs.stages }}
 pipeline_stages:
   {{- if $hasHost }}
   - cri: {docker_fallback: true}

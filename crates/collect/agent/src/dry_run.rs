@@ -84,6 +84,7 @@ fn run_job(job: &LogSourceConfig, graph: &Graph, visit: &mut dyn FnMut(Entry)) -
             while let Some(line) = text.lines.next_line()? {
                 let line = String::from_utf8_lossy(line).into_owned();
                 let Some(labels) = labels.of(&line) else { continue };
+                pipeline.learn(0, &[&line], false);
                 let entry = Entry::new(Clock::System.now_ns(), line, labels);
                 pipeline.process(entry, &mut processed);
                 processed.drain(..).for_each(&mut *visit);
@@ -92,6 +93,8 @@ fn run_job(job: &LogSourceConfig, graph: &Graph, visit: &mut dyn FnMut(Entry)) -
         })?;
         let mut rest = Vec::new();
         pipeline.flush(Flush::All, &mut rest);
+        // The next file may have another format of times.
+        pipeline.flush(Flush::Source(0), &mut rest);
         rest.into_iter().for_each(&mut *visit);
         Ok(())
     };

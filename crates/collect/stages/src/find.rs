@@ -22,12 +22,24 @@ const LINES_WITHOUT_TIME_MAX: usize = 500;
 const LAG_NS_MAX: i64 = 25 * MINUTE_NS;
 /// Time in which the lag of a backlog shrinks noticeably, and that of new lines does not.
 const LAG_WATCH_NS: i64 = 10 * SECOND_NS;
+/// Most streams without an open entry that are remembered. Those of ports and of the journal never end.
+const IDLE_STREAMS_MAX: usize = 10_000;
+
+/// The kind of lines that a source has.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum LineKind {
+    /// Lines of a file or a command, whose only time is in their text.
+    Plain,
+    /// Lines of a container. They keep the times of its runtime, which have a zone.
+    Container,
+    /// Messages, as of syslog. They keep their times too. Many programs can share a stream, so no format is learned.
+    Message,
+}
 
 /// Gives lines their own times, or that of reading them if the source has no times.
 pub struct FindTimes {
     clock: Clock,
-    /// Whether an earlier stage has unwrapped the lines of a container runtime. They keep its times, which have a zone.
-    follows_runtime: bool,
+    kind: LineKind,
     sources: HashMap<SourceId, SourceTimes>,
 }
 
@@ -106,27 +118,28 @@ struct OpenEntry {
 }
 
 impl FindTimes {
-    pub fn new(context: &StageContext, follows_runtime: bool) -> Self {
-        Self { clock: context.clock.clone(), follows_runtime, sources: HashMap::new() }
+    pub fn new(context: &StageContext, kind: LineKind) -> Self {
+        Self { clock: context.clock.clone(), kind, sources: HashMap::new() }
     }
 }
 
 impl Stage for FindTimes {
     fn learn(&mut self, source: SourceId, lines: &[&str], is_past: bool) {
-        if !lines.is_empty() && !self.follows_runtime {
+        if !lines.is_empty() && self.kind == LineKind::Plain {
             self.sources.entry(source).or_default().output.learn(lines, is_past, self.clock.now_ns());
         }
     }
 
     fn apply(&mut self, mut entry: Entry) -> Option<Entry> {
-        if self.follows_runtime {
+        if self.kind != LineKind::Plain {
             self.sources.entry(entry.source).or_default();
         }
         let Some(source) = self.sources.get_mut(&entry.source) else { return Some(entry) };
         let (line, now_ns) = (entry.line.as_bytes(), self.clock.now_ns());
-        let is_error_output = self.follows_runtime && entry.labels.get("stream") == Some("stderr");
+        let is_error_output =
+            self.kind == LineKind::Container && entry.labels.get("stream") == Some("stderr");
         let learned = if is_error_output { &mut source.error_output } else { &mut source.output };
-        if self.follows_runtime {
+        if self.kind == LineKind::Container {
             learned.learn(&[&entry.line], false, now_ns);
         }
         if let Some(open) = &mut source.open
@@ -141,12 +154,12 @@ impl Stage for FindTimes {
             open.changed_ns = now_ns;
             return None;
         }
-        let (has_times, is_in_trace) = (learned.times.has_times(), begins_trace(line));
-        if !self.follows_runtime {
+        let (is_json, is_in_trace) = (line.starts_with(b"{"), begins_trace(line));
+        if self.kind == LineKind::Plain {
             source.set_time(&mut entry, now_ns);
         }
-        // A line must not overtake an open entry of the other output, because the position stays before that.
-        if !has_times && source.open.is_none() {
+        // Nothing continues an object in JSON. It must not overtake an open entry, because the position stays before that.
+        if is_json && source.open.is_none() {
             return Some(entry);
         }
         let new = OpenEntry { entry, is_in_trace, is_error_output, begun_ns: now_ns, changed_ns: now_ns };
@@ -158,18 +171,18 @@ impl Stage for FindTimes {
     }
 
     fn flush(&mut self, which: Flush, out: &mut Vec<Entry>) {
-        for (source, times) in &mut self.sources {
-            let is_due = times.open.as_ref().is_some_and(|open| match which {
-                Flush::Idle(now_ns) => now_ns.saturating_sub(open.changed_ns) >= WAIT_NS,
-                Flush::Source(ended) => *source == ended,
-                Flush::All => true,
-            });
-            if is_due {
-                out.extend(times.open.take().map(|open| open.entry));
+        let due_ns = match which {
+            Flush::Source(ended) => {
+                return out.extend(self.sources.remove(&ended).and_then(|times| Some(times.open?.entry)));
             }
+            Flush::Idle(now_ns) => now_ns.saturating_sub(WAIT_NS),
+            Flush::All => i64::MAX,
+        };
+        for times in self.sources.values_mut() {
+            out.extend(times.open.take_if(|open| open.changed_ns <= due_ns).map(|open| open.entry));
         }
-        if let Flush::Source(ended) = which {
-            self.sources.remove(&ended);
+        if self.kind != LineKind::Plain && self.sources.len() > IDLE_STREAMS_MAX {
+            self.sources.retain(|_, times| times.open.is_some());
         }
     }
 

@@ -167,10 +167,22 @@ impl Pipeline {
             pipeline.insert_first("docker", context)?;
         }
         let unwraps = |stage: &Value| stage.get("cri").or(stage.get("docker")).is_some();
-        if config.find_times && (has_containers || config.pipeline_stages.first().is_some_and(unwraps)) {
-            pipeline.stages.insert(1, Box::new(find::FindTimes::new(context, true)));
-        } else if config.find_times {
-            pipeline.find_times(context);
+        let has_text = !(config.static_configs.is_empty()
+            && config.file_sd_configs.is_empty()
+            && config.kubernetes_sd_configs.is_empty())
+            || config.command.is_some()
+            || config.stdin.is_some();
+        let (place, kind) = if has_containers || config.pipeline_stages.first().is_some_and(unwraps) {
+            (1, find::LineKind::Container)
+        } else if has_text {
+            (0, find::LineKind::Plain)
+        } else if config.docker_source.is_some() || config.kubernetes_logs.is_some() {
+            (0, find::LineKind::Container)
+        } else {
+            (0, find::LineKind::Message)
+        };
+        if config.find_times {
+            pipeline.stages.insert(place, Box::new(find::FindTimes::new(context, kind)));
         }
         Ok(pipeline)
     }
@@ -199,7 +211,7 @@ impl Pipeline {
 
     /// Finds times, and joins stack traces, before all other stages.
     pub fn find_times(&mut self, context: &StageContext) {
-        self.stages.insert(0, Box::new(find::FindTimes::new(context, false)));
+        self.stages.insert(0, Box::new(find::FindTimes::new(context, find::LineKind::Plain)));
     }
 
     /// Adds a stage without settings before all others.

@@ -624,8 +624,10 @@ fn a_text_gives_the_same_entries_from_a_file_and_from_a_container() {
         serde_json::json!({"log": format!("{line}\n"), "stream": "stderr", "time": RUNTIME_TIME}).to_string()
     };
     type Wrap = fn(&str) -> String;
-    let jobs: [(&str, Wrap); 4] = [
-        ("", str::to_owned),
+    let jobs: [(&str, Wrap); 6] = [
+        ("static_configs: [{}]", str::to_owned),
+        ("kubernetes_logs: {}", str::to_owned),
+        ("docker_source: {}", str::to_owned),
         ("docker_sd_configs: [{}]", docker),
         ("pipeline_stages: [{docker: {}}]", docker),
         ("pipeline_stages: [{cri: {}}]", |line| format!("{RUNTIME_TIME} stdout F {line}")),
@@ -639,7 +641,36 @@ fn a_text_gives_the_same_entries_from_a_file_and_from_a_container() {
         }
         pipeline.flush(Flush::All, &mut found);
         assert_eq!(Vec::from_iter(found.iter().map(|entry| entry.line.as_str())), entries, "{job}");
-        assert!(job.is_empty() || found.iter().all(|entry| entry.ts_ns == NOW_NS), "{job}");
+        assert!(job.starts_with("static") || found.iter().all(|entry| entry.ts_ns == NOW_NS), "{job}");
+    }
+}
+
+#[test]
+fn every_source_joins_the_stack_traces_of_a_text_without_times() {
+    let entries = [
+        "started",
+        "  an indented line",
+        "java.lang.Exception: y\n\tat a.b(c)\nCaused by: java.io.IOException\n\t... 3 more",
+        r#"{"msg":"next"}"#,
+        "Traceback (most recent call last):\n  File \"a.py\", line 1\nValueError: 1",
+        "done",
+    ];
+    for job in [
+        "static_configs: [{}]",
+        "stdin: {}",
+        "kubernetes_logs: {}",
+        "docker_source: {}",
+        "syslog: {}",
+        "journal: {}",
+    ] {
+        let config = config::yaml::from_str(&format!("find_times: true\n{job}")).unwrap();
+        let (mut pipeline, mut found) = (Pipeline::of_job(&config, &context()).unwrap(), Vec::new());
+        for line in entries.iter().flat_map(|entry| entry.lines()) {
+            pipeline.learn(0, &[line], false);
+            pipeline.process(entry(line), &mut found);
+        }
+        pipeline.flush(Flush::All, &mut found);
+        assert_eq!(Vec::from_iter(found.iter().map(|entry| entry.line.as_str())), entries, "{job}");
     }
 }
 

@@ -116,27 +116,37 @@ impl LineTimes {
 
     /// Whether `line`, which has no time of its own, goes on with `entry`, which `is_in_trace` if it has the start of a stack trace.
     pub fn continues(&self, entry: &[u8], line: &[u8], is_in_trace: bool) -> bool {
-        // An object in JSON ends with its line.
-        if entry.starts_with(b"{") || self.is_directive(line) {
+        if self.is_directive(line) {
             return false;
         }
         if self.is_directive(entry) {
             return line.is_empty();
         }
-        let line = without_colors(line);
-        if begins_crash(&line) || begins_second_traceback(entry, &line) {
-            return false;
-        }
         if !self.has_times() {
-            // The message of a panic of Rust has a line of its own.
-            let is_message = entry.ends_with(b":") && begins_crash(entry) && !entry.contains(&b'\n');
-            return is_message || continues_trace(&line, is_in_trace);
+            return continues_without_times(entry, line, is_in_trace);
+        }
+        let line = without_colors(line);
+        if ends_entry(entry, &line) {
+            return false;
         }
         if self.has_queries && line.starts_with(QUERY_USER) {
             return entry.starts_with(QUERY_TIME) && !entry.contains(&b'\n');
         }
         is_in_trace || self.finder.is_regular() || looks_like_continuation(&line)
     }
+}
+
+/// Like [`LineTimes::continues`] for a log without times.
+pub(super) fn continues_without_times(entry: &[u8], line: &[u8], is_in_trace: bool) -> bool {
+    let line = without_colors(line);
+    // The message of a panic of Rust has a line of its own.
+    let is_message = entry.ends_with(b":") && begins_crash(entry) && !entry.contains(&b'\n');
+    (is_message || continues_trace(&line, is_in_trace)) && !ends_entry(entry, &line)
+}
+
+fn ends_entry(entry: &[u8], line: &[u8]) -> bool {
+    // An object in JSON ends with its line.
+    entry.starts_with(b"{") || begins_crash(line) || begins_second_traceback(entry, line)
 }
 
 /// Whether `line` is a part of a stack trace that PHP has written: `[time] PHP Stack trace:` or `[time] PHP   1. {main}()`.

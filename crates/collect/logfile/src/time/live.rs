@@ -61,9 +61,10 @@ impl LiveTimes {
     /// Whether `line` has no time of its own and belongs to `entry`, the text before it, which `is_in_trace` if it has the start of a
     /// stack trace.
     pub fn continues(&self, entry: &[u8], line: &[u8], is_in_trace: bool) -> bool {
-        self.times
-            .as_ref()
-            .is_some_and(|times| !times.has_time(line) && times.continues(entry, line, is_in_trace))
+        match &self.times {
+            Some(times) => !times.has_time(line) && times.continues(entry, line, is_in_trace),
+            None => super::lines::continues_without_times(entry, line, is_in_trace),
+        }
     }
 
     /// Whether lines have times of their own.
