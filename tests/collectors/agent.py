@@ -34,10 +34,11 @@ ENVIRONMENT = {
     "KUBERNETES_SERVICE_PORT": str(HTTPS),
     "KUBE_FEATURE_WatchListClient": "false",
 }
-OWN_PORTS = {"alloy": 12345, "collector": 8888, "trefoil": 9080}
+OWN_PORTS = {"alloy": 12345, "collector": 8888, "promtail": 9080, "trefoil": 9080}
 ARGUMENTS = {
     "alloy": ["run", "--disable-reporting", "--stability.level=experimental", "--storage.path=/tmp/data"],
     "collector": ["--config"],
+    "promtail": ["-config.file"],
     "trefoil": ["agent", "--data=/tmp/data", "--set=server.http_listen_port=9080", "--config.file"],
 }
 

@@ -17,7 +17,7 @@ Record = dict[str, Any]
 @dataclass
 class Case:
     name: str
-    # Either "alloy" or "collector".
+    # "alloy", "collector" or "promtail".
     kind: str
     config: str
     env: dict[str, str] = field(default_factory=dict)
@@ -44,5 +44,5 @@ class Outcome:
 
 def load(folder: Path) -> Case:
     (config,) = folder.glob("config.*")
-    kind = "alloy" if config.suffix == ".alloy" else "collector"
+    kind = "alloy" if config.suffix == ".alloy" else "promtail" if folder.name.startswith("promtail") else "collector"
     return Case(folder.name, kind, config.read_text(), **yaml.safe_load((folder / "case.yaml").read_text()))

@@ -1,4 +1,4 @@
-"""Finds the three programs through the environment, and runs a case with one of them."""
+"""Finds the programs through the environment, and runs a case with one of them."""
 
 import os
 import sys

@@ -1,4 +1,4 @@
-"""Compares Trefoil's agent with Alloy and the OpenTelemetry Collector. README.md describes the commands."""
+"""Compares Trefoil's agent with Promtail, Alloy and the OpenTelemetry Collector. README.md describes the commands."""
 
 import argparse
 import json
@@ -10,6 +10,7 @@ from pathlib import Path
 import bench
 import compare
 import corpus
+import generate
 import programs
 from case import HERE, load
 
@@ -39,7 +40,7 @@ def replay(folder: Path, patience: float) -> bool:
 
 def main() -> bool:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("command", choices=["record", "replay", "corpus", "bench"])
+    parser.add_argument("command", choices=["record", "replay", "generate", "corpus", "bench"])
     parser.add_argument("names", nargs="*", help="beginnings of the names of cases or files (default: all)")
     parser.add_argument("--jobs", type=int, default=4, help="agents that run at the same time")
     parser.add_argument("--patience", type=float, default=40, help="seconds to wait for missing records")
@@ -48,6 +49,8 @@ def main() -> bool:
     names = tuple(options.names or [""])
     if options.command == "bench":
         return bench.run(names, options.rounds)
+    if options.command == "generate":
+        return sum(map(generate.run, names)) == len(names)
     if options.command == "corpus":
         folder = os.environ.get("COLLECTORS_CORPUS") or parser.error("set COLLECTORS_CORPUS to the folder of public files")
         return corpus.run(Path(folder), names, options.jobs, options.patience)

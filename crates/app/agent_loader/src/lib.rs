@@ -10,6 +10,7 @@ use agent::hostname::hostname;
 use agent_config::{AgentConfig, LogSourceConfig};
 use anyhow::{Context as _, Result};
 use kubernetes::OwnCluster;
+use migrate::KeyEffect;
 use migrate::agent::{AgentFile, AlloyEnvironment, Sources, TranslatedFiles};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
@@ -148,6 +149,20 @@ fn load_with(options: &ConfigSource, kubernetes: BTreeMap<String, String>) -> Re
     if options.config_file.is_some() {
         add_external_labels(&mut file.config, &named_labels(options)?);
     }
+    if let Some(path) = options.config_file.as_ref().filter(|_| options.expand_env && !file.is_translated) {
+        let in_folder = std::fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path());
+        let is_yaml =
+            |path: &PathBuf| path.extension().is_some_and(|ending| ending == "yaml" || ending == "yml");
+        for text in
+            in_folder.filter(is_yaml).chain([path.clone()]).flat_map(|path| base::text_file::read(&path))
+        {
+            let reason = "the agent lacks Promtail's lengths, substrings, anchored replacements and nested variables; use a plain variable";
+            file.effects.extend(
+                unsupported_variables(&text)
+                    .map(|name| (format!("${{{name}…}}"), KeyEffect::Ignored(reason.into()))),
+            );
+        }
+    }
     // A file that places the disk buffer, as that of the Helm chart does, was not written for Promtail. The positions of an
     // unrelated Promtail on the host would make its agent skip lines.
     let may_be_of_promtail = !file.is_translated && file.config.disk_buffer.directory.is_empty();
@@ -166,6 +181,21 @@ fn load_with(options: &ConfigSource, kubernetes: BTreeMap<String, String>) -> Re
     }
     options.programs(&file).check(&file.config)?;
     Ok(file)
+}
+
+/// The names of the variables in `text` whose operators give another value than in Promtail.
+fn unsupported_variables(text: &str) -> impl Iterator<Item = &str> {
+    text.split("$$").flat_map(|part| part.split("${").skip(1)).filter_map(|rest| {
+        let (reference, is_closed) = rest.split_once('}').map_or((rest, false), |(inner, _)| (inner, true));
+        let named = reference.trim_start_matches('#');
+        let operation = named.trim_start_matches(|c: char| c.is_ascii_alphanumeric() || c == '_');
+        let is_substring = operation.strip_prefix(':').is_some_and(|numbers| {
+            !numbers.starts_with('-') && numbers.split(':').all(|number| number.parse::<i64>().is_ok())
+        });
+        let is_anchored = operation.starts_with("/#") || operation.starts_with("/%");
+        (!is_closed || named != reference || is_substring || is_anchored)
+            .then(|| &named[..named.len() - operation.len()])
+    })
 }
 
 /// Parses the pairs of `--label`.
@@ -332,6 +362,12 @@ fn found_sources(labels: &Map<String, Value>) -> Vec<Value> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn variables_that_promtail_reads_differently_are_named() {
+        let text = "${#A} ${B:1:2} ${C/#a/b} ${D/%a/b} ${E:-${X}} ${F:3} ${X:-3} ${X:host} ${X#a} ${X/a/b} $${#X} ${1}";
+        assert_eq!(unsupported_variables(text).collect::<String>(), "ABCDEF");
+    }
 
     #[test]
     fn a_folder_and_the_command_line_add_to_each_other() {

@@ -28,7 +28,14 @@ impl OldPositions {
         if !place.is_dir() {
             let written_ns = written_ns(place);
             for (path, value) in read(place) {
-                self.by_path.entry(path).or_default().push(OldPosition {
+                let Ok(value) = value.parse() else {
+                    let job = path.strip_prefix("cursor-").or(path.strip_prefix("journal-"));
+                    if let Some(job) = job {
+                        self.journal_cursors.entry(job.to_owned()).or_insert(value);
+                    }
+                    continue;
+                };
+                self.by_path.entry(path.into()).or_default().push(OldPosition {
                     value,
                     written_ns,
                     ..OldPosition::default()
@@ -179,8 +186,8 @@ struct DemoPosition {
     offset: u64,
 }
 
-/// Offsets by path in a positions file of Promtail, or of the agent before it had an outbox. Without a file there are none.
-pub fn read(file: &Path) -> BTreeMap<PathBuf, u64> {
+/// The entries in a positions file of Promtail, or of the agent before it had an outbox. Without a file there are none.
+fn read(file: &Path) -> BTreeMap<String, String> {
     let text = match std::fs::read_to_string(file) {
         Ok(text) => text,
         Err(error) => {
@@ -190,15 +197,13 @@ pub fn read(file: &Path) -> BTreeMap<PathBuf, u64> {
             return BTreeMap::new();
         }
     };
-    if let Ok(positions) = serde_json::from_str::<BTreeMap<PathBuf, DemoPosition>>(&text) {
-        return positions.into_iter().map(|(path, position)| (path, position.offset)).collect();
+    if let Ok(positions) = serde_json::from_str::<BTreeMap<String, DemoPosition>>(&text) {
+        return positions.into_iter().map(|(path, position)| (path, position.offset.to_string())).collect();
     }
-    let positions = parse(&text).unwrap_or_else(|error| {
+    parse(&text).unwrap_or_else(|error| {
         tracing::error!(file = %file.display(), %error, "the positions of Promtail are damaged; its files are read from their start");
         BTreeMap::new()
-    });
-    let positions = positions.into_iter();
-    positions.filter_map(|(path, offset)| Some((PathBuf::from(path), offset.parse().ok()?))).collect()
+    })
 }
 
 fn parse(text: &str) -> Result<BTreeMap<String, String>> {

@@ -36,16 +36,16 @@ impl Replace {
         Ok(Self { regex, groups, source: config.source.clone(), text })
     }
 
-    /// `text` with all groups replaced, and the new texts of named groups. `None` if the expression does not match.
+    /// `text` with all groups replaced, and the new texts of the named groups in the first match. `None` if the expression does not match.
     fn replace(&mut self, entry: &Entry, text: &str) -> Option<(String, NamedTexts)> {
-        let (mut out, mut named, mut copied) = (String::new(), Vec::new(), 0);
-        for captures in self.regex.captures_all(text.as_bytes()) {
+        let (mut out, mut named, mut copied) = (String::new(), Vec::new(), None);
+        for (number, captures) in (0..).zip(self.regex.captures_all(text.as_bytes())) {
             // Without groups, the whole match is replaced.
             let first = usize::from(captures.len() > 1);
             for group in first..captures.len() {
                 let Some(range) = captures.get(group).map(|found| found.range()) else { continue };
                 // A group within one that was replaced is gone.
-                if range.start < copied {
+                if Some(range.start) < copied {
                     continue;
                 }
                 let old = text.get(range.clone())?;
@@ -58,13 +58,13 @@ impl Replace {
                 if !processor::text_budget::spend(new.len()) {
                     return None;
                 }
-                out.push_str(text.get(copied..range.start)?);
+                out.push_str(text.get(copied.unwrap_or(0)..range.start)?);
                 out.push_str(&new);
-                copied = range.end;
-                named.extend(self.groups.get(&group).map(|name| (name.clone(), new)));
+                copied = Some(range.end);
+                named.extend(self.groups.get(&group).filter(|_| number == 0).map(|name| (name.clone(), new)));
             }
         }
-        (copied > 0).then(|| {
+        copied.map(|copied| {
             out.push_str(text.get(copied..).unwrap_or(""));
             (out, named)
         })

@@ -63,7 +63,7 @@ impl Source for Journal {
         Box::pin(async move {
             let child = match &self.receiver {
                 Some(receiver) => start_receiver(receiver, &job).await,
-                None => start(&self.config, &job),
+                None => start(&self.config, &job).await,
             };
             let mut child = child.map_err(diagnosis::start_error)?;
             job.note_start(NAME);
@@ -131,10 +131,26 @@ async fn report_errors(
     }
 }
 
-fn start(config: &JournalConfig, job: &Job) -> std::io::Result<Child> {
+/// Returns the cursor behind which reading continues: the agent's own, or else Promtail's unless that is older than `max_age`.
+async fn last_cursor(config: &JournalConfig, job: &Job) -> Option<String> {
+    if let Some(own) = job.positions(NAME).remove(NAME) {
+        return Some(own);
+    }
+    let cursor = job.imported().journal_cursors.get(&job.name)?;
+    let micros =
+        i64::from_str_radix(cursor.split(';').find_map(|field| field.strip_prefix("t="))?, 16).ok()?;
+    if micros < job.clock.now_ns().saturating_sub(config.max_age.ns()) / 1000 {
+        return None;
+    }
+    // Promtail's file is read only at the first start.
+    job.send(NAME, Vec::new(), Some((job.key(NAME, NAME), cursor.clone()))).await;
+    Some(cursor.clone())
+}
+
+async fn start(config: &JournalConfig, job: &Job) -> std::io::Result<Child> {
     let mut command = job.programs().journalctl(&config.matches).map_err(std::io::Error::other)?;
     command.args(["--output=json", "--follow", "--no-pager", "--quiet", "--all", "--lines=all"]);
-    match job.positions(NAME).remove(NAME) {
+    match last_cursor(config, job).await {
         Some(cursor) => command.arg(format!("--after-cursor={cursor}")),
         None => command.arg(format!("--since=-{}s", config.max_age.duration().as_secs())),
     };
@@ -261,6 +277,23 @@ mod tests {
     use crate::outbox::{Content, Delivery, Importance};
     use crate::source::job::JobContext;
     use crate::stage::Pipeline;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_recent_cursor_of_promtail_is_taken_over() {
+        let dir = tempfile::tempdir().unwrap();
+        let (mut context, file) =
+            (JobContext::for_test(&dir.path().join("outbox")), dir.path().join("positions.yaml"));
+        let recent = format!("s=a1;i=2f;b=c3;m=4d;t={:x};x=5e", context.clock.now_ns() / 1000);
+        std::fs::write(&file, format!("positions:\n  cursor-old: s=a1;t=1\n  cursor-recent: {recent}\n"))
+            .unwrap();
+        Arc::get_mut(&mut context.imported).unwrap().add(&file);
+        for (name, expected) in [("other", None), ("old", None), ("recent", Some(recent))] {
+            let job = Job::new(name, Pipeline::default(), Importance::Normal, &context);
+            assert_eq!(last_cursor(&JournalConfig::default(), &job).await, expected);
+            job.wait_until_stored().await;
+            assert_eq!(job.positions(NAME).remove(NAME), expected);
+        }
+    }
 
     #[tokio::test(flavor = "multi_thread")]
     async fn entries_with_the_map_of_a_crashed_program_are_sent() {

@@ -66,7 +66,7 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
     if let Err(error) = log_level.set(&config.server.log_level) {
         tracing::warn!(%error, "server.log_level is not used");
     }
-    report(&effects);
+    report(&source, &config, &effects);
     if !config.processors.is_empty() || config.scrape_configs.iter().any(|job| job.receiver.is_some()) {
         crate::allocator::keep_freed_memory_briefly();
     }
@@ -141,8 +141,12 @@ fn warn_if_data_is_overridden(data: &Path, file: &AgentFile) {
     }
 }
 
-/// Logs keys without effect.
-fn report(effects: &[(String, KeyEffect)]) {
+/// Logs keys without effect, and the differences from other collectors.
+fn report(source: &ConfigSource, config: &agent_config::AgentConfig, effects: &[(String, KeyEffect)]) {
+    for note in source.config_file.iter().flat_map(|_| agent::differences::find(config)) {
+        // This is no warning, because a file that was written for the agent could not avoid it.
+        tracing::info!(note, "if this file comes from Promtail or Alloy, check this part");
+    }
     for (key, effect) in effects {
         if let KeyEffect::Ignored(reason) | KeyEffect::Refused(reason) = effect {
             tracing::warn!(%key, %reason, "configuration key is not used");
@@ -193,7 +197,7 @@ async fn reload_on_request(
         modified = now_modified;
         let applied = match load_in_cluster(options).await {
             Ok(file) => {
-                report(&file.effects);
+                report(options, &file.config, &file.effects);
                 let programs = options.programs(&file);
                 agent
                     .apply(Configuration { config: file.config, programs })

@@ -13,6 +13,8 @@ use std::path::{Component, Path, PathBuf};
 pub struct OldPositions {
     /// Entries of Promtail and Alloy by their keys: the path of a file, or `cursor-ID` for a container.
     pub by_path: BTreeMap<PathBuf, Vec<OldPosition>>,
+    /// Cursors of the journal, by the name of their job.
+    pub journal_cursors: BTreeMap<String, String>,
     /// Offsets of files that begin with these bytes, the longest first.
     pub by_head: Vec<(Vec<u8>, u64)>,
     /// Names of the Collector's storage files that have positions.

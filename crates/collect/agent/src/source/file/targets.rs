@@ -17,6 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
+use std::sync::Once;
 use std::time::Duration;
 
 /// Label with the path or pattern of files.
@@ -29,6 +30,8 @@ const PATH_EXCLUDE: &str = "__path_exclude__";
 const DEPTH_MAX: usize = 8;
 /// More files are a mistake, such as a whole disk.
 const FILES_MAX: usize = 100_000;
+/// Most pairs of braces in a pattern.
+const BRACES_MAX: usize = 64;
 /// Files in log folders that are no text logs. They may be empty, so their content does not tell.
 const IGNORED_FILES: &[&str] = &["README", "btmp", "wtmp", "faillog", "lastlog"];
 
@@ -43,6 +46,7 @@ pub struct Targets {
     pods: Vec<Pods>,
     containers: Vec<Containers>,
     listed: Mutex<ListedGroups>,
+    overlap_warning: Once,
 }
 
 /// Groups of each file of `file_sd_configs`, as they could be read last, and why they cannot be read now.
@@ -101,6 +105,7 @@ impl Targets {
                 .map(|docker| Containers::new(docker, &config.relabel_configs))
                 .collect::<Result<_>>()?,
             listed: Mutex::default(),
+            overlap_warning: Once::new(),
             exclude,
             filelog,
         })
@@ -225,6 +230,13 @@ impl Targets {
                 known.are_pending |= are_pending;
                 match stream {
                     None if self.config.keep_all_targets => known.add_target(labels),
+                    None if known.of("").is_some_and(|other| *other != labels) => {
+                        self.overlap_warning.call_once(|| tracing::warn!(
+                            job = %self.config.job_name, %labels,
+                            "several targets match one file, and only the last gets its lines; set keep_all_targets: true to send them for each, as Promtail does"
+                        ));
+                        known.add(stream, labels);
+                    }
                     _ => known.add(stream, labels),
                 }
             }
@@ -383,14 +395,30 @@ fn patterns(key: &str, text: &str) -> Result<Vec<glob::Pattern>> {
         let parsed = glob::Pattern::new(pattern);
         parsed.map_err(|error| Error::invalid(format!("{key}: {pattern:?} is no pattern: {error}")))
     };
-    alternatives(text).iter().map(parse).collect()
+    let all = alternatives(text);
+    if all.is_empty() {
+        return Err(Error::invalid(format!(
+            "{key}: a pattern may have {BRACES_MAX} pairs of braces and {FILES_MAX} alternatives; divide it"
+        )));
+    }
+    all.iter().map(parse).collect()
 }
 
-/// Patterns without braces: `/a/{b,c}/*.log` is `/a/b/*.log` and `/a/c/*.log`.
+/// Patterns without braces: `/a/{b,c}/*.log` is `/a/b/*.log` and `/a/c/*.log`. There are none beyond the limits.
 fn alternatives(pattern: &str) -> Vec<String> {
-    let parts = pattern.split_once('{').and_then(|(before, rest)| Some((before, split_choices(rest)?)));
-    let Some((before, (names, after))) = parts else { return vec![as_glob(pattern)] };
-    names.into_iter().flat_map(|name| alternatives(&format!("{before}{name}{after}"))).collect()
+    let (mut pending, mut found) = (vec![pattern.to_owned()], Vec::new());
+    while let Some(pattern) = pending.pop() {
+        if found.len() == FILES_MAX || pattern.matches('{').count() > BRACES_MAX {
+            return Vec::new();
+        }
+        match pattern.split_once('{').and_then(|(before, rest)| Some((before, split_choices(rest)?))) {
+            Some((before, (names, after))) => {
+                pending.extend(names.iter().rev().map(|name| format!("{before}{name}{after}")))
+            }
+            None => found.push(as_glob(&pattern)),
+        }
+    }
+    found
 }
 
 /// Splits the text behind an opening brace into its choices and the text behind its closing brace. Choices may have braces too.

@@ -206,3 +206,10 @@ fn a_folder_has_live_logs_whose_names_end_in_numbers() {
     let found = find(json!({"static_configs": [{"labels": {"__path__": dir.path()}}]}));
     assert_eq!(found.into_iter().map(|(name, _)| name).collect::<Vec<_>>(), live);
 }
+
+#[test]
+fn the_braces_of_a_pattern_are_limited() {
+    for pattern in ["{a,".repeat(20_000) + &"}".repeat(20_000), "{a,b}".repeat(40)] {
+        assert!(patterns(PATH, &pattern).unwrap_err().to_string().contains("divide it"));
+    }
+}
