@@ -132,9 +132,9 @@ mod tests {
             ("static_configs: [{labels: {__path__: a}}, {labels: {__path__: %}}]", "a", "b"),
             ("pipeline_stages: [{template: {source: a}}, {json: {expressions: {%: c}}}]", "a", "b"),
             (
-                "pipeline_stages: [{static_labels: {x: y}}, {match: {stages: [{output: {source: %}}]}}]",
+                "pipeline_stages: [{static_labels: {x: z}}, {match: {stages: [{output: {source: %}}]}}]",
                 "x",
-                "y",
+                "z",
             ),
             ("pipeline_stages: [{%: {}}, {labelallow: [a]}]", "tenant", "output"),
             ("docker_sd_configs: [{filters: [{name: %}]}]", "label", "status"),
