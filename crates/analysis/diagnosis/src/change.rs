@@ -68,6 +68,17 @@ pub struct Episode {
 }
 
 impl Episode {
+    /// An episode that lasts until the end of the grid. Its significance is capped, so that a new problem ranks before it.
+    pub fn against_earlier_day(steps: Range<usize>, significance: f64) -> Self {
+        let baseline = std::iter::once(steps.end..steps.end + 1).collect();
+        Self {
+            steps,
+            baseline,
+            significance: significance.min(2.0 * SIGNIFICANCE_STRONG),
+            is_recurring: false,
+        }
+    }
+
     /// Whether the baseline is the day before, whose totals follow the last step of the grid.
     pub fn is_against_day_before(&self) -> bool {
         self.baseline.first().is_some_and(|steps| steps.start >= self.steps.end)

@@ -17,7 +17,7 @@ pub fn load_of<'a>(system: &'a System<'_>, subject: Subject) -> Option<&'a Load>
         Subject::Requests(node, None) => Some(&system.nodes[node].requests),
         Subject::Requests(node, Some(index)) => Some(&system.nodes[node].operations[index].1),
         Subject::Calls(edge) => Some(&system.edges[edge].calls),
-        Subject::Statement | Subject::Other => None,
+        _ => None,
     }
 }
 
@@ -59,6 +59,12 @@ pub fn describe(system: &System<'_>, subject: Subject, sign: Kind, episode: Epis
     if episode.is_against_day_before() {
         comparison += " at the same time a day before";
     }
+    let rejecting =
+        load_of(system, subject).filter(|_| sign == Kind::Errors && matches!(subject, Subject::Requests(..)));
+    let rejecting = rejecting.filter(|load| 2.0 * episode.during(&load.rejected) > episode.during(sums));
+    if rejecting.is_some() {
+        comparison += "; client errors (4xx) took the place of successful responses";
+    }
     let text = if level <= 0.0 && matches!(sign, Kind::TrafficDrop | Kind::Silence) {
         let (rate, span) = (number(usual), duration(timeline.seconds_of(&episode.steps)));
         let what = match subject {
@@ -76,7 +82,11 @@ pub fn describe(system: &System<'_>, subject: Subject, sign: Kind, episode: Epis
     let (examples, _) = split(system, subject, sign, &episode);
     let trace_ids =
         examples.iter().take(TRACES_MAX).map(|span| system.traces.spans[*span].trace_id).collect();
-    let query = query_of(system, subject, sign, &episode, examples.first().copied());
+    let query = match rejecting {
+        Some(load) if load.spans.is_empty() => load.rejections_query.clone(),
+        Some(_) => Some(queries::spans(system, system.name(node), queries::REJECTED)),
+        None => query_of(system, subject, sign, &episode, examples.first().copied()),
+    };
     let events = episode.excess(sums, &weights).abs();
     Symptom { subject, query, trace_ids, events, ..Symptom::new(node, sign, episode, text, chart) }
 }
@@ -85,7 +95,9 @@ pub fn describe(system: &System<'_>, subject: Subject, sign: Kind, episode: Epis
 type Words = ((String, &'static str), String, Unit);
 
 /// The node, the words, the sums and the weights of a figure.
-fn figure<'a>(system: &'a System<'_>, subject: Subject, sign: Kind) -> (usize, Words, &'a [f64], Vec<f64>) {
+type Figure<'a> = (usize, Words, &'a [f64], Vec<f64>);
+
+pub fn figure<'a>(system: &'a System<'_>, subject: Subject, sign: Kind) -> Figure<'a> {
     let seconds = vec![system.timeline.step_seconds; system.timeline.steps];
     let load = load_of(system, subject).unwrap_or(&system.nodes[WHOLE].requests);
     let counts = || load.count.clone();
@@ -201,6 +213,6 @@ fn query_of(
                 &format!(" && (kind = client || kind = producer){name}{condition}"),
             )
         }
-        Subject::Statement | Subject::Other => return None,
+        _ => return None,
     })
 }

@@ -6,20 +6,20 @@ mod operations;
 mod requests;
 mod states;
 mod vanished_logs;
-mod volume;
+pub mod volume;
 
-use crate::observations::Observations;
+use crate::baseline::Baseline;
 use crate::symptom::Symptom;
 use crate::system::System;
 
 /// All symptoms that reach into the range.
-pub fn symptoms(system: &System<'_>, observations: &Observations) -> Vec<Symptom> {
-    let mut symptoms = Vec::new();
+pub fn symptoms(system: &System<'_>, baseline: &Baseline<'_>) -> Vec<Symptom> {
+    let (observations, mut symptoms) = (system.observations, Vec::new());
     requests::detect(system, &mut symptoms);
     volume::detect(system, &mut symptoms);
     volume::detect_places(system, &observations.instances, &mut symptoms);
     operations::detect(system, &mut symptoms);
-    messages::detect(system, &observations.messages, &mut symptoms);
+    messages::detect(system, baseline, &mut symptoms);
     vanished_logs::detect(system, observations, &mut symptoms);
     measures::detect(system, &observations.measures, &mut symptoms);
     measures::confirm(system, &mut symptoms);

@@ -1,17 +1,17 @@
 //! Groups symptoms by their cause and time, and ranks the groups.
 
+use crate::cause;
 use crate::change::SIGNIFICANCE_STRONG;
-use crate::day_before::is_daily;
 use crate::describe::split;
 use crate::distinction::distinction;
 use crate::explain::can_overload;
 use crate::novelty;
-use crate::observations::{Deployment, Observations};
-use crate::report::{Confidence, Evidence, Finding, Kind, Section, State, Unit};
-use crate::symptom::{Subject, Symptom};
-use crate::system::{System, WHOLE};
-use crate::timeline::{PRESENT_SECONDS, largest};
-use crate::wording::{amount, counted, duration, quote};
+use crate::observations::Deployment;
+use crate::report::{Basis, Confidence, Evidence, Finding, Kind, Section, State, Unit};
+use crate::symptom::{Standing, Subject, Symptom};
+use crate::system::{RELEASE_SECONDS, System, WHOLE};
+use crate::timeline::{PRESENT_SECONDS, largest, total};
+use crate::wording::{amount, counted, duration, names, quote};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -19,10 +19,7 @@ const EVIDENCE_MAX: usize = 8;
 const CANDIDATES_MAX: usize = 3;
 /// Symptoms whose spans are searched for the onset.
 const ONSET_SYMPTOMS_MAX: usize = 3;
-/// A finding mentions a deployment if the problem began at most this long after it.
-const DEPLOYMENT_SECONDS_MAX: f64 = 900.0;
-/// The corresponding limit for network delays. It is shorter, because new pods show such a delay at once or not at all, whereas a
-/// leak or a rare code path takes time to appear.
+/// A deployment explains a network delay that began at most this long after it. New pods show such a delay at once or not at all.
 const NETWORK_DEPLOYMENT_SECONDS_MAX: f64 = 180.0;
 /// Longest problem that a single restart explains.
 const RESTART_SECONDS_MAX: f64 = 180.0;
@@ -53,20 +50,17 @@ struct Group<'a> {
     symptoms: Vec<&'a Symptom>,
     /// The symptom that says best what is wrong with the cause.
     lead: &'a Symptom,
+    /// The symptom for the headline: failed or slow requests where they were measured, as near to the cause as possible.
+    harm: &'a Symptom,
     is_incident: bool,
     /// The times of the symptoms that matter, in order.
     occurrences: Vec<Range<usize>>,
-    /// Whether every occurrence showed the same sign as `lead`, so that the sentence of `lead` describes all of them.
+    /// Whether every occurrence showed the same sign as `harm`, so that its sentence describes all of them.
     is_always_alike: bool,
 }
 
-/// The findings, ranked. Symptoms are sorted by strength, and `earlier` is the system a day before.
-pub fn rank(
-    system: &System<'_>,
-    earlier: Option<&System<'_>>,
-    observations: &Observations,
-    symptoms: &[Symptom],
-) -> Vec<Finding> {
+/// The findings, ranked. Symptoms are sorted by strength.
+pub fn rank(system: &System<'_>, symptoms: &[Symptom]) -> Vec<Finding> {
     let mut by_id: BTreeMap<(usize, Kind), Group<'_>> = BTreeMap::new();
     for group in groups(system, symptoms) {
         let key = (group.lead.cause, group.lead.kind);
@@ -74,7 +68,7 @@ pub fn rank(
             Some(earlier) if earlier.is_incident && !group.is_incident => earlier,
             Some(earlier) if earlier.is_incident == group.is_incident => {
                 let is_always_alike =
-                    earlier.is_always_alike && group.is_always_alike && is_alike(earlier.lead, group.lead);
+                    earlier.is_always_alike && group.is_always_alike && is_alike(earlier.harm, group.harm);
                 Group {
                     occurrences: [earlier.occurrences, group.occurrences].concat(),
                     is_always_alike,
@@ -85,8 +79,18 @@ pub fn rank(
         };
         by_id.insert(key, merged);
     }
-    let mut findings: Vec<Finding> =
-        by_id.values().map(|group| group.finding(system, earlier, observations)).collect();
+    let mut findings: Vec<Finding> = by_id.values().map(|group| group.finding(system)).collect();
+    // A guessed cause takes the rank of its strongest effect, which then comes after it.
+    for index in 0..findings.len() {
+        let Finding { cause, candidates, section, score, .. } = findings[index].clone();
+        let guess = candidates.first().filter(|_| cause.basis == Basis::Simultaneous);
+        if let Some(origin) =
+            findings.iter_mut().find(|one| Some(&one.service) == guess && one.section == section)
+        {
+            origin.score = origin.score.max(score);
+            findings[index].score /= 2.0;
+        }
+    }
     findings
         .sort_by(|a, b| a.section.cmp(&b.section).then(b.score.total_cmp(&a.score)).then(a.id.cmp(&b.id)));
     findings
@@ -125,6 +129,12 @@ fn groups<'a>(system: &System<'_>, symptoms: &'a [Symptom]) -> Vec<Group<'a>> {
 impl<'a> Group<'a> {
     fn new(system: &System<'_>, mut symptoms: Vec<&'a Symptom>) -> Option<Self> {
         symptoms.sort_by(|a, b| b.strength().total_cmp(&a.strength()));
+        let is_serving = |one: &Symptom| {
+            let (steps, requests) = (&one.episode.steps, &system.nodes[one.cause].requests.count);
+            total(requests, &(steps.start.midpoint(steps.end)..steps.end)) > 0.0
+        };
+        let is_harmful =
+            symptoms.iter().any(|one| one.is_incident() && !(one.is_indirect && is_serving(one)));
         let is_incident = symptoms.iter().any(|symptom| symptom.is_incident());
         let counts =
             |symptom: &&&Symptom| symptom.is_incident() == is_incident && symptom.episode.significance > 0.0;
@@ -150,13 +160,21 @@ impl<'a> Group<'a> {
             return None;
         }
         let lead = lead_of(system, &symptoms, latest, is_incident)?;
-        let shows_lead = |occurrence: &Range<usize>| {
+        let is_felt = |one: &&Symptom| {
+            let is_current = one.is_harmful && !one.is_old && one.episode.steps.end > latest.start;
+            is_current && one.subject != Subject::Other && matches!(one.sign, Kind::Errors | Kind::Latency)
+        };
+        let felt = symptoms.iter().copied().filter(is_felt).filter(|_| lead.subject == Subject::Other);
+        let is_part = |one: &Symptom| matches!(one.subject, Subject::Requests(_, Some(_)));
+        let harm =
+            felt.min_by_key(|one| (one.path.len(), one.sign, one.is_explained, is_part(one))).unwrap_or(lead);
+        let shows_harm = |occurrence: &Range<usize>| {
             let is_within =
                 |steps: &Range<usize>| steps.start < occurrence.end && occurrence.start < steps.end;
-            symptoms.iter().any(|one| is_alike(one, lead) && is_within(&one.episode.steps))
+            symptoms.iter().any(|one| is_alike(one, harm) && is_within(&one.episode.steps))
         };
-        let is_always_alike = occurrences.iter().all(shows_lead);
-        Some(Self { symptoms, lead, is_incident, occurrences, is_always_alike })
+        let is_always_alike = occurrences.iter().all(shows_harm);
+        Some(Self { symptoms, lead, harm, is_incident: is_harmful, occurrences, is_always_alike })
     }
 
     /// Computes the score by which findings are ranked. The strongest symptom counts in full, and each further kind of sign adds
@@ -207,25 +225,16 @@ impl<'a> Group<'a> {
         format!("; {name} had problems {times} in the last {span}")
     }
 
-    fn deployment<'o>(&self, system: &System<'_>, observations: &'o Observations) -> Option<&'o Deployment> {
-        let timeline = &system.timeline;
-        let start = self.latest().start.min(self.lead.episode.steps.start);
-        let is_network = self.lead.kind == Kind::Network;
-        let seconds = if is_network { NETWORK_DEPLOYMENT_SECONDS_MAX } else { DEPLOYMENT_SECONDS_MAX };
-        let earliest = timeline.start_ms(start) - (seconds * 1e3) as i64;
-        let times = earliest..timeline.start_ms(start + timeline.steps_in(PAUSE_SECONDS_MIN) + 1);
-        let own = observations.deployments.iter().filter(|one| *one.service == *system.name(self.lead.cause));
-        let has_onset = !self.lead.episode.is_against_day_before();
-        own.filter(|one| has_onset && times.contains(&(one.at_ns / 1_000_000))).max_by_key(|one| one.at_ns)
-    }
-
-    /// Whether the group's only harm is slowness that also occurred at the same time a day before.
-    fn is_daily(&self, system: &System<'_>, earlier: &System<'_>) -> bool {
-        let is_slowness = |one: &Symptom| matches!(one.sign, Kind::Latency | Kind::Network);
-        let harm = || self.symptoms.iter().filter(|one| one.is_incident());
-        let mut slow = harm().filter(|one| is_slowness(one) && one.episode.steps.end >= self.latest().end);
-        harm().all(|one| is_slowness(one) || one.chart.unit == Unit::Cores)
-            && slow.next().is_some_and(|one| is_daily(system, earlier, one))
+    /// The deployments near the onset in the same environment: those of the cause first, and the newest first.
+    fn deployments<'o>(&self, system: &System<'o>) -> Vec<(usize, &'o Deployment)> {
+        let lead = self.lead;
+        let seconds =
+            if lead.kind == Kind::Network { NETWORK_DEPLOYMENT_SECONDS_MAX } else { RELEASE_SECONDS };
+        let mut all =
+            Vec::from_iter(system.deployments(self.latest().start.min(lead.episode.steps.start), seconds));
+        all.retain(|(id, _)| !lead.episode.is_against_day_before() && !system.are_apart(*id, lead.node));
+        all.sort_by_key(|(id, one)| (*id != lead.cause, std::cmp::Reverse(one.at_ns)));
+        all
     }
 
     /// The start of the first failed or slow span in the first step, or else the start of that step.
@@ -242,19 +251,13 @@ impl<'a> Group<'a> {
         times.min().map_or(system.timeline.start_ms(start), |time_ns| time_ns / 1_000_000)
     }
 
-    fn finding(
-        &self,
-        system: &System<'_>,
-        earlier: Option<&System<'_>>,
-        observations: &Observations,
-    ) -> Finding {
+    fn finding(&self, system: &System<'_>) -> Finding {
         let (lead, timeline, latest) = (self.lead, &system.timeline, self.latest());
         let id = id_of(lead.kind, system.name(lead.cause));
-        let (is_ongoing, is_expected) = (timeline.is_ongoing(&latest), observations.expected.contains(&id));
-        let deployment = self.deployment(system, observations);
-        let (mut summary, evidence) = self.account(system, deployment);
-        let is_daily = deployment.is_none() && earlier.is_some_and(|earlier| self.is_daily(system, earlier));
-        summary += if is_daily { "; it was as slow from the same time a day before." } else { "." };
+        let (is_ongoing, is_expected) =
+            (timeline.is_ongoing(&latest), system.observations.expected.contains(&id));
+        let deployments = self.deployments(system);
+        let (summary, mut evidence) = self.account(system, &deployments);
         let names = |nodes: &mut dyn Iterator<Item = usize>, most: usize| -> Vec<String> {
             let mut seen = BTreeSet::from([lead.cause, WHOLE]);
             nodes
@@ -264,8 +267,20 @@ impl<'a> Group<'a> {
                 .collect()
         };
         let doubts = if lead.sign == Kind::MissingOperation { &[] } else { &lead.candidates[..] };
-        let candidates =
-            names(&mut doubts.iter().rev().chain(&self.symptoms[0].candidates).copied(), CANDIDATES_MAX);
+        let others =
+            lead.attribution.guess.iter().chain(doubts.iter().rev()).chain(&self.symptoms[0].candidates);
+        // Findings are filtered by this list, so it is complete.
+        let affected = names(&mut self.symptoms.iter().flat_map(|one| &one.path).copied(), usize::MAX);
+        let is_own_error = |one: &&Symptom| {
+            one.node == lead.cause && one.message.is_some() && one.standing >= Standing::OwnError
+        };
+        let (mut cause, is_conclusive) =
+            cause::of(system, lead, self.symptoms.iter().any(is_own_error), &affected);
+        let sign = (!std::ptr::eq(self.harm, lead)).then(|| evidence_of(system, lead));
+        cause.sign = sign.as_ref().map(|fact| fact.text.clone());
+        let statement =
+            self.is_incident.then(|| Evidence { text: cause.text.clone(), ..Evidence::default() });
+        evidence.splice(1..1, statement.into_iter().chain(sign));
         // A log line can also be missing because somebody changed a setting.
         let is_clear = self.symptoms.iter().any(|one| {
             one.subject != Subject::Statement && one.episode.significance >= 1.5 * SIGNIFICANCE_STRONG
@@ -275,39 +290,49 @@ impl<'a> Group<'a> {
             service: system.name(lead.cause).to_owned(),
             kind: lead.kind,
             state: if is_ongoing { State::Ongoing } else { State::Ended },
-            section: match (self.is_incident && !is_expected && !is_daily, is_ongoing) {
+            section: match (self.is_incident && !is_expected, is_ongoing) {
                 (true, true) => Section::Now,
                 (true, false) => Section::Earlier,
                 (false, _) => Section::WorthALook,
             },
             summary,
-            confidence: if is_clear && doubts.is_empty() { Confidence::Strong } else { Confidence::Weak },
-            score: self.score(system, deployment.is_some())
+            cause,
+            confidence: if is_clear && is_conclusive && doubts.is_empty() {
+                Confidence::Strong
+            } else {
+                Confidence::Weak
+            },
+            score: self.score(system, deployments.iter().any(|(id, _)| *id == lead.cause))
                 * if is_ongoing || self.is_incident { 1.0 } else { 0.5 },
             start_ms: self.onset_ms(system),
             end_ms: (!is_ongoing).then(|| timeline.start_ms(latest.end)),
             occurrences: self.occurrences.len() as u32,
             is_expected,
-            // Findings are filtered by this list, so it is complete.
-            affected: names(&mut self.symptoms.iter().flat_map(|one| &one.path).copied(), usize::MAX),
-            candidates,
+            affected,
+            candidates: names(&mut others.copied(), CANDIDATES_MAX),
             evidence,
             chart: lead.chart.clone(),
         }
     }
 
-    /// The summary without its full stop, and the evidence.
-    fn account(&self, system: &System<'_>, deployment: Option<&Deployment>) -> (String, Vec<Evidence>) {
-        let lead = self.lead;
-        let mut summary = lead.text.clone();
-        let mut evidence = vec![evidence_of(system, lead)];
+    /// The summary and the evidence.
+    fn account(&self, system: &System<'_>, deployments: &[(usize, &Deployment)]) -> (String, Vec<Evidence>) {
+        let (lead, harm) = (self.lead, self.harm);
+        let mut summary = harm.text.clone();
+        let mut evidence = vec![evidence_of(system, harm)];
         let mut fact =
             |text: String, time_ms| evidence.push(Evidence { text, time_ms, ..Evidence::default() });
         let own =
             || [lead].into_iter().chain(self.symptoms.iter().copied().filter(|one| one.node == lead.cause));
-        if let Some(apart) =
-            own().take(3).find_map(|one| distinction(system, one.subject, one.sign, &one.episode))
-        {
+        // Where several clients see the problem, an attribute of one client's process does not describe it.
+        let is_other_client =
+            |one: &&Symptom| one.node != lead.node && one.is_incident() && one.path.len() <= 1;
+        let is_merged = system.nodes[lead.cause].is_place() || self.symptoms.iter().any(is_other_client);
+        let of_all = |one: &Symptom| {
+            distinction(system, one.subject, one.sign, &one.episode)
+                .filter(|apart| !(is_merged && apart.is_of_source && one.node != lead.cause))
+        };
+        if let Some(apart) = own().take(3).find_map(of_all) {
             let (name, value) = (apart.name, apart.value);
             summary += &format!(
                 "; {} with {name} = {value}",
@@ -319,20 +344,42 @@ impl<'a> Group<'a> {
                 None,
             );
         }
-        if let Some(Deployment { service, version, previous, at_ns }) = deployment {
-            summary += &format!("; it began after the deployment of {version}");
+        if let Some((_, own)) = deployments.first().filter(|(id, _)| *id == lead.cause) {
+            let of = if harm.node == lead.cause { String::new() } else { format!("{} ", own.service) };
+            summary += &format!("; it began after the deployment of {of}{}", own.version);
+        }
+        let (listed, further) = deployments.split_at(deployments.len().min(CANDIDATES_MAX));
+        for (_, Deployment { service, version, previous, at_ns }) in listed {
             let replaced =
                 if previous.is_empty() { String::new() } else { format!(" in place of {previous}") };
             fact(format!("Version {version} of {service} was deployed{replaced}."), Some(at_ns / 1_000_000));
         }
-        summary += &self.repetitions(system);
+        if !further.is_empty() {
+            fact(
+                format!(
+                    "There were also deployments of {}.",
+                    names(further.iter().map(|(_, one)| &*one.service))
+                ),
+                None,
+            );
+        }
+        summary += &(self.repetitions(system) + ".");
+        self.add_other_facts(system, &mut evidence);
+        (summary, evidence)
+    }
+
+    fn add_other_facts(&self, system: &System<'_>, evidence: &mut Vec<Evidence>) {
+        let (lead, harm) = (self.lead, self.harm);
         let current =
             || [lead].into_iter().chain(self.symptoms.iter().copied().filter(|one| !self.is_past(one)));
-        evidence.extend(current().find_map(|symptom| commonest_error(system, symptom)));
-        evidence.extend(current().find_map(|symptom| slow_statement(system, symptom)));
+        for signs in [&[Kind::Errors, Kind::Unreachable][..], &[Kind::Latency]] {
+            evidence.extend(
+                current().filter(|one| signs.contains(&one.sign)).find_map(|one| commonest(system, one)),
+            );
+        }
         let mut others: Vec<&Symptom> = self.symptoms.clone();
         others.sort_by_key(|one| (one.node != lead.cause, self.is_past(one)));
-        let mut titles = BTreeSet::from([&lead.chart.title]);
+        let mut titles = BTreeSet::from([&lead.chart.title, &harm.chart.title]);
         let mut signs = BTreeMap::from([((lead.node, lead.sign), 1)]);
         for symptom in others.into_iter().filter(|one| titles.insert(&one.chart.title)) {
             let count = signs.entry((symptom.node, symptom.sign)).or_default();
@@ -343,7 +390,11 @@ impl<'a> Group<'a> {
                 evidence.push(item);
             }
         }
-        (summary, evidence)
+        if !lead.attribution.simultaneous.is_empty() {
+            let others = names(lead.attribution.simultaneous.iter().map(|id| system.name(*id)));
+            let text = format!("It began together with problems of {others}, to which no link is known.");
+            evidence.push(Evidence { text, ..Evidence::default() });
+        }
     }
 }
 
@@ -413,42 +464,28 @@ fn evidence_of(system: &System<'_>, symptom: &Symptom) -> Evidence {
     Evidence { text: format!("{}.", symptom.text), time_ms: None, query: symptom.query.clone(), trace_id }
 }
 
-/// The most frequent message of the failed spans of a symptom.
-fn commonest_error(system: &System<'_>, symptom: &Symptom) -> Option<Evidence> {
-    if !matches!(symptom.sign, Kind::Errors | Kind::Unreachable) {
-        return None;
-    }
+/// The most frequent message of the failed spans of a symptom, or name of its slow calls of a database or an outside host.
+fn commonest(system: &System<'_>, symptom: &Symptom) -> Option<Evidence> {
+    let what = match (symptom.sign, symptom.subject) {
+        (Kind::Latency, Subject::Calls(edge))
+            if !system.nodes[system.edges[edge].server].is_instrumented() =>
+        {
+            format!("slow call to {}", system.name(system.edges[edge].server))
+        }
+        (Kind::Latency, _) => return None,
+        _ => format!("error in {}", system.name(symptom.node)),
+    };
     let mut counts = BTreeMap::new();
     for span in split(system, symptom.subject, symptom.sign, &symptom.episode).0.into_iter().take(1_000) {
         let span = &system.traces.spans[span];
-        if let Some(error) = span.error.as_deref().filter(|error| !error.trim().is_empty()) {
-            counts.entry(error).or_insert((0.0, span.trace_id)).0 += 1.0;
+        let text = if symptom.sign == Kind::Latency { Some(&span.name) } else { span.error.as_ref() };
+        if let Some(text) = text.filter(|text| !text.trim().is_empty()) {
+            counts.entry(text).or_insert((0.0, span.trace_id)).0 += 1.0;
         }
     }
-    let ((error, trace_id), _) =
-        largest(counts.into_iter().map(|(error, (count, id))| ((error, id), count)))?;
-    let text = format!("The most frequent error in {} is {}.", system.name(symptom.node), quote(error));
-    Some(Evidence {
-        text,
-        time_ms: None,
-        query: symptom.query.clone(),
-        trace_id: Some(format!("{trace_id:032x}")),
-    })
-}
-
-/// The most frequent name of the slow calls of a database or an outside host.
-fn slow_statement(system: &System<'_>, symptom: &Symptom) -> Option<Evidence> {
-    let Subject::Calls(edge) = symptom.subject else { return None };
-    let server = &system.nodes[system.edges[edge].server];
-    if symptom.sign != Kind::Latency || server.is_instrumented() {
-        return None;
-    }
-    let mut counts = BTreeMap::new();
-    for span in split(system, symptom.subject, symptom.sign, &symptom.episode).0.into_iter().take(1_000) {
-        *counts.entry(&system.traces.spans[span].name).or_insert(0.0) += 1.0;
-    }
-    let text = format!("The most frequent slow call to {} is {}.", server.name, quote(largest(counts)?.0));
-    Some(Evidence { text, ..evidence_of(system, symptom) })
+    let ((text, id), _) = largest(counts.into_iter().map(|(text, (count, id))| ((text, id), count)))?;
+    let text = format!("The most frequent {what} is {}.", quote(text));
+    Some(Evidence { text, trace_id: Some(format!("{id:032x}")), ..evidence_of(system, symptom) })
 }
 
 /// A URL-safe id. A name that had to be changed or cut is followed by its FNV-1a hash, so that ids stay distinct.

@@ -1,13 +1,14 @@
 //! Finds what is wrong with a system and which service causes it. [`diagnose`] is a pure function of [`Observations`], so it is tested
 //! without a server. `docs/design/diagnosis.md` has the reasons.
 //!
-//! `system` turns spans or aggregates into series, `detect` finds symptoms in them with `change`, `novelty` weighs them, `blame`,
-//! `explain` and `shared` give each symptom a cause, and `findings` groups and ranks them.
+//! `system` turns spans or aggregates into series, `detect` finds symptoms in them with `change`, `novelty` weighs them against the
+//! `baseline`, `blame`, `explain` and `shared` give each symptom a cause, and `findings` groups and ranks them.
 
+mod baseline;
 mod blame;
+mod cause;
 mod change;
 pub mod data_gap;
-mod day_before;
 mod describe;
 mod detect;
 mod distinction;
@@ -18,6 +19,7 @@ pub mod observations;
 mod own_causes;
 pub mod own_changes;
 mod queries;
+mod rejections;
 pub mod report;
 mod services;
 mod shared;
@@ -30,6 +32,7 @@ mod wording;
 
 pub use observations::Observations;
 pub use report::{Finding, Report};
+pub use timeline::weighted_quantile;
 pub use wording::shorten;
 
 use report::Section;
@@ -59,20 +62,13 @@ pub fn diagnose(observations: &Observations) -> Report {
             wording::duration(known)
         ));
     }
+    let baseline = baseline::Baseline::new(observations);
+    rejections::judge(&mut system, &baseline);
     let services = services::summaries(&system);
-    system.discount_strays(&observations.messages);
-    let mut symptoms = detect::symptoms(&system, observations);
-    let earlier =
-        observations.day_before.as_deref().and_then(|one| Some(System::new(one, Timeline::new(one)?)));
-    if let Some(earlier) = &earlier {
-        day_before::detect(&mut system, earlier, &mut symptoms);
-    }
-    novelty::judge(
-        &system,
-        observations,
-        earlier.as_ref().zip(observations.day_before.as_deref()),
-        &mut symptoms,
-    );
+    let mut symptoms = detect::symptoms(&system, &baseline);
+    baseline::requests::detect(&mut system, &baseline, &mut symptoms);
+    detect::volume::detect_absent(&mut system, &baseline, &mut symptoms);
+    novelty::judge(&system, &baseline, &mut symptoms);
     let order = |a: &Symptom, b: &Symptom| {
         b.is_incident().cmp(&a.is_incident()).then(b.strength().total_cmp(&a.strength()))
     };
@@ -86,8 +82,8 @@ pub fn diagnose(observations: &Observations) -> Report {
         symptoms.iter_mut().filter_map(|symptom| blame::follow(&system, symptom)).collect();
     symptoms.extend(at_causes);
     explain::reassign(&system, &mut symptoms);
-    shared::reassign(&system, observations, &mut symptoms);
-    let mut findings = findings::rank(&system, earlier.as_ref(), observations, &symptoms);
+    shared::reassign(&system, &mut symptoms);
+    let mut findings = findings::rank(&system, &symptoms);
     own_causes::explain(observations, &mut findings);
     let (count, mut shown) = (findings.len(), [0, 0]);
     findings.retain(|finding| {

@@ -1,13 +1,11 @@
 //! Distinguishes new problems from old and routine ones, and problems that affect many requests from those in rarely used code.
 
-use crate::day_before::{JITTER_SECONDS, failed_share, same_steps};
+use crate::baseline::{Baseline, mean, name_of, same_series};
 use crate::describe::load_of;
-use crate::observations::{Measure, MeasureKind, Message, Observations};
 use crate::report::Kind;
-use crate::symptom::{Standing, Symptom};
-use crate::system::{System, owner_of};
-use crate::timeline::{quantile, ratio, total};
-use std::ops::Range;
+use crate::symptom::{Standing, Subject, Symptom};
+use crate::system::System;
+use crate::timeline::ratio;
 
 /// A problem is marginal below this number of requests a second, if it is also below this share of the busiest service's requests.
 const MARGINAL: (f64, f64) = (0.1, 0.02);
@@ -19,19 +17,13 @@ const BROKEN_SHARE: f64 = 0.1;
 const FULL_REACH: (f64, f64) = (0.1, 0.3);
 /// Weight of a problem that is older than the data.
 const OLD_WEIGHT: f64 = 0.4;
-/// Share of today's errors, and of today's rise of a gauge, that the day before must have had at the same time.
-const ROUTINE_SHARES: (f64, f64) = (0.33, 0.7);
 
-/// The system of the day before, and the observations from which it was built.
-pub type Earlier<'a> = (&'a System<'a>, &'a Observations);
-
-/// Marks symptoms as harmless if they are marginal, or if they also occurred the day before.
-pub fn judge(
-    system: &System<'_>,
-    observations: &Observations,
-    earlier: Option<Earlier<'_>>,
-    symptoms: &mut [Symptom],
-) {
+/// Marks symptoms as harmless if they are marginal, or if an earlier day had them too.
+pub fn judge(system: &System<'_>, baseline: &Baseline<'_>, symptoms: &mut [Symptom]) {
+    // A service that is turned off at night has no series of requests at that time, so its lines speak for them.
+    let silences = symptoms.iter().filter(|one| (one.subject, one.sign) == (Subject::Lines, Kind::Silence));
+    let pauses =
+        Vec::from_iter(silences.filter_map(|one| Some((one.clone(), baseline.routine_day(system, one)?))));
     for symptom in symptoms {
         if let Some(load) = load_of(system, symptom.subject) {
             let usual = symptom.episode.levels(&load.failed, &load.count).0;
@@ -40,17 +32,14 @@ pub fn judge(
                 symptom.is_harmful &= !is_marginal(system, symptom);
             }
         }
-        let Some(earlier) = earlier else { continue };
-        if let Some(index) = symptom.message {
-            if is_routine_message(system, earlier, &observations.messages[index], symptom) {
-                set_routine(symptom);
-            }
-        } else if symptom.is_old {
-            compare_old(system, earlier, symptom);
-        } else if matches!(symptom.sign, Kind::Saturation | Kind::QueueLag)
-            && is_routine_peak(system, earlier, symptom)
-        {
-            set_routine(symptom);
+        let pause = pauses.iter().find(|(pause, _)| pause.node == symptom.node && pause.overlaps(symptom, 0));
+        let pause = pause.filter(|_| symptom.sign == Kind::TrafficDrop).map(|(_, day)| *day);
+        if symptom.is_old && symptom.message.is_none() {
+            compare_old(system, baseline, symptom);
+        } else if let Some(day) = pause.or_else(|| baseline.routine_day(system, symptom)) {
+            (symptom.is_harmful, symptom.is_old) = (false, true);
+            let text = symptom.text.trim_end_matches(", which is new");
+            symptom.text = format!("{text}; the same happened at this time {day}");
         }
     }
 }
@@ -90,85 +79,16 @@ fn is_marginal(system: &System<'_>, symptom: &Symptom) -> bool {
             .is_some_and(|share| share < if symptom.is_old { MAJOR_SHARE } else { MARGINAL.1 })
 }
 
-fn set_routine(symptom: &mut Symptom) {
-    (symptom.is_harmful, symptom.is_old) = (false, true);
-    symptom.text = symptom.text.trim_end_matches(", which is new").to_owned()
-        + "; the same happened at this time a day before";
-}
-
-/// Returns the measures of the day before that correspond to the measure of a symptom. Pods change their names, so any instance
-/// counts.
-fn same_measures<'a>(
-    system: &'a System<'_>,
-    earlier: &'a Observations,
-    symptom: &'a Symptom,
-) -> impl Iterator<Item = &'a Measure> {
-    let name = system.name(symptom.node);
-    earlier
-        .measures
-        .iter()
-        .filter(move |one| Some(&one.title) == symptom.measure.as_ref() && **owner_of(one) == *name)
-}
-
-/// A failure that the day before had too is an incident only if it is major. An outage of a target that was available the day
-/// before is an incident.
-fn compare_old(system: &System<'_>, (earlier, observed): Earlier<'_>, symptom: &mut Symptom) {
-    if let Some(load) = load_of(system, symptom.subject) {
-        let share = symptom.episode.levels(&load.failed, &load.count).1;
-        if failed_share(system, symptom.subject, earlier).is_some_and(|old| 2.0 * old >= share) {
+/// A failure that the day before had too is an incident only if it is major. An outage of a target that was available on an
+/// earlier day is an incident.
+fn compare_old(system: &System<'_>, baseline: &Baseline<'_>, symptom: &mut Symptom) {
+    if let Some((day, old)) = baseline.loads(system, symptom.subject).next() {
+        if 2.0 * ratio(mean(&old.failed), mean(&old.count)) >= mean(&symptom.chart.values) {
             symptom.is_harmful &= reach(system, symptom).is_some_and(|share| share >= MAJOR_SHARE);
-            symptom.text += "; it also failed a day before";
+            symptom.text += &format!("; it also failed {}", name_of(system, day));
         }
-        return;
+    } else if symptom.sign == Kind::Unreachable {
+        let was_up = |all: Vec<Vec<f64>>| !all.is_empty() && all.iter().all(|values| mean(values) > 0.0);
+        symptom.is_harmful |= baseline.0.iter().any(|day| was_up(same_series(system, symptom, day)));
     }
-    let was_available =
-        |one: &Measure| one.kind == MeasureKind::Availability && one.values.iter().any(|value| *value >= 0.5);
-    let verdicts: Vec<bool> = same_measures(system, observed, symptom).map(was_available).collect();
-    symptom.is_harmful |= !verdicts.is_empty() && !verdicts.contains(&false);
-}
-
-/// The steps of the day before in which a daily job may have caused the same symptom.
-fn window(system: &System<'_>, earlier: &System<'_>, symptom: &Symptom) -> Option<Range<usize>> {
-    let steps = same_steps(system, earlier, &symptom.episode.steps)?;
-    let jitter = earlier.timeline.steps_in(JITTER_SECONDS);
-    Some(steps.start.saturating_sub(jitter)..(steps.end + jitter + 1).min(earlier.timeline.steps))
-}
-
-fn is_routine_message(
-    system: &System<'_>,
-    (earlier, observed): Earlier<'_>,
-    message: &Message,
-    symptom: &Symptom,
-) -> bool {
-    let Some(steps) = window(system, earlier, symptom) else { return false };
-    let is_same = |old: &&Message| {
-        old.service == message.service
-            && if old.fingerprint == 0 {
-                old.text == message.text
-            } else {
-                old.fingerprint == message.fingerprint
-            }
-    };
-    let counts = observed
-        .messages
-        .iter()
-        .filter(is_same)
-        .map(|old| total(&earlier.timeline.counts(&old.count), &steps));
-    counts.sum::<f64>() >= ROUTINE_SHARES.0 * symptom.events.max(1.0)
-}
-
-/// Whether a gauge rose about as high at the same time a day before, and was not that high all the time.
-fn is_routine_peak(system: &System<'_>, (earlier, observed): Earlier<'_>, symptom: &Symptom) -> bool {
-    let Some((steps, usual)) = window(system, earlier, symptom).zip(symptom.chart.baseline) else {
-        return false;
-    };
-    let peak = |values: &[f64]| values.iter().copied().fold(0.0, f64::max);
-    let rise = symptom.chart.values.get(symptom.episode.steps.clone()).map_or(0.0, peak) - usual;
-    same_measures(system, observed, symptom).any(|old| {
-        let values = earlier.timeline.values(&old.values);
-        let mut before: Vec<f64> =
-            values[..steps.start].iter().copied().filter(|value| !value.is_nan()).collect();
-        let was_high = ratio(quantile(&mut before, 0.5) - usual, rise) >= ROUTINE_SHARES.1;
-        !was_high && ratio(peak(&values[steps.clone()]) - usual, rise) >= ROUTINE_SHARES.1
-    })
 }

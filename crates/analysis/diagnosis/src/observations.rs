@@ -32,9 +32,14 @@ pub struct Observations {
     pub spans: Vec<Span>,
     /// Counts of all requests, if there are too many spans to read or only metrics tell of requests.
     pub aggregates: Option<Aggregates>,
-    /// Grid, spans, aggregates, logs, messages and measures of some time around a day before the end. The spans may be a sample
-    /// of whole traces.
-    pub day_before: Option<Box<Observations>>,
+    /// The data around the same time a day and a week before, the newest first.
+    pub earlier: Vec<Observations>,
+    /// Whether only `logs` was read. That is cheap enough for a longer part of an earlier day.
+    pub has_only_volumes: bool,
+    /// Whether some data was left out, so that a service without any may still have sent it.
+    pub is_incomplete: bool,
+    /// The cluster and the environment of each service. Either may be empty.
+    pub environments: BTreeMap<Name, [Name; 2]>,
     pub logs: Vec<LogVolume>,
     pub messages: Vec<Message>,
     pub measures: Vec<Measure>,
@@ -115,6 +120,8 @@ pub struct Span {
     pub start_ns: i64,
     pub duration_ns: i64,
     pub is_failed: bool,
+    /// Whether it has a status of 4xx, and has not failed.
+    pub is_rejected: bool,
     pub weight: Weight,
     /// Exception or status message.
     pub error: Option<Name>,
@@ -142,6 +149,8 @@ pub struct Requests {
     pub operation: Name,
     pub count: Series,
     pub failed: Series,
+    /// Requests with a status of 4xx. It may be empty.
+    pub rejected: Series,
     /// Sum of the durations; NaN if durations are unknown.
     pub seconds: Series,
     /// NaN where it was not read.
@@ -149,7 +158,8 @@ pub struct Requests {
     /// Query for the failures, if they were not counted from spans or span metrics. For example, it selects the lines of an
     /// access log with a status of 5xx.
     pub failures_query: Option<Query>,
-    /// Query for the durations, under the same condition.
+    /// Queries for the rejected requests and the durations, under the same condition.
+    pub rejections_query: Option<Query>,
     pub durations_query: Option<Query>,
 }
 
@@ -208,6 +218,8 @@ pub struct Message {
     /// An example without time, level, logger and ids. An exception begins with its type.
     pub text: String,
     pub count: Series,
+    /// The most frequent texts with their counts, if the lines differ in more than their values.
+    pub wordings: Vec<(String, Series)>,
     /// Equal for the same error in all services and on all days; 0 if it is unknown.
     pub fingerprint: u64,
     /// The other end that the text blames, if it names one.

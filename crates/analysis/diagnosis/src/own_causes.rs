@@ -2,7 +2,7 @@
 
 use crate::observations::{Observations, Requests};
 use crate::own_changes::{OwnChange, OwnChangeKind};
-use crate::report::{Evidence, Finding, Kind, Language, Section};
+use crate::report::{Basis, Cause, Evidence, Finding, Kind, Language, Section};
 use crate::timeline::{first_step, ratio, total};
 
 /// Time by which the data may seem to end before the change, in addition to one step. Agents send in batches, and report only at
@@ -16,13 +16,16 @@ const FAILURE_GROWTH_MAX: f64 = 1.5;
 impl OwnChange {
     fn explains(&self, finding: &Finding, observations: &Observations) -> bool {
         let (at_ms, step_ms) = (self.at_ns / 1_000_000, observations.grid.step_ns / 1_000_000);
-        let is_then =
-            (at_ms - EARLY_MS_MAX - step_ms..=at_ms + LATE_MS_MAX + step_ms).contains(&finding.start_ms);
+        let is_then = (at_ms - EARLY_MS_MAX - step_ms..=at_ms + LATE_MS_MAX + step_ms)
+            .contains(&finding.start_ms)
+            || finding.kind == Kind::Silence && onset(finding, observations) == 0 && at_ms < finding.start_ms;
         let is_counted_in_lines = || logged_requests(finding, observations).next().is_some();
         is_then
             && match (finding.kind, self.services.get(finding.service.as_str())) {
                 (Kind::Silence, None) => finding.service.is_empty(),
-                (Kind::Silence, Some(data)) => data.has_lines,
+                (Kind::Silence, Some(data)) => {
+                    data.has_lines || observations.logs.iter().all(|one| *one.service != *finding.service)
+                }
                 (Kind::TrafficDrop, Some(data)) if is_seen_in_lines(finding) => data.has_lines,
                 (Kind::TrafficDrop, Some(data)) => data.has_requests || is_counted_in_lines(),
                 (Kind::MissingOperation, Some(_)) => true,
@@ -73,12 +76,12 @@ fn has_more_failures(finding: &Finding, observations: &Observations) -> bool {
     since > FAILURE_GROWTH_MAX * before
 }
 
-/// Whether the finding's service has logged, but not at all since the step after the onset.
+/// Whether the finding's service has not logged since the step after the onset.
 fn has_stopped_logging(finding: &Finding, observations: &Observations) -> bool {
     let end = observations.grid.steps;
     let since = (onset(finding, observations) + 1).min(end)..end;
     let mut own = observations.logs.iter().filter(|volume| *volume.service == *finding.service);
-    own.any(|volume| total(&volume.lines, &since) <= 0.0)
+    own.all(|volume| total(&volume.lines, &since) <= 0.0)
 }
 
 /// Adds to each finding the change that coincides with the start of its missing data. Data that an ingest rule drops is not an
@@ -93,17 +96,25 @@ pub fn explain(observations: &Observations, findings: &mut [Finding]) {
         let Some(change) = fitting.min_by_key(order) else { continue };
         // The first fact is the symptom alone, without a deployment that came at the same time.
         let symptom = finding.evidence.first().map_or(&finding.summary, |fact| &fact.text);
-        finding.summary = format!("{}; at that time, {}.", symptom.trim_end_matches('.'), change.text);
+        let when = if onset(finding, observations) == 0 { "before that" } else { "at that time" };
+        finding.summary = format!("{}; {when}, {}.", symptom.trim_end_matches('.'), change.text);
         let fact = Evidence {
             text: change.sentence(),
             time_ms: Some(change.at_ns / 1_000_000),
             ..Evidence::default()
         };
+        finding.evidence.retain(|fact| fact.text != finding.cause.text);
+        finding.cause = Cause { basis: Basis::OwnChange, text: change.sentence(), sign: None };
         finding.evidence.insert(finding.evidence.len().min(1), fact);
         // A service that has died right after such a rule would look the same.
         let is_doubtful = change.is_partial && has_stopped_logging(finding, observations);
         if change.kind == OwnChangeKind::IngestRule && !is_doubtful {
             finding.section = Section::WorthALook;
+        } else if change.kind != OwnChangeKind::IngestRule
+            && finding.kind == Kind::Silence
+            && !finding.is_expected
+        {
+            finding.section = if finding.end_ms.is_none() { Section::Now } else { Section::Earlier };
         }
     }
     findings.sort_by_key(|finding| finding.section);

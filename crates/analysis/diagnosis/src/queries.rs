@@ -3,6 +3,8 @@
 use crate::report::{Language, Query};
 use crate::system::System;
 
+pub const REJECTED: &str = " && (span.http.response.status_code >= 400 || span.http.status_code >= 400)";
+
 /// A string literal that LogQL, PromQL and TraceQL all read.
 pub fn literal(text: &str) -> String {
     let mut literal = String::from('"');
@@ -18,7 +20,7 @@ pub fn literal(text: &str) -> String {
 
 /// Finds the spans of a service that meet further conditions, each of which begins with ` && `.
 pub fn spans(system: &System<'_>, service: &str, conditions: &str) -> Query {
-    let text = match system.selectors.get(service) {
+    let text = match system.observations.selectors.get(service) {
         Some(selectors) => format!("{{ {}{conditions} }}", selectors.spans),
         None => format!("{{ resource.service.name = {}{conditions} }}", literal(service)),
     };
@@ -40,7 +42,7 @@ pub fn slower_than(seconds: f64) -> String {
 }
 
 pub fn lines(system: &System<'_>, service: &str) -> Query {
-    let text = match system.selectors.get(service) {
+    let text = match system.observations.selectors.get(service) {
         Some(selectors) => selectors.lines.clone(),
         None => format!("{{service_name={}}}", literal(service)),
     };

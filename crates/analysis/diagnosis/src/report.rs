@@ -28,8 +28,9 @@ pub struct Finding {
     pub kind: Kind,
     pub state: State,
     pub section: Section,
-    /// One sentence without a time of day, because readers have their own time zones.
+    /// The measured harm, as one sentence. It has no time of day, because readers have their own time zones.
     pub summary: String,
+    pub cause: Cause,
     pub confidence: Confidence,
     /// Strength of the evidence. It is comparable only within one report.
     pub score: f64,
@@ -47,10 +48,11 @@ pub struct Finding {
     pub chart: Chart,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Kind {
     /// Requests fail.
+    #[default]
     Errors,
     /// The service's own work is slow.
     Latency,
@@ -101,6 +103,30 @@ pub enum Confidence {
     Strong,
     /// The evidence is thin, or fits one of the candidates about as well.
     Weak,
+}
+
+/// The statement about the cause of a finding.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct Cause {
+    pub basis: Basis,
+    pub text: String,
+    /// The sentence about what is wrong with the finding's service, unless the summary is that sentence.
+    pub sign: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Basis {
+    Traced,
+    Named,
+    /// The cause is down or exhausted, or the problem is confined to it.
+    Measured,
+    /// A change of Trefoil keeps the data from arriving.
+    OwnChange,
+    /// The first candidate has a problem that began at the same time.
+    Simultaneous,
+    #[default]
+    Unknown,
 }
 
 /// One fact behind a finding.

@@ -2,7 +2,7 @@
 
 use crate::report::{ServiceSummary, Trend};
 use crate::system::{Node, System};
-use crate::timeline::{first_step, quantile, total, weighted_quantile};
+use crate::timeline::{Timeline, first_step, quantile, total, weighted_quantile};
 use std::ops::Range;
 
 const POINTS_MAX: usize = 60;
@@ -42,10 +42,12 @@ fn summary(system: &System<'_>, node: &Node) -> ServiceSummary {
         }
         None => weighted_quantile(&mut durations[steps].concat(), 0.95),
     };
+    let mut count = requests.count.clone();
+    Timeline::add(&mut count, &requests.strays);
     ServiceSummary {
         name: node.name.to_string(),
-        requests_per_second: rate(&requests.count),
-        failed_share: share(&requests.failed, &requests.count),
+        requests_per_second: rate(&count),
+        failed_share: share(&requests.failed, &count),
         p95_seconds: trend(system, node.is_instrumented(), &p95),
         lines_per_second: rate(&node.lines),
         error_line_share: share(&node.error_lines, &node.lines),

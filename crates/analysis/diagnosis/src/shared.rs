@@ -1,16 +1,16 @@
-//! Finds causes that no call leads to: hosts and zones, dependencies that errors name, and problems that begin together.
+//! Finds causes that no call leads to: hosts and zones, dependencies that errors name, and errors that services share.
 //!
-//! The symptoms of one cause and time form a suspect. `places`, `named` and `coincidence`, in this order, may each give a suspect that
+//! The symptoms of one cause and time form a suspect. `places`, `named` and `links`, in this order, may each give a suspect that
 //! has none yet a parent. The symptoms of a suspect then get the cause of its root.
 
-mod coincidence;
+mod links;
 mod named;
 mod places;
 
 use crate::describe::load_of;
-use crate::observations::{Message, Observations};
+use crate::observations::Message;
 use crate::report::Kind;
-use crate::symptom::{Standing, Subject, Symptom};
+use crate::symptom::{Attribution, Standing, Subject, Symptom};
 use crate::system::{Node, Role, System, WHOLE};
 use crate::timeline::ratio;
 use std::collections::BTreeSet;
@@ -29,7 +29,7 @@ const RELOADS_MAX: usize = 4;
 const SURGE_FACTOR: f64 = 2.5;
 
 /// The time of a problem.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 struct Period {
     steps: Range<usize>,
     /// Steps at which it began or struck again.
@@ -37,6 +37,7 @@ struct Period {
 }
 
 /// The symptoms of one cause and time.
+#[derive(Default)]
 struct Suspect {
     cause: usize,
     /// Indexes of the symptoms. Among the symptoms that began together with the suspect, the one with the highest standing comes
@@ -54,26 +55,26 @@ struct Suspect {
     parent: Option<usize>,
     /// An additional symptom that explains why the suspect is blamed, if its own symptoms do not.
     account: Option<Symptom>,
-    /// Nodes that this suspect explains, although they fit the evidence about as well as it does.
+    /// Other nodes that fit the evidence about as well.
     rivals: Vec<usize>,
+    attribution: Attribution,
 }
 
 struct Inquiry<'a> {
     system: &'a System<'a>,
-    observations: &'a Observations,
     symptoms: &'a [Symptom],
     suspects: Vec<Suspect>,
     slack: usize,
 }
 
 /// Gives symptoms the causes that they share, and adds the symptoms that say why.
-pub fn reassign(system: &System<'_>, observations: &Observations, symptoms: &mut Vec<Symptom>) {
+pub fn reassign(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
     let slack = system.timeline.steps_in(SLACK_SECONDS);
-    let mut inquiry = Inquiry { system, observations, symptoms, suspects: Vec::new(), slack };
+    let mut inquiry = Inquiry { system, symptoms, suspects: Vec::new(), slack };
     inquiry.gather();
     places::blame(&mut inquiry);
     named::blame(&mut inquiry);
-    coincidence::blame(&mut inquiry);
+    links::blame(&mut inquiry);
     let roots: Vec<usize> = (0..inquiry.suspects.len()).map(|index| inquiry.root(index)).collect();
     let kinds: Vec<Option<Kind>> = inquiry.suspects.iter().map(|suspect| inquiry.kind_of(suspect)).collect();
     let suspects = inquiry.suspects;
@@ -85,6 +86,8 @@ pub fn reassign(system: &System<'_>, observations: &Observations, symptoms: &mut
         });
         for index in suspect.symptoms.iter().copied().chain(account) {
             let symptom = &mut symptoms[index];
+            symptom.attribution =
+                Attribution { standing: suspects[root].standing, ..suspects[root].attribution.clone() };
             if is_root {
                 symptom.candidates.extend(&suspect.rivals);
             } else {
@@ -124,19 +127,7 @@ impl Period {
 
 impl Suspect {
     fn new(cause: usize, period: Period, is_incident: bool) -> Self {
-        Self {
-            cause,
-            symptoms: Vec::new(),
-            period,
-            is_incident,
-            standing: Standing::Unclear,
-            size: 0.0,
-            signs: BTreeSet::new(),
-            has_relayed_errors: false,
-            parent: None,
-            account: None,
-            rivals: Vec::new(),
-        }
+        Self { cause, period, is_incident, ..Self::default() }
     }
 
     fn shows(&self, signs: &[Kind]) -> bool {
@@ -148,8 +139,7 @@ impl Inquiry<'_> {
     /// Makes suspects of the symptoms that have an onset. Harm decides their times, as it does those of findings.
     fn gather(&mut self) {
         let symptoms = self.symptoms;
-        let has_onset =
-            |one: &Symptom| one.cause != WHOLE && !one.is_old && !one.episode.is_against_day_before();
+        let has_onset = |one: &Symptom| one.cause != WHOLE && !one.is_old;
         let mut order: Vec<usize> =
             (0..symptoms.len()).filter(|index| has_onset(&symptoms[*index])).collect();
         order.sort_by_key(|index| {
@@ -246,10 +236,7 @@ impl Inquiry<'_> {
     /// Whether a suspect got a new version, or loaded its configuration again, shortly before its problem.
     fn is_deployed(&self, suspect: &Suspect) -> bool {
         let (timeline, start) = (&self.system.timeline, suspect.period.steps.start);
-        let times =
-            timeline.start_ms(start) - (DEPLOYMENT_SECONDS_MAX * 1e3) as i64..timeline.start_ms(start + 2);
         let name = self.system.name(suspect.cause);
-        let mut deployments = self.observations.deployments.iter();
         let steps = start.saturating_sub(timeline.steps_in(DEPLOYMENT_SECONDS_MAX))..start + 2;
         let is_reload = |message: &&Message| {
             *message.service == *name && RELOADS.iter().any(|words| message.text.contains(words))
@@ -258,8 +245,8 @@ impl Inquiry<'_> {
             let mut logged = message.count.iter().enumerate().filter(|(_, count)| **count > 0.0);
             logged.clone().count() <= RELOADS_MAX && logged.any(|(step, _)| steps.contains(&step))
         };
-        deployments.any(|one| *one.service == *name && times.contains(&(one.at_ns / 1_000_000)))
-            || self.observations.messages.iter().filter(is_reload).any(is_only_then)
+        self.system.deployments(start, DEPLOYMENT_SECONDS_MAX).any(|(id, _)| id == suspect.cause)
+            || self.system.observations.messages.iter().filter(is_reload).any(is_only_then)
     }
 
     fn coincide(&self, a: usize, b: usize) -> bool {

@@ -6,24 +6,28 @@ use crate::report::{Chart, Kind, Query, Unit};
 use crate::timeline::Timeline;
 
 /// The requests or calls in which a symptom shows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Subject {
     /// A node, and perhaps the index of one of its operations.
     Requests(usize, Option<usize>),
     Calls(usize),
     /// The lines of a log statement.
     Statement,
+    /// All log lines of a node.
+    Lines,
     /// Errors in logs, a metric or the shape of traces.
+    #[default]
     Other,
 }
 
 /// How strongly a symptom suggests that its node is the origin of the problems that began at the same time, from weakest to
 /// strongest.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Standing {
     /// An error that reports the failure of something else.
     Relayed,
     /// A change that causes and effects both show, such as failed or slow requests.
+    #[default]
     Unclear,
     /// A change that is often harmless, such as silence, one restart or more CPU usage.
     Suspect,
@@ -45,7 +49,21 @@ pub enum Standing {
     Place,
 }
 
-#[derive(Clone, Debug)]
+/// The evidence for a cause in view of the other problems of its time.
+#[derive(Clone, Debug, Default)]
+pub struct Attribution {
+    pub standing: Standing,
+    /// Whether the errors of its clients name it.
+    pub is_named: bool,
+    /// Whether other services have the same error.
+    pub is_shared: bool,
+    /// The causes of the incidents that began with it and have no known link to it.
+    pub simultaneous: Vec<usize>,
+    /// A node without a known link whose problem began with it, and is likelier to be the origin.
+    pub guess: Option<usize>,
+}
+
+#[derive(Clone, Debug, Default)]
 pub struct Symptom {
     pub subject: Subject,
     /// The node at which it shows.
@@ -62,6 +80,9 @@ pub struct Symptom {
     pub episode: Episode,
     /// Whether users or operators feel it. Other symptoms are part of an incident only together with a harmful one.
     pub is_harmful: bool,
+    /// Whether it is harmless after all if its service goes on answering requests as usual.
+    pub is_indirect: bool,
+    pub attribution: Attribution,
     /// Whether it is too small or too short for a finding of its own. It can still be evidence.
     pub is_minor: bool,
     /// Whether it is older than the data, or happens each day.
@@ -93,32 +114,7 @@ pub struct Symptom {
 impl Symptom {
     /// A symptom that is its own cause.
     pub fn new(node: usize, kind: Kind, episode: Episode, text: String, chart: Chart) -> Self {
-        Self {
-            subject: Subject::Other,
-            node,
-            sign: kind,
-            cause: node,
-            kind,
-            path: Vec::new(),
-            candidates: Vec::new(),
-            episode,
-            is_harmful: false,
-            is_minor: false,
-            is_old: false,
-            standing: Standing::Unclear,
-            strikes: Vec::new(),
-            message: None,
-            measure: None,
-            instances: Vec::new(),
-            last_callee: None,
-            is_explained: false,
-            severity: 0.0,
-            events: 0.0,
-            text,
-            query: None,
-            trace_ids: Vec::new(),
-            chart,
-        }
+        Self { node, sign: kind, cause: node, kind, episode, text, chart, ..Self::default() }
     }
 
     /// Gives it the cause of another symptom.

@@ -5,14 +5,13 @@ mod aggregates;
 mod places;
 mod roles;
 mod spans;
-mod strays;
 
 pub use addresses::{Accusation, is_anonymous};
 pub use places::Process;
 pub use roles::{Role, is_slow_statement};
 
 use crate::change::{BASELINE_SECONDS_MIN, Episode};
-use crate::observations::{Measure, MeasureKind, Name, Observations, PeerKind, Selectors, Series, Span};
+use crate::observations::{Deployment, Measure, MeasureKind, Name, Observations, PeerKind, Series, Span};
 use crate::report::Query;
 use crate::timeline::{Timeline, first_step, largest};
 use crate::traces::Traces;
@@ -20,17 +19,23 @@ use std::collections::{BTreeMap, VecDeque};
 
 /// The node that stands for the whole system. Its name is empty.
 pub const WHOLE: usize = 0;
+/// A deployment may have caused a change that begins at most this long after it.
+pub const RELEASE_SECONDS: f64 = 900.0;
 /// Services, databases and hosts beyond this number are left out.
 const NODES_MAX: usize = 3_000;
 /// Edges beyond this number are left out.
 const EDGES_MAX: usize = 10_000;
 
-/// Requests or calls. A series that is unknown is empty. After detection, `day_before` may append one step to the series that are
+/// Requests or calls. A series that is unknown is empty. After detection, `baseline` may append one step to the series that are
 /// not empty.
 #[derive(Clone, Debug, Default)]
 pub struct Load {
     pub count: Series,
     pub failed: Series,
+    /// Requests with a status of 4xx. Once they are judged, only those that count in `failed` remain.
+    pub rejected: Series,
+    /// The requests of scanners, which were taken out of `count`.
+    pub strays: Series,
     pub seconds: Series,
     /// Number of requests or calls that took much longer than their operation did at the start of the data. Only spans provide
     /// it.
@@ -39,6 +44,7 @@ pub struct Load {
     pub spans: Vec<usize>,
     /// Queries that show its failures and durations, if it was not counted from spans.
     pub failures_query: Option<Query>,
+    pub rejections_query: Option<Query>,
     pub durations_query: Option<Query>,
 }
 
@@ -72,8 +78,6 @@ pub struct Node {
     pub own_failed: Series,
     /// Only aggregates tell it.
     pub p95_seconds: Series,
-    /// The requests of scanners, which were taken out of its counts.
-    pub strays: Series,
     pub lines: Series,
     pub error_lines: Series,
     /// Indexes of edges.
@@ -147,7 +151,7 @@ pub struct System<'a> {
     pub first_of_logs: usize,
     /// Whether nodes or edges were left out.
     pub is_truncated: bool,
-    pub selectors: &'a BTreeMap<Name, Selectors>,
+    pub observations: &'a Observations,
     node_ids: BTreeMap<Name, usize>,
     edge_ids: BTreeMap<(usize, usize, bool), usize>,
 }
@@ -164,7 +168,7 @@ impl<'a> System<'a> {
             first_data: 0,
             first_of_logs: 0,
             is_truncated: false,
-            selectors: &observations.selectors,
+            observations,
             node_ids: BTreeMap::new(),
             edge_ids: BTreeMap::new(),
         };
@@ -233,6 +237,21 @@ impl<'a> System<'a> {
         &self.nodes[node].name
     }
 
+    /// Whether two nodes are known to run in different clusters or environments.
+    pub fn are_apart(&self, a: usize, b: usize) -> bool {
+        let [a, b] = [a, b].map(|id| self.observations.environments.get(self.name(id)).into_iter().flatten());
+        a.zip(b).any(|(a, b)| a != b && !a.is_empty() && !b.is_empty())
+    }
+
+    /// The deployments of all services from `seconds` before the step `onset` until just after it, each with its node.
+    pub fn deployments(&self, onset: usize, seconds: f64) -> impl Iterator<Item = (usize, &'a Deployment)> {
+        let end_ms = self.timeline.start_ms(onset + self.timeline.steps_in(60.0) + 1);
+        let times = self.timeline.start_ms(onset) - (seconds * 1e3) as i64..end_ms;
+        let all = self.observations.deployments.iter();
+        all.filter(move |one| times.contains(&(one.at_ns / 1_000_000)))
+            .filter_map(|one| Some((self.node_id(&one.service)?, one)))
+    }
+
     /// All nodes but [`WHOLE`], ordered by name.
     pub fn services(&self) -> impl Iterator<Item = (usize, &Node)> {
         self.node_ids.values().map(|id| (*id, &self.nodes[*id]))
@@ -290,7 +309,7 @@ impl<'a> System<'a> {
         id.filter(|id| self.nodes[*id].is_instrumented())
     }
 
-    fn add_node(&mut self, name: &Name) -> Option<usize> {
+    pub fn add_node(&mut self, name: &Name) -> Option<usize> {
         if let Some(id) = self.node_id(name) {
             return Some(id);
         }

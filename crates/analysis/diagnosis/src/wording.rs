@@ -72,6 +72,12 @@ pub fn highest(value: f64, unit: Unit, step_seconds: f64) -> String {
     if step_seconds > 60.0 { format!("{text} (averaged over {})", duration(step_seconds)) } else { text }
 }
 
+/// The words of a text that have no digits.
+pub fn words_of(text: &str) -> Vec<&str> {
+    let words = text.split(|character: char| !character.is_alphanumeric());
+    words.filter(|word| !word.is_empty() && !word.contains(|c: char| c.is_ascii_digit())).collect()
+}
+
 /// The first line of a message, shortened and in quotation marks.
 pub fn quote(text: &str) -> String {
     format!("“{}”", shorten(text.trim().lines().next().unwrap_or_default(), QUOTE_CHARS_MAX))

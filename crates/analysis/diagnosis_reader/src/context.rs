@@ -1,7 +1,7 @@
 //! Reads from the stores for one diagnosis: within its limits, on its memory, and with its notes.
 
 use crate::Reader;
-use base::unit::SECOND_NS;
+use base::unit::{DAY_NS, MINUTE_NS, SECOND_NS};
 use base::{Error, ErrorKind, Lease, Result};
 use diagnosis::observations::Grid;
 use futures_util::{FutureExt as _, StreamExt as _};
@@ -12,7 +12,10 @@ use model::{
 use parking_lot::Mutex;
 use query_shared::engine::check_scanned_bytes;
 use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
 
+/// Minutes by which the grid of an earlier day goes beyond the same time of day.
+pub const LEAD_MINUTES: usize = 10;
 /// Time that SDKs and agents may take to deliver their data.
 const DELIVERY_NS: i64 = 20 * SECOND_NS;
 /// Rows that one job of the pool takes, about. A job for each run would cost more than its rows.
@@ -30,10 +33,12 @@ pub struct Context<'a> {
     /// Time that the grid covers.
     pub range: TimeRange,
     pub now_ns: i64,
-    /// Whether the grid is that of the day before, of which only counts and means are compared.
-    pub is_day_before: bool,
+    /// Whether the grid is that of an earlier day, of which only counts and means are compared.
+    pub is_earlier: bool,
     /// Whether the grid is that of an overview, which has no pods, processes and percentiles.
     pub is_overview: bool,
+    /// Whether some data was left out.
+    pub is_incomplete: AtomicBool,
     /// Oldest time that the tenant may read.
     oldest_ns: i64,
     notes: Mutex<BTreeSet<String>>,
@@ -44,39 +49,23 @@ pub struct Context<'a> {
 impl<'a> Context<'a> {
     pub fn new(reader: &'a Reader, grid: Grid, oldest_ns: i64, now_ns: i64) -> Self {
         let range = TimeRange::new(grid.start_ns, crate::grid::start_of(grid, grid.steps));
-        let (notes, leases) = Default::default();
-        Self {
-            reader,
-            grid,
-            range,
-            now_ns,
-            is_day_before: false,
-            is_overview: false,
-            oldest_ns,
-            notes,
-            leases,
-        }
+        let (is_earlier, is_overview, is_incomplete, notes, leases) = Default::default();
+        Self { reader, grid, range, now_ns, is_earlier, is_overview, is_incomplete, oldest_ns, notes, leases }
     }
 
-    /// A context for `grid`, if that lies before this one's and may be read.
-    pub fn of_day_before(&self, grid: Grid) -> Option<Self> {
-        let context =
-            Self { is_day_before: true, ..Self::new(self.reader, grid, self.oldest_ns, self.now_ns) };
-        (grid.start_ns >= self.oldest_ns.max(0) && context.range.end_ns <= self.range.start_ns)
-            .then_some(context)
+    /// A context for the `minutes` before the same time some `days` earlier, if they lie before this grid and may be read.
+    pub fn earlier(&self, days: i64, minutes: usize) -> Option<Self> {
+        let start_ns = self.range.end_ns - days * DAY_NS - minutes as i64 * MINUTE_NS;
+        let grid = Grid { start_ns, step_ns: MINUTE_NS, steps: minutes + LEAD_MINUTES };
+        let context = Self { is_earlier: true, ..Self::new(self.reader, grid, self.oldest_ns, self.now_ns) };
+        (start_ns >= self.oldest_ns.max(0) && context.range.end_ns <= self.range.start_ns).then_some(context)
     }
 
-    /// Takes over the memory leases of the context `day_before`, and those of its notes that this context does not have yet.
-    pub fn take_over(&self, day_before: Self) {
-        self.leases.lock().extend(day_before.leases.into_inner());
-        let mut notes = self.notes.lock();
-        let new: Vec<String> = day_before
-            .notes
-            .into_inner()
-            .difference(&notes)
-            .map(|note| format!("For the day before: {note}"))
-            .collect();
-        notes.extend(new);
+    /// Takes over the memory leases of the context `earlier`, and those of its notes that this context does not have yet.
+    pub fn take_over(&self, earlier: Self) {
+        self.leases.lock().extend(earlier.leases.into_inner());
+        let new = &earlier.notes.into_inner() - &self.notes.lock();
+        new.iter().for_each(|note| self.note(format!("For earlier days: {note}")));
     }
 
     pub fn unsettled_ns(&self) -> i64 {
@@ -97,6 +86,7 @@ impl<'a> Context<'a> {
         match result {
             Err(error) if error.kind() == ErrorKind::Limit => {
                 self.note(format!("{part} were not read: {}.", error.message()));
+                self.is_incomplete.store(true, Ordering::Relaxed);
                 Ok(None)
             }
             other => other.map(Some),

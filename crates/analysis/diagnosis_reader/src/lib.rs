@@ -32,6 +32,12 @@ use tokio::time::Instant;
 
 pub use logs::queries_of_line;
 
+/// Minutes before the same time that are read of an earlier day. Its log volumes cover the whole grid of an hour.
+const EARLIER_MINUTES: usize = 50;
+const EARLIER_VOLUME_MINUTES: usize = 140;
+/// Earlier days are in the bucket, whose outage must not hold up the diagnosis of recent data.
+const EARLIER_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(10);
+
 /// The stores, with the permissions and limits of one caller.
 #[derive(Clone)]
 pub struct Reader {
@@ -145,19 +151,55 @@ async fn observe(context: &Context<'_>, inventory: &Inventory, request: &Request
         Box::pin(deployments::read(context, inventory)),
     )
     .await?;
-    let own_changes = Box::pin(own_changes::read(context, inventory)).await?;
+    let spans::Traffic { spans, is_sample, aggregates, instances } = traffic;
     let mut seen = Observations {
-        own_changes,
-        spans: traffic.spans,
-        aggregates: traffic.aggregates,
-        day_before: traffic.day_before,
+        spans,
+        aggregates,
         measures,
         deployments,
         ..observations(context, inventory, request)
     };
-    Box::pin(logs.add_to(&mut seen, exceptions, context, inventory)).await?;
-    requests::join_instances(&mut seen.instances, traffic.instances);
-    Ok(Observations { notes: context.notes(), ..seen })
+    let demand = Box::pin(logs.add_to(&mut seen, exceptions, context, inventory)).await?;
+    requests::join_instances(&mut seen.instances, instances);
+    let read = |days| Box::pin(observe_earlier(context, days, inventory, (&seen, is_sample), &demand));
+    let (day, week) = futures_util::future::join(read(1), read(7)).await;
+    // A service that has been missing since the day before may be missing because of a change since then.
+    let start_ns = day.first().map_or(context.grid, |day| day.grid).start_ns;
+    Ok(Observations {
+        own_changes: Box::pin(own_changes::read(context, inventory, start_ns)).await?,
+        earlier: day.into_iter().chain(week).collect(),
+        is_incomplete: context.is_incomplete.load(std::sync::atomic::Ordering::Relaxed),
+        notes: context.notes(),
+        ..seen
+    })
+}
+
+/// Reads the same time some `days` earlier. The list is empty if that time may not be read or, with a note, if reading fails.
+async fn observe_earlier(
+    today: &Context<'_>,
+    days: i64,
+    inventory: &Inventory,
+    (seen, is_sample): (&Observations, bool),
+    demand: &logs::earlier::Demand,
+) -> Vec<Observations> {
+    let Some(context) = today.earlier(days, EARLIER_MINUTES) else { return Vec::new() };
+    let read = async {
+        let mut all = vec![Box::pin(spans::earlier::read(&context, inventory, seen, is_sample)).await?];
+        Box::pin(demand.add_logs(&context, &mut all[0])).await?;
+        today.take_over(context);
+        if let Some(context) = today.earlier(days, EARLIER_VOLUME_MINUTES) {
+            all.push(Observations { grid: context.grid, has_only_volumes: true, ..Observations::default() });
+            Box::pin(demand.add_logs(&context, &mut all[1])).await?;
+            today.take_over(context);
+        }
+        Ok(all)
+    };
+    let late = |_| Err(Error::new(ErrorKind::Cancelled, "reading took too long"));
+    tokio::time::timeout(EARLIER_TIMEOUT, read).await.unwrap_or_else(late).unwrap_or_else(|error| {
+        let day = if days == 1 { "day" } else { "week" };
+        today.note(format!("Nothing was compared with the {day} before: {}.", error.message()));
+        Vec::new()
+    })
 }
 
 /// Observations without data, with the notes of all that was read so far.
@@ -168,6 +210,7 @@ fn observations(context: &Context<'_>, inventory: &Inventory, request: &Request)
         unsettled_ns: context.unsettled_ns(),
         expected: request.expected.clone(),
         notes: context.notes(),
+        environments: inventory.scope.services.environments(),
         selectors: inventory.scope.selectors.clone(),
         ..Observations::default()
     }

@@ -5,8 +5,8 @@
 
 mod access;
 mod counts;
-mod day_before;
 mod directory;
+pub mod earlier;
 mod estimate;
 mod expression;
 mod levels;
@@ -76,7 +76,7 @@ impl Logs {
         exceptions: Vec<MessageGroup>,
         context: &Context<'_>,
         inventory: &Inventory,
-    ) -> Result<()> {
+    ) -> Result<earlier::Demand> {
         let Self { counts, instances, mut groups, levels, share } = self;
         observations.logs = counts::volumes(&counts);
         let directory = Arc::new(Directory::read(context, inventory, observations).await?);
@@ -85,14 +85,13 @@ impl Logs {
         let mut found = context.optional("The requests in logs", found)?.unwrap_or_default();
         let requesting: BTreeSet<Name> = found.keys().cloned().collect();
 
-        directory.add_instances(&mut observations.instances);
+        observations.instances = directory.instances();
         for instance in &mut observations.instances {
             instance.logs =
                 instances.get(&instance.service).and_then(|own| own.get(&*instance.name)).cloned();
         }
-        for (service, own) in &mut found {
-            directory::set_requests(&mut observations.instances, service, std::mem::take(&mut own.instances));
-        }
+        let counted = found.values_mut().flat_map(|own| std::mem::take(&mut own.instances));
+        crate::requests::join_instances(&mut observations.instances, counted.collect());
         traffic::replace(&mut observations.aggregates, &requesting, found);
 
         // The pattern of an access log changes with the status, which would look like a line that has vanished.
@@ -100,14 +99,13 @@ impl Logs {
         messages::add_exceptions(&mut groups, exceptions);
         observations.messages = groups.into_iter().map(|group| group.message).collect();
 
-        let failing = observations.messages.iter().filter(|one| one.level != Level::Info);
-        let failing = failing.map(|one| one.service.clone()).collect();
-        if let Some(earlier) = observations.day_before.as_deref_mut().filter(|_| !counts.is_empty()) {
-            let wanted =
-                day_before::Demand { scope: inventory.scope.clone(), directory, requesting, failing };
-            Box::pin(day_before::add(context, wanted, earlier)).await;
-        }
-        Ok(())
+        let is_late = |counts: &[f64]| crate::grid::total(&counts[..counts.len() / 4]) <= 0.0;
+        let unusual = observations
+            .messages
+            .iter()
+            .filter(|one| one.level != Level::Info || one.dependency.is_some() || is_late(&one.count));
+        let unusual = unusual.map(|one| one.service.clone()).collect();
+        Ok(earlier::Demand { scope: inventory.scope.clone(), directory, requesting, unusual })
     }
 }
 

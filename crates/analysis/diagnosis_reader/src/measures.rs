@@ -25,8 +25,8 @@ use std::sync::Arc;
 
 /// Most measures of one meaning. Those that are highest or vary most stay.
 const MEASURES_MAX: usize = 1_000;
-/// Most series of one metric on the day before.
-const DAY_BEFORE_SERIES_MAX: usize = 10_000;
+/// Most series of one metric on an earlier day.
+const EARLIER_SERIES_MAX: usize = 10_000;
 /// Most gauges that are chosen by their name.
 const GUESSED_MAX: usize = 8;
 /// Meanings that are read at the same time.
@@ -108,14 +108,14 @@ pub fn selectors(inventory: &Inventory) -> [Vec<Selector>; 2] {
 
 pub async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<Vec<Measure>> {
     let telling = telling_gauges(inventory).count();
-    if telling > GUESSED_MAX && !context.is_overview && !context.is_day_before {
+    if telling > GUESSED_MAX && !context.is_overview && !context.is_earlier {
         context.note(format!(
             "Of {telling} further gauges whose names suggest load, the first {GUESSED_MAX} were read."
         ));
     }
     let mut plans = plans(inventory);
     plans.retain(|plan| !context.is_overview || plan.has_lasting_subjects());
-    plans.retain(|plan| !context.is_day_before || plan.needs_day_before());
+    plans.retain(|plan| !context.is_earlier || plan.needs_earlier_days());
     let (grid, hosts) = (context.grid, HostNames::read(context, inventory).await?);
     let scraped_ns = inventory.first_scrape_ns.filter(|first_ns| *first_ns > grid.start_ns + HELD_NS);
     let scraped_step =
@@ -135,7 +135,7 @@ pub async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<Vec<Me
 
 async fn read_plan(context: &Context<'_>, setting: Arc<Setting>, plan: Plan) -> Result<Vec<Measure>> {
     let (grid, name) = (context.grid, plan.own.name.clone());
-    let series_max = if context.is_day_before { DAY_BEFORE_SERIES_MAX } else { SERIES_MAX };
+    let series_max = if context.is_earlier { EARLIER_SERIES_MAX } else { SERIES_MAX };
     let read = async {
         let own = metric::read(context, &plan.own, plan.reading(), series_max).await?;
         let other = match &plan.other {
@@ -165,10 +165,12 @@ impl Plan {
             || matches!(self.kind, MeasureKind::QueueLag | MeasureKind::Availability)
     }
 
-    /// Whether it is worth reading on the day before: a scheduled job can raise it, or its outage may be older than the baseline.
-    fn needs_day_before(&self) -> bool {
-        matches!(self.kind, MeasureKind::CpuCores | MeasureKind::QueueLag | MeasureKind::Availability)
-            || self.kind == MeasureKind::Saturation && self.meaning.subject == Subject::Host
+    /// Whether it is worth reading on an earlier day: a scheduled job can raise it, or its outage may be older than the baseline.
+    fn needs_earlier_days(&self) -> bool {
+        matches!(
+            self.kind,
+            MeasureKind::CpuCores | MeasureKind::QueueLag | MeasureKind::Availability | MeasureKind::Up
+        ) || self.kind == MeasureKind::Saturation && self.meaning.subject == Subject::Host
     }
 
     fn reading(&self) -> Reading {

@@ -4,7 +4,7 @@ mod filter;
 
 pub use filter::{PlaceFilter, any_of};
 
-use diagnosis::observations::Selectors;
+use diagnosis::observations::{Name, Selectors};
 use model::service::{Place, PlacePart, ServiceDirectory, ServiceId, first_value, is_named};
 use model::span::RESOURCE;
 use model::{Labels, LabelsRef, MatchOp, PerSignal, Signal};
@@ -178,6 +178,15 @@ impl Services {
     /// The services and groups that share their name, with their display names.
     pub fn shared(&self) -> &BTreeMap<String, ServiceId> {
         &self.shared
+    }
+
+    /// The cluster and the environment of each service, by its display name.
+    pub fn environments(&self) -> BTreeMap<Name, [Name; 2]> {
+        let value =
+            |place: &Place, part| place.parts().find(|one| one.0 == part).map_or("", |one| one.1).into();
+        let of = |place| [PlacePart::Cluster, PlacePart::Environment].map(|part| value(&place, part));
+        let names = self.by_name.keys().chain(self.shared.keys());
+        names.map(|name| (name.as_str().into(), of(self.identity(name).place))).collect()
     }
 
     /// The unique name of the service or group of rows with the labels of `service`.

@@ -170,7 +170,7 @@ async fn diagnose_overview(
     if counted.requests.is_empty() {
         counted.read_others(context, inventory).await?;
     }
-    let own_changes = Box::pin(own_changes::read(context, inventory)).await?;
+    let own_changes = Box::pin(own_changes::read(context, inventory, context.range.start_ns)).await?;
     let measures = Box::pin(measures::read(context, inventory)).await?;
     let deployments = deployments::read(context, inventory).await?;
     let observations = Observations {

@@ -106,8 +106,12 @@ impl Reader {
     }
 }
 
-/// The changes in the grid of a diagnosis.
-pub(crate) async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<Vec<OwnChange>> {
+/// The changes from `start_ns` to the end of the grid.
+pub(crate) async fn read(
+    context: &Context<'_>,
+    inventory: &Inventory,
+    start_ns: i64,
+) -> Result<Vec<OwnChange>> {
     let counters = inventory.meanings.requests.iter().chain(&inventory.unknown_counters);
     let counters: Vec<String> = counters.filter_map(|one| Some(inventory.stored(&one.count)?.name)).collect();
     let service_of = |signal: Signal, labels: &Labels| match labels.get("__name__") {
@@ -122,7 +126,8 @@ pub(crate) async fn read(context: &Context<'_>, inventory: &Inventory) -> Result
         }
         _ => inventory.scope.service_of(labels.as_ref()).map(str::to_owned),
     };
-    let (changes, note) = context.reader.own_changes(context.range, &service_of).await?;
+    let (changes, note) =
+        context.reader.own_changes(TimeRange { start_ns, ..context.range }, &service_of).await?;
     note.into_iter().for_each(|note| context.note(note));
     Ok(changes)
 }

@@ -88,7 +88,7 @@ impl MetricTraffic {
     }
 }
 
-/// Gives `instances` the requests that metrics have `counted` for them, and adds those that only metrics know.
+/// Gives `instances` the requests that were `counted` for them, and adds those that it lacks.
 pub fn join_instances(instances: &mut Vec<Instance>, counted: Vec<Instance>) {
     let key = |one: &Instance| (one.service.clone(), one.name.clone());
     let positions: hashbrown::HashMap<_, _> = instances.iter().map(key).zip(0_usize..).collect();
@@ -207,7 +207,7 @@ async fn read_requests(
     let failures = increases(context, inventory, meaning.failures.clone(), SERIES_MAX).await?;
     let sums = duration_increases(context, inventory, meaning, HistogramPart::Sum, SERIES_MAX).await?;
     let mut buckets = None;
-    if series <= COUNTERS_WITH_BUCKETS_MAX && !context.is_day_before && !context.is_overview {
+    if series <= COUNTERS_WITH_BUCKETS_MAX && !context.is_earlier && !context.is_overview {
         buckets = match duration_increases(context, inventory, meaning, HistogramPart::Buckets, BUCKETS_MAX)
             .await
         {
@@ -232,7 +232,11 @@ async fn read_requests(
     Ok((requests, instances))
 }
 
-/// The memory of entries with four series.
+/// The memory of entries with five series.
 fn series_bytes(steps: usize, entries: usize) -> u64 {
-    (entries * 4 * steps * size_of::<f64>()) as u64
+    (entries * 5 * steps * size_of::<f64>()) as u64
+}
+
+pub fn is_rejection(status: &str) -> bool {
+    status.len() == 3 && status.starts_with('4')
 }

@@ -1,7 +1,7 @@
 //! Decides how requests are read: from all spans, or from span metrics and a sample of traces.
 
 mod collector;
-mod day_before;
+pub mod earlier;
 mod sample;
 
 use crate::context::Context;
@@ -12,7 +12,7 @@ use crate::requests::MetricTraffic;
 use base::unit::MINUTE_NS;
 use base::{ErrorKind, Result};
 use collector::{Collector, SPAN_BYTES};
-use diagnosis::observations::{Aggregates, Grid, Instance, Observations, Requests, Series, Span, Weight};
+use diagnosis::observations::{Aggregates, Grid, Instance, Requests, Series, Span, Weight};
 use model::{Matcher, Selection, Signal};
 
 /// Most spans that are all read, by the estimate of the index.
@@ -26,11 +26,10 @@ const UNCOUNTED_SHARE_MAX: f64 = 0.2;
 pub struct Traffic {
     pub spans: Vec<Span>,
     /// Whether the spans are only examples of what `aggregates` count.
-    is_sample: bool,
+    pub is_sample: bool,
     pub aggregates: Option<Aggregates>,
     /// The requests of each process, as metrics count them.
     pub instances: Vec<Instance>,
-    pub day_before: Option<Box<Observations>>,
 }
 
 /// The streams of spans in the scope.
@@ -45,14 +44,13 @@ struct Streams {
 /// Reads the requests, and the exceptions in the events of spans if these are read over the whole grid.
 pub async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<(Traffic, Vec<MessageGroup>)> {
     let streams = streams(context, inventory).await?;
-    let (mut traffic, exceptions) = Box::pin(read_grid(context, inventory, streams.as_ref())).await?;
+    let (traffic, exceptions) = Box::pin(read_grid(context, inventory, streams.as_ref())).await?;
     if traffic.spans.iter().any(|span| span.weight != Weight::default()) {
         context.note(
             "Traces were sampled, so counts of requests are estimates from their sampling probabilities."
                 .to_owned(),
         );
     }
-    traffic.day_before = Box::pin(day_before::read(context, inventory, streams.as_ref(), &traffic)).await;
     Ok((traffic, exceptions))
 }
 
@@ -86,6 +84,7 @@ async fn read_grid(
                 return Ok(thinned);
             }
         }
+        context.is_incomplete.store(true, std::sync::atomic::Ordering::Relaxed);
         let reason = if may_scan {
             format!("About {estimate:.0} spans are too many to read")
         } else {
@@ -108,7 +107,7 @@ async fn read_grid(
     }
     let MetricTraffic { requests, calls, instances, .. } = counted;
     let aggregates = Some(Aggregates { requests, calls });
-    Ok((Traffic { spans, is_sample: true, aggregates, instances, day_before: None }, Vec::new()))
+    Ok((Traffic { spans, is_sample: true, aggregates, instances }, Vec::new()))
 }
 
 async fn streams(context: &Context<'_>, inventory: &Inventory) -> Result<Option<Streams>> {

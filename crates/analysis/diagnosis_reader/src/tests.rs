@@ -321,7 +321,7 @@ async fn an_old_fault_is_found_in_the_spans_or_metrics_of_the_day_before() {
     );
 
     Arc::make_mut(&mut world.reader.limits).max_query_lookback = base::unit::Period(DAY_NS);
-    assert!(world.observe().await.day_before.is_none());
+    assert!(world.observe().await.earlier.is_empty());
 }
 
 #[tokio::test]

@@ -3,12 +3,17 @@
 //! An entry has the revision of the data that it was made of, and is used only while the data has that revision. So nothing has to
 //! tell the cache of a late row, a deletion or retention.
 
+mod recent;
+
+pub use recent::Question;
+
 use crate::collector::Summary;
 use base::{ByteBudget, Lease, Result};
 use model::{BoxFuture, PartialResponse, StreamQuery, Tenant, TimeRange};
 use parking_lot::Mutex;
+use std::any::Any;
 use std::collections::{BTreeMap, HashMap};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 /// Approximate memory of an entry, besides its texts and groups.
 const ENTRY_BYTES: usize = 1024;
@@ -52,7 +57,7 @@ impl Dependencies {
 }
 
 /// Everything but the data that a summary depends on.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Key {
     pub tenants: Vec<Tenant>,
     pub view: Arc<str>,
@@ -67,7 +72,8 @@ pub(crate) struct Key {
 
 struct Entry {
     revision: u64,
-    summary: Arc<Summary>,
+    /// A [`Summary`], or a recent answer. Their keys differ.
+    summary: Arc<dyn Any + Send + Sync>,
     last_use: u64,
     _memory: Lease,
 }
@@ -79,6 +85,8 @@ struct Entries {
     /// Least recently used first.
     by_use: BTreeMap<u64, Arc<Key>>,
     uses: u64,
+    /// Number of times that a tenant was forgotten.
+    erasures: u64,
 }
 
 impl Entries {
@@ -100,17 +108,20 @@ pub struct SummaryCache {
     dependencies: Box<dyn ListDependencies>,
     memory: ByteBudget,
     entries: Mutex<Entries>,
+    /// The locks of the answers that are being computed, by the hashes of their keys.
+    turns: Mutex<HashMap<u64, Weak<tokio::sync::Mutex<()>>>>,
 }
 
 impl SummaryCache {
     /// An empty cache whose entries are counted on `memory`.
     pub fn new(dependencies: Box<dyn ListDependencies>, memory: ByteBudget) -> Self {
-        Self { dependencies, memory, entries: Mutex::default() }
+        Self { dependencies, memory, entries: Mutex::default(), turns: Mutex::default() }
     }
 
     /// Drops the summaries with errors of `tenant`.
     pub fn forget_tenant(&self, tenant: &Tenant) {
-        let Entries { by_key, by_use, .. } = &mut *self.entries.lock();
+        let Entries { by_key, by_use, erasures, .. } = &mut *self.entries.lock();
+        *erasures += 1;
         by_key.retain(|key, _| !key.tenants.contains(tenant));
         by_use.retain(|_, key| !key.tenants.contains(tenant));
     }
@@ -131,6 +142,10 @@ impl SummaryCache {
     }
 
     pub(crate) fn get(&self, key: &Key, revision: u64) -> Option<Arc<Summary>> {
+        self.get_any(key, revision)?.downcast().ok()
+    }
+
+    fn get_any(&self, key: &Key, revision: u64) -> Option<Arc<dyn Any + Send + Sync>> {
         let mut entries = self.entries.lock();
         let (key, entry) = entries.remove(key).filter(|(_, entry)| entry.revision == revision)?;
         let summary = entry.summary.clone();
@@ -139,8 +154,12 @@ impl SummaryCache {
     }
 
     pub(crate) fn insert(&self, key: Key, revision: u64, summary: Arc<Summary>) {
+        self.insert_any(key, revision, summary.held_bytes(), summary);
+    }
+
+    fn insert_any(&self, key: Key, revision: u64, held_bytes: usize, summary: Arc<dyn Any + Send + Sync>) {
         let texts = key.view.len() + key.filters.iter().map(String::len).sum::<usize>();
-        let bytes = (ENTRY_BYTES + texts + summary.held_bytes()) as u64;
+        let bytes = (ENTRY_BYTES + texts + held_bytes) as u64;
         if bytes > self.memory.limit_bytes() / 2 {
             return;
         }

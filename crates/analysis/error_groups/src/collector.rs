@@ -471,8 +471,8 @@ impl Collector {
         }
     }
 
-    fn see(&mut self, Class { number, former }: Class, ts_ns: i64, context: &Context<'_>) {
-        if let Some(former) = former {
+    fn see(&mut self, Class { number, formers }: Class, ts_ns: i64, context: &Context<'_>) {
+        for former in formers.into_iter().flatten() {
             self.former_groups.see(former, number, ts_ns);
         }
         if let Some(group) = self.groups.get_mut(&number) {

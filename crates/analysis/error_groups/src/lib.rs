@@ -24,7 +24,7 @@ mod users;
 mod watch;
 
 pub use answer::{Detail, ErrorList, Group, Histogram, Occurrence, Query, State, VersionCount};
-pub use cache::{CacheAccess, Dependency, ListDependencies, SummaryCache};
+pub use cache::{CacheAccess, Dependency, ListDependencies, Question, SummaryCache};
 pub use id::Aliases;
 pub use marks::{Mark, MarkState, MarkStore, Marks, Subject};
 pub use watch::{News, Reason, Watch};
@@ -276,7 +276,8 @@ fn groups_of(collector: &Collector, number: u64) -> Vec<(u64, &GroupStats)> {
     let id = id::format_id(number);
     let found = collector.groups.iter().filter(|(_, group)| group.count > 0 && group.aliases.contains(&id));
     let mut found = Vec::from_iter(found.map(|(key, group)| (*key, group)));
-    found.sort_by_key(|(_, group)| Reverse(group.count));
+    // The id of an error without a host is also a former id of the same error with a host.
+    found.sort_by_key(|(_, group)| (group.aliases.current().all(|own| own != id), Reverse(group.count)));
     found
 }
 

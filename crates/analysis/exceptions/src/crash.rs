@@ -3,7 +3,7 @@
 use crate::{Exception, Language};
 
 /// Texts of which every crash has one. A scan can search for them before it parses a line.
-pub const CRASH_TEXTS: [&str; 7] = [
+pub const CRASH_TEXTS: [&str; 8] = [
     "Traceback (most recent",
     "panic: ",
     "\ngoroutine ",
@@ -11,7 +11,10 @@ pub const CRASH_TEXTS: [&str; 7] = [
     "Exception in thread \"",
     "Node.js v",
     "Unhandled exception",
+    EXHAUSTED_HEAP,
 ];
+
+const EXHAUSTED_HEAP: &str = "JavaScript heap out of memory";
 
 /// Functions at the bottom of a Python stack. The traceback of a caught exception begins at its handler instead.
 const PYTHON_ENTRIES: [&str; 4] = ["<module>", "_run_module_as_main", "_bootstrap_inner", "_bootstrap"];
@@ -21,6 +24,14 @@ pub fn may_be_crash(line: &str) -> bool {
     let [python, others @ ..] = CRASH_TEXTS;
     others.iter().any(|text| line.contains(text))
         || (line.contains(python) && PYTHON_ENTRIES.iter().any(|function| line.contains(function)))
+}
+
+/// The report with which Node aborts. It has only native frames, so no parser of stack traces finds it.
+pub(crate) fn of_exhausted_heap(text: &str) -> Option<Exception> {
+    let text = crate::cut(text, crate::TEXT_BYTES_MAX);
+    text.lines().find(|line| line.starts_with("FATAL ERROR: ") && line.ends_with(EXHAUSTED_HEAP))?;
+    let (message, stack_trace) = (EXHAUSTED_HEAP.to_owned(), text.trim_end().to_owned());
+    Some(Exception { message, stack_trace, language: Some(Language::Node), ..Exception::default() })
 }
 
 impl Exception {
@@ -38,7 +49,7 @@ impl Exception {
             Some(Language::Go) => has_line("panic: ") || has_line("fatal error: "),
             Some(Language::Rust) => self.kind == "panic" && has_line("thread '"),
             Some(Language::Java) => has_line("Exception in thread \""),
-            Some(Language::Node) => has_line("Node.js v"),
+            Some(Language::Node) => has_line("Node.js v") || self.message == EXHAUSTED_HEAP,
             Some(Language::Dotnet) => has_line("Unhandled exception"),
         }
     }

@@ -36,6 +36,25 @@ struct Root<'a> {
 }
 
 pub(crate) fn of(exception: &Exception) -> u64 {
+    let common = without_host(exception);
+    host_of(exception).map_or(common, |host| xxh3_64_with_seed(host.as_bytes(), common))
+}
+
+/// The pattern of the host that the message names, where the frames alone would put the calls of all hosts into one group.
+pub(crate) fn host_of(exception: &Exception) -> Option<String> {
+    let root = Root::of(exception);
+    if root.needs_whole_message() || root.is_about_value() || !exception.custom_fingerprint.is_empty() {
+        return None;
+    }
+    let line = root.message.lines().next()?;
+    let (_, rest) = ["host='", "://"].into_iter().find_map(|mark| line.split_once(mark))?;
+    let address = rest.split(['/', ' ', '?']).next()?.rsplit('@').next()?;
+    let host = address.split(|c: char| !c.is_alphanumeric() && !"-_.".contains(c)).next()?;
+    Some(pattern_of(host.trim_end_matches('.')))
+}
+
+/// Marks of earlier releases are stored under this number.
+pub(crate) fn without_host(exception: &Exception) -> u64 {
     // The first part keeps these fingerprints apart from each other, and from all former ones.
     let parts = if exception.custom_fingerprint.is_empty() {
         let root = Root::of(exception);

@@ -91,8 +91,8 @@ pub struct Exception {
     pub reason: String,
     /// The value of [`FINGERPRINT_FIELD`]. Unless it is empty, it alone decides the group.
     pub custom_fingerprint: String,
-    /// The former fingerprint, if earlier releases did not find this exception in its line.
-    pub unparsed_fingerprint: Option<u64>,
+    /// The former fingerprints, if earlier releases did not find this exception in its line.
+    pub unparsed_fingerprints: [Option<u64>; 2],
 }
 
 impl Exception {
@@ -147,7 +147,12 @@ impl Exception {
             && let Some(parsed) =
                 structlog::traceback(line, &metadata).and_then(|text| Self::from_text(&text))
         {
-            exception = Self { unparsed_fingerprint: Some(exception.former_fingerprint()), ..parsed };
+            exception =
+                Self { unparsed_fingerprints: [Some(exception.former_fingerprint()), None], ..parsed };
+        } else if let Some(parsed) = crash::of_exhausted_heap(line) {
+            let unparsed_fingerprints =
+                [exception.former_fingerprint(), fingerprint::without_host(&exception)].map(Some);
+            exception = Self { unparsed_fingerprints, ..parsed };
         }
         exception
             .with_fingerprint(&fields::fingerprint_in(line))
@@ -246,7 +251,13 @@ impl Exception {
 
     /// The fingerprint that earlier releases give this error. It never equals a current one.
     pub fn former_fingerprint(&self) -> u64 {
-        self.unparsed_fingerprint.unwrap_or_else(|| fingerprint::former::of(self))
+        self.unparsed_fingerprints[0].unwrap_or_else(|| fingerprint::former::of(self))
+    }
+
+    /// The fingerprint in the releases that did not tell hosts apart, if it differs from the current one.
+    pub fn previous_fingerprint(&self) -> Option<u64> {
+        self.unparsed_fingerprints[1]
+            .or_else(|| fingerprint::host_of(self).map(|_| fingerprint::without_host(self)))
     }
 
     /// Id of the group of this error in `service`: 16 hexadecimal digits.

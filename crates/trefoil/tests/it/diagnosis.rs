@@ -1,5 +1,8 @@
 //! A small incident from the push to its findings and errors, by HTTP, tools, the command line and a file.
 
+mod laws;
+mod sharing;
+
 use crate::harness::{DAY, Server, TestClock, now_ns, run, run_on, trefoil};
 use crate::incident_file::Viewer;
 use crate::mcp_tools::check_answer;

@@ -55,7 +55,7 @@ async fn a_rule_an_agent_and_a_limit_are_named_to_those_who_may_know() {
         push(&client, service, 3000).await;
     }
     post(&client, "/trefoil/api/v1/agents", &json!({"name": "mail-1", "intervalMs": 10_000})).await;
-    // Problems that begin together would be one finding.
+    // Changes that come together could each explain both findings.
     clock.advance_in_steps(Duration::from_secs(420), Duration::from_secs(420)).await;
     for service in ["web", "shop"] {
         push(&client, service, 420).await;

@@ -121,7 +121,10 @@ impl OngoingFindings {
     /// The summary of the first finding in which `service` is the cause or affected.
     pub fn sentence(&self, service: &Service) -> Option<String> {
         let (finding, service) = self.first_about(service)?;
-        let (cause, summary) = (&finding.service, &finding.summary);
+        let (cause, mut summary) = (&finding.service, finding.summary.clone());
+        if let Some(sign) = &finding.cause.sign {
+            summary = format!("{summary} {sign}");
+        }
         let doubt = if finding.confidence == Confidence::Weak { "may be" } else { "is" };
         let mark = if finding.is_expected { " This is marked as expected." } else { "" };
         Some(if cause == service || cause.is_empty() {

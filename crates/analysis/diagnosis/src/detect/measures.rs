@@ -94,7 +94,7 @@ pub fn confirm(system: &System<'_>, symptoms: &mut [Symptom]) {
         let is_felt = |steps: &Range<usize>| {
             2 * (steps.end + delay).min(own.end).saturating_sub(steps.start.max(own.start)) >= own.len()
         };
-        symptom.is_harmful = !symptom.episode.is_recurring
+        symptom.is_harmful |= !symptom.episode.is_recurring
             && slow.get(&symptom.node).is_some_and(|all| all.iter().any(is_felt));
         if symptom.is_harmful {
             symptom.standing = Standing::Exhausted;
@@ -154,41 +154,60 @@ fn steady_rise(timeline: &Timeline, values: &[f64]) -> Option<Episode> {
     })
 }
 
+/// The steps in which processes ended, divided where they lie far apart.
+pub fn loops(timeline: &Timeline, counts: &[f64]) -> Vec<Vec<usize>> {
+    let steps = Vec::from_iter((0..timeline.steps).filter(|step| counts[*step] > 0.0));
+    steps.chunk_by(|a, b| b - a <= timeline.steps_in(LOOP_SECONDS_MAX)).map(<[usize]>::to_vec).collect()
+}
+
+pub fn longest_pause(run: &[usize]) -> usize {
+    run.windows(2).map(|two| two[1] - two[0]).max().unwrap_or(0)
+}
+
+/// Describes one of the [`loops`]. If it repeats, it goes on until its next restart is overdue.
+pub fn of_loop(
+    system: &System<'_>,
+    node: usize,
+    (kind, verb): (Kind, &str),
+    counts: &[f64],
+    strikes: Vec<usize>,
+    repeats: bool,
+) -> Symptom {
+    let (timeline, end) = (&system.timeline, strikes[strikes.len() - 1] + 1);
+    let goes_on = repeats && end + longest_pause(&strikes) >= timeline.steps;
+    let steps = strikes[0]..if goes_on { timeline.steps } else { end };
+    let events = total(counts, &steps);
+    let text =
+        format!("{} {verb} {} {}", system.name(node), counted(events, "time"), window(timeline, &steps));
+    let chart = chart(timeline, String::new(), Unit::Number, counts.to_vec(), None);
+    let episode = Episode { steps, significance: SIGNIFICANCE_MIN * (1.0 + events), ..Episode::default() };
+    let severity = events / (events + 2.0);
+    Symptom { severity, events, strikes, ..Symptom::new(node, kind, episode, text, chart) }
+}
+
 impl Workload<'_> {
     fn restarts(&self, kind: Kind, symptoms: &mut Vec<Symptom>) {
         let (timeline, name) = (&self.system.timeline, self.system.name(self.node));
         let mut counts = timeline.zeros();
         self.measures.iter().for_each(|measure| Timeline::add(&mut counts, &measure.values));
-        let steps: Vec<usize> = (0..timeline.steps).filter(|step| counts[*step] > 0.0).collect();
-        for run in steps.chunk_by(|a, b| b - a <= timeline.steps_in(LOOP_SECONDS_MAX)) {
-            let mut steps = run[0]..run[run.len() - 1] + 1;
-            let count = total(&counts, &steps);
-            let is_loop = count >= if kind == Kind::OomKills { 2.0 } else { 3.0 };
-            // A loop goes on until its next restart is overdue.
-            let pause = run.windows(2).map(|two| two[1] - two[0]).max().unwrap_or(0);
-            if is_loop && steps.end + pause >= timeline.steps {
-                steps.end = timeline.steps;
-            }
-            let (verb, title) = if kind == Kind::OomKills {
-                ("ran out of memory", "OOM kills")
-            } else {
-                ("restarted", "Restarts")
+        for run in loops(timeline, &counts) {
+            let count_of =
+                |one: &Measure| total(&timeline.counts(&one.values), &(run[0]..run[run.len() - 1] + 1));
+            let restarted = Vec::from_iter(self.measures.iter().filter(|one| count_of(one) > 0.0));
+            let mut of_each = restarted.iter().map(|one| count_of(one));
+            let (verb, title, is_loop) = match kind {
+                Kind::OomKills => ("ran out of memory", "OOM kills", of_each.sum::<f64>() >= 2.0),
+                // A release restarts each instance once.
+                _ => ("restarted", "Restarts", of_each.any(|count| count >= 3.0)),
             };
-            let text = format!("{name} {verb} {} {}", counted(count, "time"), window(timeline, &steps));
-            let chart = chart(timeline, format!("{title} of {name}"), Unit::Number, counts.clone(), None);
-            let has_restarted = |measure: &&&Measure| total(&timeline.counts(&measure.values), &steps) > 0.0;
-            let restarted: Vec<&&Measure> = self.measures.iter().filter(has_restarted).collect();
-            let episode =
-                Episode { steps, significance: SIGNIFICANCE_MIN * (1.0 + count), ..Episode::default() };
+            let mut symptom = of_loop(self.system, self.node, (kind, verb), &counts, run, is_loop);
+            symptom.chart.title = format!("{title} of {name}");
             symptoms.push(Symptom {
                 is_harmful: is_loop,
-                severity: count / (count + 2.0),
-                events: count,
                 standing: if is_loop || kind == Kind::OomKills { Standing::Down } else { Standing::Suspect },
-                strikes: run.to_vec(),
                 instances: restarted.iter().map(|measure| measure.instance.clone()).collect(),
                 query: restarted.first().and_then(|measure| measure.query.clone()),
-                ..Symptom::new(self.node, kind, episode, text, chart)
+                ..symptom
             });
         }
     }
@@ -313,10 +332,17 @@ impl Workload<'_> {
             && self.system.nodes[WHOLE].requests.count.iter().any(|count| *count > 0.0);
         let is_backlog = is_lag && is_backlog(values, &episode.steps, usual.unwrap_or(0.0));
         let severity = usual.map_or(0.0, |usual| 1.0 - (usual + floor) / (peak + floor));
+        let node = &self.system.nodes[self.node];
+        let is_only_sign = matches!(unit, Unit::Cores | Unit::Bytes)
+            && !node.is_instrumented()
+            && !node.is_place()
+            && node.incoming.is_empty()
+            && usual.is_some_and(|usual| 1.0 - (usual + floor) / (level + floor) >= CONTENTION_SEVERITY_MIN)
+            && timeline.seconds_of(&episode.steps) >= FULL_SECONDS_MIN;
         let reaches = |share: f64| episode.steps.clone().find(|step| values[*step] >= share * limit);
         let kind = if is_lag { Kind::QueueLag } else { Kind::Saturation };
         Symptom {
-            is_harmful: is_lasting && (is_backlog || has_filled && !is_only_busy),
+            is_harmful: is_lasting && (is_backlog || is_only_sign || has_filled && !is_only_busy),
             is_minor: is_lag && !is_backlog && peak < 3.0 * LAG_FLOORS.1,
             is_old: usual.is_none()
                 && episode.steps.start <= self.system.first_data + timeline.steps_in(LASTING_SECONDS_MIN),

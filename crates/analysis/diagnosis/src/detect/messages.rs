@@ -1,12 +1,14 @@
 //! Exceptions and log patterns that are new or more frequent, and crashes.
 
+use super::measures::{longest_pause, loops, of_loop};
+use crate::baseline::{Baseline, name_of};
 use crate::change::{Episode, Noise, SIGNIFICANCE_STRONG, TRANSITION_STEPS_MAX, Test};
 use crate::observations::{Level, Message};
 use crate::queries;
 use crate::report::{Kind, Unit};
 use crate::symptom::{Standing, Symptom, chart};
-use crate::system::{Role, System, is_slow_statement};
-use crate::timeline::{Timeline, first_step, ratio, total};
+use crate::system::{RELEASE_SECONDS, Role, System, is_slow_statement};
+use crate::timeline::{Timeline, first_step, largest, ratio, total};
 use crate::wording::{counted, quote_line, window};
 use std::collections::BTreeMap;
 
@@ -21,10 +23,8 @@ const SPREAD_SECONDS_MIN: f64 = 60.0;
 const QUIET_ERROR_SHARE_MIN: f64 = 0.25;
 /// Errors that a service without requests needs for an incident: in total, and a second.
 const UNMEASURED_ERRORS_MIN: (f64, f64) = (10.0, 0.02);
-/// Share of the usual requests that must get a client error for the server to be blamed.
-const REJECTED_SHARE_MIN: f64 = 0.3;
-/// Crashes that are at most this far apart belong to one loop.
-const LOOP_SECONDS_MAX: f64 = 1_800.0;
+/// Largest share of its usual lines that a service still writes if a new pattern has displaced them.
+const DISPLACED_SHARE_MAX: f64 = 0.2;
 
 /// Words by which network libraries report that the other end cannot be reached.
 const CONNECTION_FAILURES: [&str; 9] = [
@@ -66,24 +66,40 @@ pub fn is_connection_failure(text: &str) -> bool {
     has_any(text, &CONNECTION_FAILURES)
 }
 
-pub fn detect(system: &System<'_>, messages: &[Message], symptoms: &mut Vec<Symptom>) {
+pub fn detect(system: &System<'_>, baseline: &Baseline<'_>, symptoms: &mut Vec<Symptom>) {
     let start = symptoms.len();
     let mut client_errors: BTreeMap<usize, Vec<f64>> = BTreeMap::new();
-    for (index, message) in messages.iter().enumerate() {
+    for (index, message) in system.observations.messages.iter().enumerate() {
         let is_problem = message.level != Level::Info || message.is_exception || message.is_crash;
-        let Some(node) = system.node_id(&message.service).filter(|_| is_problem) else { continue };
+        let Some(node) = system.node_id(&message.service) else { continue };
         let counts = system.timeline.counts(&message.count);
+        let is_most = |(own, all): (&f64, &f64)| 2.0 * own > *all;
+        if !is_problem && !counts.iter().zip(&system.nodes[node].lines).any(is_most) {
+            continue;
+        }
         if message.is_client_error && message.level == Level::Error {
             Timeline::add(client_errors.entry(node).or_insert_with(|| system.timeline.zeros()), &counts);
         }
         let found = if message.is_crash {
             crashes(system, node, message, &counts)
         } else {
-            let episodes = episodes(system, node, &counts).into_iter();
-            episodes.map(|episode| of_message(system, node, (index, message), &counts, episode)).collect()
+            let mut episodes = episodes(system, node, &counts);
+            episodes.retain(|episode| is_problem || displaces_usual_lines(system, node, &counts, episode));
+            let describe = |episode| of_message(system, node, (index, message), &counts, episode);
+            let mut found = Vec::from_iter(episodes.into_iter().map(describe));
+            let present = system.timeline.present();
+            let is_dominant = total(&counts, &present)
+                > (1.0 - DISPLACED_SHARE_MAX) * total(&system.nodes[node].lines, &present);
+            if found.is_empty()
+                && (message.level == Level::Error || is_dominant && message.dependency.is_some())
+            {
+                found.extend(older_than_grid(system, baseline, (message, &counts), describe));
+            }
+            found
         };
         symptoms.extend(found.into_iter().map(|mut symptom| {
-            symptom.chart.title = format!("{} in {}", quote_line(&message.text), message.service);
+            let (text, _) = wording(message, &counts, &symptom.episode);
+            symptom.chart.title = format!("{} in {}", quote_line(text), message.service);
             let query = message.query.clone().or(symptom.query);
             Symptom { message: Some(index), query, trace_ids: message.trace_ids.clone(), ..symptom }
         }));
@@ -105,6 +121,46 @@ pub fn detect(system: &System<'_>, messages: &[Message], symptoms: &mut Vec<Symp
     }
 }
 
+/// Whether a pattern has taken the place of the lines that a service used to write steadily. A new version may reword its lines.
+fn displaces_usual_lines(system: &System<'_>, node: usize, counts: &[f64], episode: &Episode) -> bool {
+    let (lines, (own_before, own)) = (&system.nodes[node].lines, episode.rates(counts));
+    let (usual, rate) = episode.rates(lines);
+    let mut minutes = lines
+        .get(system.first_of_logs..episode.steps.start)
+        .unwrap_or_default()
+        .rchunks_exact(system.timeline.steps_in(SPREAD_SECONDS_MIN));
+    (rate - own).max(INCIDENT_FACTOR * own_before) < DISPLACED_SHARE_MAX * usual
+        && 2.0 * own >= rate
+        && !episode.is_recurring
+        && minutes.all(|minute| minute.iter().any(|count| *count > 0.0))
+        && system.deployments(episode.steps.start, RELEASE_SECONDS).all(|(id, _)| id != node)
+}
+
+/// An error without an onset that was rare on an earlier day. It is an incident only if the newest of these days was such a day.
+fn older_than_grid(
+    system: &System<'_>,
+    baseline: &Baseline<'_>,
+    (message, counts): (&Message, &[f64]),
+    describe: impl Fn(Episode) -> Symptom,
+) -> Option<Symptom> {
+    let (timeline, steps) = (&system.timeline, first_step(counts)..counts.len());
+    let rate = |steps| ratio(total(counts, &steps), timeline.seconds_of(&steps));
+    let rate = Some(rate(0..steps.end).min(rate(timeline.present())))
+        .filter(|rate| *rate >= UNMEASURED_ERRORS_MIN.1)?;
+    let (age, (day, _)) =
+        baseline.rates_of(message).enumerate().find(|(_, old)| INCIDENT_FACTOR * old.1 <= rate)?;
+    let symptom =
+        Some(describe(Episode::against_earlier_day(steps, f64::MAX))).filter(|one| one.is_harmful)?;
+    let text = format!("{} {}", symptom.text, name_of(system, day));
+    Some(Symptom { text, is_harmful: age == 0, is_indirect: true, ..symptom })
+}
+
+/// The text that a message had most often in an episode, and the number of its lines with that text.
+fn wording<'a>(message: &'a Message, counts: &[f64], episode: &Episode) -> (&'a str, f64) {
+    let all = message.wordings.iter().map(|(text, own)| (text.as_str(), episode.during(own)));
+    largest(all).unwrap_or((&message.text, episode.during(counts)))
+}
+
 fn of_message(
     system: &System<'_>,
     node: usize,
@@ -113,10 +169,15 @@ fn of_message(
     episode: Episode,
 ) -> Symptom {
     let verb = if message.is_exception { "threw" } else { "logged" };
-    let what = format!("{verb} {} {}", quote_line(&message.text), counted(episode.during(counts), "time"));
+    let ((text, own), all) = (wording(message, counts, &episode), episode.during(counts));
+    let what = match (quote_line(text), all - own) {
+        (quoted, ..0.5) => format!("{verb} {quoted} {}", counted(all, "time")),
+        (quoted, _) => format!("{verb} {} like {quoted}", counted(all, "message")),
+    };
     let mut symptom = describe(system, node, &what, counts, episode);
-    let (role, text) = (system.nodes[node].role, message.text.as_str());
-    let is_excused = message.is_client_error && !rejects_usual_requests(system, &symptom);
+    let (role, is_excused) = (system.nodes[node].role, message.is_client_error);
+    // Only a pattern that has displaced the usual lines gets here without being a warning or an error.
+    symptom.is_indirect = message.level == Level::Info && !message.is_exception;
     let (usual, rate) = symptom.episode.rates(counts);
     let is_frequent =
         symptom.is_harmful || symptom.events >= UNMEASURED_ERRORS_MIN.0 && rate >= INCIDENT_FACTOR * usual;
@@ -138,7 +199,7 @@ fn of_message(
     if is_slow {
         symptom.kind = Kind::Latency;
     }
-    if message.level != Level::Error || is_excused {
+    if message.level != Level::Error && !symptom.is_indirect || is_excused {
         (symptom.is_harmful, symptom.severity) = (false, 0.0);
         symptom.episode.significance = symptom.episode.significance.sqrt();
     }
@@ -150,46 +211,18 @@ fn is_vague(message: &Message) -> bool {
     !message.is_exception && message.text.split_whitespace().count() <= 3 && has_any(&message.text, &["fail"])
 }
 
-/// Whether client errors have replaced good requests, as after a wrong configuration. Those of a scanner come on top of them.
-fn rejects_usual_requests(system: &System<'_>, symptom: &Symptom) -> bool {
-    let (node, episode) = (&system.nodes[symptom.node], &symptom.episode);
-    let usual = episode.rates(&node.requests.count).0 * episode.steps.len() as f64;
-    usual > 0.0
-        && symptom.events >= REJECTED_SHARE_MIN * usual
-        && 2.0 * episode.during(&node.strays) < symptom.events
-}
-
 /// Reports every crash, although a single event is not a significant change. A crash loop that reaches back to the start of the
 /// data counts as old.
 fn crashes(system: &System<'_>, node: usize, message: &Message, counts: &[f64]) -> Vec<Symptom> {
-    let timeline = &system.timeline;
-    let steps: Vec<usize> = (0..timeline.steps).filter(|step| counts[*step] > 0.0).collect();
-    let describe = |run: &[usize]| {
-        let mut steps = run[0]..run[run.len() - 1] + 1;
-        let (count, pause) =
-            (total(counts, &steps), run.windows(2).map(|two| two[1] - two[0]).max().unwrap_or(0));
-        if run.len() >= 3 && steps.end + pause >= timeline.steps {
-            steps.end = timeline.steps;
-        }
-        let is_old = run.len() >= 3 && steps.start <= system.first_data + pause;
-        let (name, when) = (system.name(node), window(timeline, &steps));
-        let text =
-            format!("{name} crashed {} {when} with {}", counted(count, "time"), quote_line(&message.text));
-        let chart = chart(timeline, String::new(), Unit::Number, counts.to_vec(), None);
-        let episode =
-            Episode { steps, significance: SIGNIFICANCE_STRONG * (1.0 + count), ..Episode::default() };
-        Symptom {
-            is_harmful: true,
-            is_old,
-            standing: Standing::Down,
-            strikes: run.to_vec(),
-            severity: count / (count + 2.0),
-            events: count,
-            query: Some(queries::lines(system, name)),
-            ..Symptom::new(node, Kind::Restarts, episode, text, chart)
-        }
+    let describe = |run: Vec<usize>| {
+        let repeats = run.len() >= 3;
+        let is_old = repeats && run[0] <= system.first_data + longest_pause(&run);
+        let mut symptom = of_loop(system, node, (Kind::Restarts, "crashed"), counts, run, repeats);
+        symptom.text += &format!(" with {}", quote_line(wording(message, counts, &symptom.episode).0));
+        symptom.episode.significance = SIGNIFICANCE_STRONG * (1.0 + symptom.events);
+        Symptom { is_harmful: true, is_old, standing: Standing::Down, ..symptom }
     };
-    steps.chunk_by(|a, b| b - a <= timeline.steps_in(LOOP_SECONDS_MAX)).map(describe).collect()
+    loops(&system.timeline, counts).into_iter().map(describe).collect()
 }
 
 /// The baseline begins with the service's first data, because everything that a new service logs is new. For a service that logs
@@ -212,6 +245,7 @@ fn describe(system: &System<'_>, node: usize, what: &str, counts: &[f64], episod
     let usual = episode.rates(counts).0;
     let earlier_steps = 0..episode.steps.start.saturating_sub(TRANSITION_STEPS_MAX);
     let comparison = match usual * episode.steps.len() as f64 {
+        _ if episode.is_against_day_before() => "unlike at the same time".to_owned(),
         0.0 if total(counts, &earlier_steps) > 0.0 => "as in an earlier burst".to_owned(),
         0.0 => "which is new".to_owned(),
         ..1.0 => "which used to be rare".to_owned(),

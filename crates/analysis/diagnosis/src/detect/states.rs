@@ -72,6 +72,7 @@ impl Workload<'_> {
                 symptoms.push(Symptom {
                     is_harmful: is_lasting && was_up,
                     is_old: !was_up,
+                    is_indirect: is_scrape,
                     cause,
                     path: if cause == self.node { Vec::new() } else { vec![self.node] },
                     standing: if is_lasting { Standing::Down } else { Standing::Suspect },
@@ -139,6 +140,7 @@ impl Workload<'_> {
             let is_harmful = !is_old && seconds >= FAULT_SECONDS_MIN.1;
             symptoms.push(Symptom {
                 is_harmful,
+                is_indirect: true,
                 is_old,
                 standing: if is_harmful { Standing::Exhausted } else { Standing::Suspect },
                 severity: 0.5,

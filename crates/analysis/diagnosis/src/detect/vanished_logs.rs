@@ -6,9 +6,9 @@ use crate::change::{Episode, Noise, Test};
 use crate::observations::{Level, Message, Observations, Series};
 use crate::report::{Kind, Unit};
 use crate::symptom::{Subject, Symptom, chart};
-use crate::system::System;
+use crate::system::{RELEASE_SECONDS, System};
 use crate::timeline::{Timeline, first_step, largest, ratio, ratios, total};
-use crate::wording::{amount, quote_line, window};
+use crate::wording::{amount, quote_line, window, words_of};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -23,8 +23,6 @@ const MISMATCHES_MAX: (f64, f64) = (0.03, 0.25);
 const MISSING_MIN: (f64, f64) = (0.3, 10.0);
 /// Time for which lines must be missing before that is an incident.
 const LASTING_SECONDS_MIN: f64 = 45.0;
-/// Time before an episode in which a deployment excuses it: a new version may word its logs differently.
-const DEPLOYMENT_MS_MAX: i64 = 900_000;
 
 /// The patterns of a service, and the counts that its statements may follow.
 struct Logger<'a> {
@@ -55,19 +53,12 @@ pub fn detect(system: &System<'_>, observations: &Observations, symptoms: &mut V
         patterns.truncate(PATTERNS_MAX);
         let (logger, mut found) = (Logger::new(system, node, patterns), Vec::new());
         logger.judge(0..logger.patterns.len(), &[], &mut found);
-        symptoms.extend(found.into_iter().filter(|symptom| {
-            let (timeline, start) = (&system.timeline, symptom.episode.steps.start);
-            let times = timeline.start_ms(start) - DEPLOYMENT_MS_MAX..timeline.start_ms(start + 2);
-            let mut own = observations.deployments.iter().filter(|one| *one.service == *system.name(node));
-            !own.any(|one| times.contains(&(one.at_ns / 1_000_000)))
-        }));
+        // A new version may word its logs differently.
+        found.retain(|one| {
+            system.deployments(one.episode.steps.start, RELEASE_SECONDS).all(|(id, _)| id != node)
+        });
+        symptoms.extend(found);
     }
-}
-
-/// The words of a text that have no digits.
-fn words_of(text: &str) -> Vec<&str> {
-    let words = text.split(|character: char| !character.is_alphanumeric());
-    words.filter(|word| !word.is_empty() && !word.contains(|c: char| c.is_ascii_digit())).collect()
 }
 
 /// Offsets each surplus of lines against missing lines in the neighbouring steps, because a request and its log line may fall

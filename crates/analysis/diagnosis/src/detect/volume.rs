@@ -1,12 +1,13 @@
 //! Traffic that falls or surges, and data that stops.
 
+use crate::baseline::{Baseline, mean, name_of};
 use crate::change::{Episode, Noise, Test};
 use crate::describe::describe;
 use crate::observations::Instance;
 use crate::queries;
 use crate::report::{Kind, Unit};
 use crate::symptom::{Standing, Subject, Symptom, chart};
-use crate::system::{System, WHOLE};
+use crate::system::{Node, System, WHOLE};
 use crate::timeline::{Timeline, first_step, quantile, ratio, total};
 use crate::wording::{duration, number, window};
 use std::collections::{BTreeMap, BTreeSet};
@@ -62,10 +63,55 @@ pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
             let standing = if is_harmful && !is_working { Standing::Suspect } else { Standing::Unclear };
             symptoms.push(Symptom {
                 is_harmful,
+                is_indirect: true,
                 standing,
                 ..silence(system, id, "log lines", &node.lines, episode)
             });
         }
+    }
+}
+
+/// Services that stopped too long ago for the grid to show their usual rate. That is an incident if they worked steadily at this
+/// time on all earlier days.
+pub fn detect_absent(system: &mut System<'_>, baseline: &Baseline<'_>, symptoms: &mut Vec<Symptom>) {
+    let (timeline, is_complete) = (system.timeline, !system.observations.is_incomplete);
+    let has_data =
+        |day: &&System<'_>| !day.observations.has_only_volumes && day.first_step() < day.timeline.steps;
+    let days = Vec::from_iter(baseline.0.iter().filter(has_data).filter(|_| is_complete));
+    let activity = |timeline: &Timeline, node: &Node| {
+        let mut counts = timeline.counts(&node.lines);
+        Timeline::add(&mut counts, &node.requests.count);
+        counts
+    };
+    let mut steady = BTreeMap::<_, Vec<_>>::new();
+    for (day, node) in days.iter().flat_map(|day| day.nodes.iter().map(move |node| (day, node))) {
+        let counts = activity(&day.timeline, node);
+        if counts.chunks(day.timeline.steps_in(2.0 * PAUSE_SECONDS_MIN)).all(|part| mean(part) > 0.0) {
+            steady.entry(&node.name).or_default().push((day, mean(&counts) / day.timeline.step_seconds));
+        }
+    }
+    for (name, own) in steady {
+        let Some(id) = (if name.is_empty() { Some(WHOLE) } else { system.add_node(name) }) else { continue };
+        let counts = activity(&timeline, &system.nodes[id]);
+        let steps = counts.iter().rposition(|count| *count > 0.0).map_or(0, |last| last + 1)..timeline.steps;
+        let is_same = |one: &Symptom| {
+            one.node == id
+                && matches!(one.sign, Kind::Silence | Kind::TrafficDrop)
+                && timeline.is_ongoing(&one.episode.steps)
+        };
+        if timeline.seconds_of(&steps) < ONSET_SECONDS
+            || symptoms.iter().any(|one| is_same(one) && one.is_incident())
+        {
+            continue;
+        }
+        symptoms.retain(|one| !is_same(one));
+        let (span, day) = (duration(timeline.seconds_of(&steps)), name_of(system, own[0].0));
+        let name = if id == WHOLE { "any service" } else { name };
+        let text = format!("No data arrived from {name} for at least {span}, unlike at the same time {day}");
+        let episode = Episode::against_earlier_day(steps, f64::MAX);
+        let mut symptom = silence(system, id, "log lines and requests", &counts, episode);
+        symptom.chart.baseline = Some(own[0].1);
+        symptoms.push(Symptom { text, is_harmful: own.len() == days.len(), ..symptom });
     }
 }
 
@@ -217,5 +263,6 @@ fn silence(system: &System<'_>, node: usize, noun: &str, counts: &[f64], episode
     let values = counts.iter().map(|count| count / timeline.step_seconds).collect();
     let chart = chart(timeline, format!("Rate of {noun} from {name}"), Unit::PerSecond, values, Some(usual));
     let query = (node != WHOLE).then(|| queries::lines(system, name));
-    Symptom { query, ..Symptom::new(node, Kind::Silence, episode, text, chart) }
+    let subject = if noun == "requests" { Subject::Other } else { Subject::Lines };
+    Symptom { subject, query, ..Symptom::new(node, Kind::Silence, episode, text, chart) }
 }

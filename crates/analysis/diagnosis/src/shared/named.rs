@@ -148,7 +148,7 @@ fn accuse(inquiry: &mut Inquiry<'_>, index: usize, complaints: &[&Complaint<'_>]
         } else {
             format!("Calls from {clients} to {} failed: {}", system.name(cause), symptom.text)
         };
-        let message = symptom.message.map(|index| &inquiry.observations.messages[index]);
+        let message = symptom.message.map(|index| &inquiry.system.observations.messages[index]);
         let is_lost = is_dns || message.is_some_and(|message| is_connection_failure(&message.text));
         inquiry.account(quoted, cause, if is_lost { Kind::Unreachable } else { Kind::Errors }, text)
     });
@@ -156,13 +156,12 @@ fn accuse(inquiry: &mut Inquiry<'_>, index: usize, complaints: &[&Complaint<'_>]
     suspect.account = suspect.account.take().or(account);
     if matches!(system.nodes[cause].role, Role::Database | Role::Resolver) {
         suspect.standing = suspect.standing.max(Standing::Complaint);
-    } else if is_anonymous(system.name(cause)) {
-        suspect.has_relayed_errors = true;
     } else if is_harmed {
         suspect.size += 0.3;
     } else {
         suspect.standing = suspect.standing.max(Standing::Named);
     }
+    suspect.attribution.is_named = true;
     suspect.signs.insert(Kind::NewErrors);
     suspect.is_incident |= complaints.iter().any(|one| symptoms[one.symptom].is_incident());
 }

@@ -66,7 +66,8 @@ fn by_process<'a>(inquiry: &Inquiry<'a>, symptom: &Symptom) -> Vec<(&'a Process,
     let (system, episode) = (inquiry.system, &symptom.episode);
     let processes = &system.nodes[symptom.node].processes;
     let is_failure = matches!(symptom.sign, Kind::Errors | Kind::Unreachable);
-    let instance = |process: &Process| process.instance.map(|index| &inquiry.observations.instances[index]);
+    let instance =
+        |process: &Process| process.instance.map(|index| &inquiry.system.observations.instances[index]);
     let during = |series: &[f64]| episode.during(&system.timeline.counts(series));
     if symptom.sign == Kind::NewErrors && symptom.is_harmful {
         let of_process = |process: &'a Process| {
@@ -147,7 +148,13 @@ fn places_of(inquiry: &Inquiry<'_>, symptom: &Symptom) -> Vec<usize> {
 /// Scores the evidence against a place; `None` if the evidence is too weak. One bad process does not make its host bad.
 fn points(inquiry: &Inquiry<'_>, place: usize, confined: &[Confinement]) -> Option<f64> {
     let (system, first) = (inquiry.system, confined.first()?.suspect);
-    let causes: BTreeSet<usize> = confined.iter().map(|one| inquiry.suspects[one.suspect].cause).collect();
+    // A database is not at fault if only its clients in one place have the problem, so each of them counts.
+    let cause_of = |one: &Symptom| match one.subject {
+        Subject::Calls(edge) if !system.nodes[system.edges[edge].server].is_instrumented() => Some(one.node),
+        _ => Some(one.cause).filter(|id| system.nodes[*id].has_data() || *id == one.node),
+    };
+    let causes =
+        BTreeSet::from_iter(confined.iter().filter_map(|one| cause_of(&inquiry.symptoms[one.symptom])));
     let mut services: BTreeSet<usize> =
         confined.iter().map(|one| inquiry.symptoms[one.symptom].node).collect();
     let mut points = 2 * causes.len().min(services.len());

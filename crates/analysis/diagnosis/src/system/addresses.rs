@@ -2,7 +2,7 @@
 
 use super::places::without_port;
 use super::{Node, Role, System};
-use crate::observations::{Dependency, Level, Message, Name, Observations, PeerKind};
+use crate::observations::{Dependency, Message, Name, Observations, PeerKind};
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
@@ -75,9 +75,11 @@ impl<'a> Directory<'a> {
 }
 
 /// The only service that can stand behind a proxy. Small installations reach it by a port of their own host.
-pub fn only_application(system: &System<'_>) -> Option<usize> {
+pub fn only_application(system: &System<'_>, proxy: usize) -> Option<usize> {
     let only = |fits: fn(&Node) -> bool| {
-        let mut all = system.services().filter(|(_, node)| node.role == Role::Service && fits(node));
+        let mut all = system
+            .services()
+            .filter(|(id, node)| node.role == Role::Service && fits(node) && !system.are_apart(*id, proxy));
         let (id, _) = all.next()?;
         all.next().is_none().then_some(id)
     };
@@ -94,9 +96,12 @@ pub fn add(system: &mut System<'_>, directory: &Directory<'_>, messages: &[Messa
         // Neither are dependencies.
         let client = system.node_id(&message.service)?;
         let is_server = matches!(system.nodes[client].role, Role::Database | Role::Resolver);
-        if is_server || message.is_client_error || message.level == Level::Info && !message.is_exception {
+        if is_server || message.is_client_error {
             return None;
         }
+        let near =
+            |all: &[usize]| Vec::from_iter(all.iter().copied().filter(|id| !system.are_apart(*id, client)));
+        let (databases, resolvers) = (near(&databases), near(&resolvers));
         let blamed = match message.dependency.as_ref()? {
             Dependency::Dns(name) => unresolved(system, directory, &resolvers, name, &message.text),
             peer => unanswered(system, directory, &databases, client, peer),
@@ -157,7 +162,7 @@ fn unanswered(
         }
         None if is_unnamed => {
             let is_proxy = system.nodes[client].role == Role::Proxy;
-            only_application(system)
+            only_application(system, client)
                 .filter(|_| is_proxy)
                 .or_else(|| system.add_node(&address.as_str().into()))?
         }

@@ -23,9 +23,8 @@ pub fn add_calls(system: &mut System<'_>, directory: &Directory<'_>, all: &[Call
             client.role = Role::Proxy;
         }
     }
-    let application = only_application(system);
     for calls in all {
-        add_edge(system, (directory, application), calls);
+        add_edge(system, directory, calls);
     }
 }
 
@@ -40,48 +39,44 @@ fn add_to(load: &mut Load, [count, failed, seconds]: [&[f64]; 3], timeline: &Tim
 fn add_operation(system: &mut System<'_>, requests: &Requests) {
     let Some(id) = system.add_node(&requests.service) else { return };
     let (node, timeline) = (&mut system.nodes[id], &system.timeline);
-    let series = [&*requests.count, &*requests.failed, &*requests.seconds];
+    let add = |load: &mut Load, takes_queries: bool| {
+        add_to(load, [&requests.count, &requests.failed, &requests.seconds], timeline);
+        accumulate(&mut load.rejected, &requests.rejected, timeline);
+        if takes_queries {
+            load.failures_query.clone_from(&requests.failures_query);
+            load.rejections_query.clone_from(&requests.rejections_query);
+            load.durations_query.clone_from(&requests.durations_query);
+        }
+    };
     // The p95 of several operations is unknown; that of the busiest stands for it.
     let busiest = node.operations.iter().map(|(_, load)| load.count.iter().sum()).fold(0.0, f64::max);
-    if requests.count.iter().sum::<f64>() >= busiest {
+    let is_busiest = requests.count.iter().sum::<f64>() >= busiest;
+    if is_busiest {
         node.p95_seconds = timeline.values(&requests.p95_seconds);
-        node.requests.failures_query.clone_from(&requests.failures_query);
-        node.requests.durations_query.clone_from(&requests.durations_query);
     }
-    add_to(&mut node.requests, series, timeline);
+    add(&mut node.requests, is_busiest);
     if !requests.operation.is_empty() {
-        let (failures_query, durations_query) =
-            (requests.failures_query.clone(), requests.durations_query.clone());
-        let mut load = Load { failures_query, durations_query, ..Load::default() };
-        add_to(&mut load, series, timeline);
+        let mut load = Load::default();
+        add(&mut load, true);
         node.operations.push((requests.operation.clone(), load));
     }
 }
 
 /// The service behind an upstream of a proxy. An address that the proxy has only just begun to use may be a wrong one.
-fn upstream(
-    system: &System<'_>,
-    (directory, application): (&Directory<'_>, Option<usize>),
-    client: usize,
-    calls: &Calls,
-) -> Option<usize> {
+fn upstream(system: &System<'_>, directory: &Directory<'_>, client: usize, calls: &Calls) -> Option<usize> {
     let first =
         first_step(&system.nodes[client].requests.count) + system.timeline.steps_in(BASELINE_SECONDS_MIN);
     let is_usual = is_anonymous(&calls.server) && first_step(&calls.count) <= first;
-    directory.find(system, &calls.server).or(application.filter(|_| is_usual))
+    directory.find(system, &calls.server).or_else(|| is_usual.then(|| only_application(system, client))?)
 }
 
-fn add_edge(
-    system: &mut System<'_>,
-    upstreams: (&Directory<'_>, Option<usize>),
-    calls: &Calls,
-) -> Option<()> {
+fn add_edge(system: &mut System<'_>, directory: &Directory<'_>, calls: &Calls) -> Option<()> {
     let client = system.add_node(&calls.client)?;
     let is_address = calls.is_unanswered && calls.kind == PeerKind::Service;
     let is_proxy = system.nodes[client].role == Role::Proxy;
     let known = system
         .service_at(&calls.server)
-        .or_else(|| upstream(system, upstreams, client, calls).filter(|_| is_proxy));
+        .or_else(|| upstream(system, directory, client, calls).filter(|_| is_proxy));
     let server = known.filter(|_| is_address).or_else(|| system.add_node(&calls.server))?;
     let id = system.add_edge(client, server, calls.kind)?;
     let is_answered = !calls.is_unanswered && system.nodes[server].is_instrumented();

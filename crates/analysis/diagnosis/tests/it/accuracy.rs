@@ -9,8 +9,8 @@
 use crate::generator::recording::time_ns;
 use crate::generator::telemetry::Shape;
 use crate::generator::{Case, END, healthy_hour, incident, scenario_of};
-use crate::truth::{cause_of, is_among_first, is_right};
-use diagnosis::report::Section;
+use crate::truth::{cause_of, is_among_first, is_right, is_trivial, names};
+use diagnosis::report::{Confidence, Section};
 use diagnosis::{Report, diagnose};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -76,6 +76,7 @@ fn check_incidents(shape: Shape, fixed: Range<u64>, percent: usize) {
     let seeds = seeds_or(fixed);
     let is_single = seeds.clone().count() == 1;
     let mut tallies = BTreeMap::<String, Tally>::new();
+    let (mut trivial, mut strong, mut overconfident) = (0, 0, Vec::new());
     for seed in seeds {
         let case = incident(seed, shape);
         let report = diagnose(&case.observations);
@@ -83,6 +84,13 @@ fn check_incidents(shape: Shape, fixed: Range<u64>, percent: usize) {
             describe(&case, &report);
         }
         let is_right = is_right(&case, &report);
+        trivial += usize::from(case.has_sign && is_trivial(&case));
+        let first = report.findings.first().filter(|it| it.section != Section::WorthALook);
+        if let Some(first) = first.filter(|it| case.has_sign && it.confidence == Confidence::Strong) {
+            strong += 1;
+            let is_wrong = !case.faults.iter().any(|fault| names(first, fault, &case.system));
+            overconfident.extend(is_wrong.then_some((seed, first.cause.basis)));
+        }
         let incidents = report.findings.iter().filter(|it| it.section != Section::WorthALook).count();
         let is_sample = shape == Shape::Traces && case.observations.aggregates.is_some();
         let names = [format!("{:?}", scenario_of(seed)), "total".into()];
@@ -110,6 +118,10 @@ fn check_incidents(shape: Shape, fixed: Range<u64>, percent: usize) {
             "{name:26} {without_sign:7} {cases:6} {right:6} {among_three:6} {played_down:12} {with_extras:12}  {shown:?}"
         );
     }
+    println!(
+        "The trivial answer is right in {trivial}. Of {strong} strong causes, these are wrong: {overconfident:?}"
+    );
+    assert!(20 * overconfident.len() <= strong, "Less than 95 % of the strong causes are right.");
     let Tally { cases, wrong_seeds, .. } = &tallies["total"];
     assert!(
         wrong_seeds.len() * 100 <= cases * (100 - percent),

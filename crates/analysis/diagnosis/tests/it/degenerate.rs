@@ -101,7 +101,7 @@ fn odd_observations_cause_no_panic() {
                 spoil(&mut observations, &mut Random::new(seed));
                 let mut earlier = Observations { spans: observations.spans.clone(), ..sample.clone() };
                 spoil(&mut earlier, &mut Random::new(!seed));
-                observations.day_before = Some(Box::new(earlier));
+                observations.earlier = vec![earlier];
                 diagnose(&observations);
             }
         }

@@ -74,7 +74,7 @@ fn simulate(mut system: System, faults: Vec<Fault>, random: &mut Random) -> Opti
     measures::record(&system, &faults, &mut recording, random);
     measures::record_nodes(&system, &faults, routine.job.as_ref(), &mut recording, random);
     let mut observations = recording.finish(&system);
-    observations.day_before = routine.day_before(&system, random);
+    observations.earlier.extend(routine.day_before(&system, random));
     if system.telemetry.shape == Shape::Traces && random.chance(0.25) {
         aggregates::replace_spans(&mut observations, random);
     }

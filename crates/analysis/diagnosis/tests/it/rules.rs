@@ -151,7 +151,7 @@ fn the_onset_is_that_of_the_first_slow_span() {
 pub fn after(mut earlier: Observations, today: Observations) -> Vec<Finding> {
     earlier.grid.start_ns = 20 * STEP_NS - 86_400_000_000_000;
     earlier.spans.iter_mut().for_each(|span| span.start_ns += earlier.grid.start_ns);
-    diagnose(&Observations { day_before: Some(Box::new(earlier)), ..today }).findings
+    diagnose(&Observations { earlier: vec![earlier], ..today }).findings
 }
 
 /// A service whose statement takes `ms` from the step `at`, and 20 ms before.
@@ -282,7 +282,7 @@ fn a_few_busy_minutes_at_the_start_are_no_baseline_for_less_traffic() {
 }
 
 #[test]
-fn a_crash_of_a_service_without_calls_does_not_explain_the_silence_of_others() {
+fn a_crash_does_not_explain_the_silence_of_a_service_without_a_link() {
     let affected = |callees: &[(&'static str, i64)]| {
         let mut observations = nothing();
         trace(&mut observations, "import", |_, _| callees.to_vec());
@@ -294,7 +294,7 @@ fn a_crash_of_a_service_without_calls_does_not_explain_the_silence_of_others() {
         diagnose(&observations).findings.into_iter().find(|it| it.service == "import").map(|it| it.affected)
     };
     assert_eq!(affected(&[]), Some(Vec::new()));
-    assert_eq!(affected(&[("gateway", 3)]), Some(vec!["shop".into()]));
+    assert_eq!(affected(&[("gateway", 3)]), Some(Vec::new()));
 }
 
 #[test]
@@ -320,4 +320,25 @@ fn the_evidence_of_a_second_outage_links_none_of_the_traces_of_the_first() {
     let linked: Vec<&String> = finding.evidence.iter().filter_map(|it| it.trace_id.as_ref()).collect();
     assert_eq!((finding.occurrences, linked.is_empty()), (2, false));
     assert!(trace_ids.iter().all(|id| !linked.contains(&&format!("{id:032x}"))), "{:?}", finding.evidence);
+}
+
+#[test]
+fn slow_calls_of_several_services_from_one_zone_name_that_zone() {
+    let mut observations = nothing();
+    for service in ["cart", "search", "users"] {
+        for (zone, ms) in [("east", 20), ("west", 2_000)] {
+            let first = observations.spans.len();
+            trace(&mut observations, service, |step, _| {
+                vec![("SELECT stock", if step < 90 { 20 } else { ms })]
+            });
+            let attributes = vec![("cloud.availability_zone".into(), zone.into())];
+            let instance = format!("{service}-{zone}").into();
+            let source =
+                Arc::new(Source { service: service.into(), instance, attributes, ..Source::default() });
+            observations.spans[first..].iter_mut().for_each(|span| span.source = source.clone());
+        }
+    }
+    let findings = diagnose(&observations).findings;
+    assert_eq!(heads(&findings), [("west", Kind::Latency, Section::Now)]);
+    assert!(!findings[0].summary.contains("instance ="), "{}", findings[0].summary);
 }

@@ -8,12 +8,12 @@
 //! - A zone with only one node is named by either.
 //! - No incident that has ended stands above one that goes on.
 //!
-//! Candidates and affected services do not count.
+//! The service of a finding is the one that its statement about the cause names. Other candidates and affected services do not count.
 
 use crate::generator::Case;
 use crate::generator::fault::{Fault, FaultKind};
 use crate::generator::system::{CRON_JOB, DNS_SERVER, System, Target, ZONES, ip_of, node_name};
-use diagnosis::report::{Kind, Section, State};
+use diagnosis::report::{Basis, Kind, Section, State};
 use diagnosis::{Finding, Report};
 
 /// The cause that a finding must have to name a fault.
@@ -56,10 +56,14 @@ pub fn cause_of(fault: &Fault, system: &System) -> Cause {
     Cause::AnyOf(names)
 }
 
-fn names(finding: &Finding, fault: &Fault, system: &System) -> bool {
+pub fn stated_cause(finding: &Finding) -> &String {
+    if finding.cause.basis == Basis::Simultaneous { &finding.candidates[0] } else { &finding.service }
+}
+
+pub fn names(finding: &Finding, fault: &Fault, system: &System) -> bool {
     (finding.state == State::Ongoing) == fault.is_ongoing()
         && match cause_of(fault, system) {
-            Cause::AnyOf(names) => names.contains(&finding.service),
+            Cause::AnyOf(names) => names.contains(stated_cause(finding)),
             Cause::Kind(kind) => finding.kind == kind,
         }
 }
@@ -74,4 +78,17 @@ pub fn is_right(case: &Case, report: &Report) -> bool {
     let incidents = report.findings.iter().filter(|finding| finding.section != Section::WorthALook);
     is_among_first(case.faults.len(), case, report)
         && incidents.is_sorted_by_key(|finding| finding.state == State::Ended)
+}
+
+/// Whether the trivial answer is right: the service whose error lines have grown most from the baseline to the range.
+pub fn is_trivial(case: &Case) -> bool {
+    let growth = |errors: &[f64]| {
+        let (before, within) = errors.split_at(errors.len() / 2);
+        (within.iter().sum::<f64>() - before.iter().sum::<f64>()) as i64
+    };
+    let loudest = case.observations.logs.iter().max_by_key(|one| growth(&one.errors));
+    let loudest = loudest.map(|one| one.service.to_string()).unwrap_or_default();
+    case.faults
+        .iter()
+        .all(|fault| matches!(cause_of(fault, &case.system), Cause::AnyOf(names) if names.contains(&loudest)))
 }

@@ -3,7 +3,7 @@
 use crate::rules::{STEP_NS, STEPS, after, heads, jump, nothing};
 use diagnosis::observations::*;
 use diagnosis::report::Section::{Earlier, Now, WorthALook};
-use diagnosis::report::{Kind, Language, Query};
+use diagnosis::report::{Basis, Confidence, Kind, Language, Query};
 use diagnosis::{Finding, diagnose};
 
 /// The step at which faults begin, eight minutes before the end.
@@ -111,7 +111,16 @@ fn errors_lead_from_a_proxy_through_the_application_to_its_database() {
     let mut observations = system(&["nginx", "shop"], vec![serving("nginx", 20.0, 0.05)], messages);
     let found = findings(&observations);
     assert_eq!(heads(&found), [("postgresql", Kind::Unreachable, Now)]);
-    assert!(found[0].summary.starts_with("Calls from shop to postgresql failed: shop logged"), "{found:?}");
+    assert!(found[0].summary.starts_with("nginx failed in 50%"), "{found:?}");
+    assert!(
+        found[0]
+            .cause
+            .sign
+            .as_ref()
+            .unwrap()
+            .starts_with("Calls from shop to postgresql failed: shop logged"),
+        "{found:?}"
+    );
     assert!(
         found[0].evidence.iter().any(|it| it.query.as_ref().is_some_and(|it| it.text == "failures of nginx"))
     );
@@ -151,13 +160,14 @@ fn several_unresolved_names_mean_that_dns_fails() {
 }
 
 #[test]
-fn slow_statements_explain_slowness_that_began_with_them() {
+fn slow_statements_are_a_weak_guess_for_slowness_that_began_with_them() {
     let cause = |onset| {
         let slow = error("postgres", "duration: 900 ms statement: SELECT 1", None);
         let slow = Message { level: Level::Warning, count: jump(0.0, onset, 20.0), ..slow };
         let requests = vec![serving("nginx", 0.0, 1.0), serving("shop", 0.0, 1.0)];
         let found = findings(&system(&["nginx", "shop"], requests, vec![slow])).remove(0);
-        (found.service, found.kind, found.section)
+        assert_eq!((found.confidence, found.affected.len()), (Confidence::Weak, 0));
+        (crate::truth::stated_cause(&found).clone(), found.kind, found.section)
     };
     assert_eq!(cause(ONSET), ("postgres".into(), Kind::Latency, Now));
     assert_eq!(cause(ONSET - 50), ("shop".into(), Kind::Latency, Now));
@@ -323,7 +333,14 @@ fn a_later_outage_does_not_explain_failures_that_paused_and_went_on() {
         let mut locked = error("payment", "unable to open the database file", None);
         locked.count[ONSET + 9..ONSET + 12].fill(0.0);
         let observations = system(&["payment"], vec![serving("payment", 20.0, 0.05)], vec![locked]);
-        let found = findings(&Observations { measures: lost_exporter(outage), ..observations });
+        let on = |node: &str| Instance {
+            service: "payment".into(),
+            name: node.into(),
+            node: node.into(),
+            ..Instance::default()
+        };
+        let instances = vec![on("node-1"), on("node-2")];
+        let found = findings(&Observations { measures: lost_exporter(outage), instances, ..observations });
         found.into_iter().map(|it| (it.service, it.start_ms / 15_000)).collect::<Vec<_>>()
     };
     assert_eq!(causes(ONSET), [("node-1".into(), ONSET as i64)]);
@@ -390,14 +407,57 @@ fn failures_after_a_short_healthy_start_are_not_as_old_as_the_data() {
 
 #[test]
 fn a_problem_has_happened_twice_only_if_it_was_the_same() {
-    let summary = |is_down_twice: bool| {
+    let summary = |fails_twice: bool| {
         let (mut requests, mut up) = (serving("shop", 28.0, 0.05), jump(1.0, ONSET, 0.0));
-        requests.failed[ONSET - 13..ONSET - 4].fill(28.0);
-        up[ONSET - 13..ONSET - 4].fill(f64::from(!is_down_twice));
+        requests.failed[ONSET - 13..ONSET - 4].fill(28.0 * f64::from(fails_twice));
+        up[ONSET - 13..ONSET - 4].fill(0.0);
         let measures = vec![measure(MeasureKind::Up, "up", "shop", up)];
         findings(&Observations { measures, ..system(&[], vec![requests], Vec::new()) }).remove(0).summary
     };
     let (once, twice) = (summary(false), summary(true));
-    assert!(once.contains("was down") && once.contains("shop had problems 2 times"), "{once}");
-    assert!(twice.contains("was down") && twice.contains("it happened 2 times"), "{twice}");
+    assert!(once.contains("failed in") && once.contains("shop had problems 2 times"), "{once}");
+    assert!(twice.contains("failed in") && twice.contains("it happened 2 times"), "{twice}");
+}
+
+#[test]
+fn the_headline_has_the_harm_and_the_evidence_all_deployments() {
+    let mut observations = system(
+        &["shop", "stock"],
+        vec![serving("shop", 20.0, 0.05)],
+        vec![error("shop", "connection refused", peer("billing", 80, ""))],
+    );
+    let at_ns = ONSET as i64 * STEP_NS;
+    observations.deployments.push(Deployment {
+        service: "stock".into(),
+        version: "2".into(),
+        at_ns,
+        ..Deployment::default()
+    });
+    let Finding { summary, cause, evidence, .. } = findings(&observations).remove(0);
+    assert!(summary.starts_with("shop failed in 50% of its requests"), "{summary}");
+    assert_eq!((cause.basis, &*evidence[1].text), (Basis::Named, "Errors name billing as the cause."));
+    assert!(evidence.iter().any(|it| it.text == "Version 2 of stock was deployed."));
+}
+
+#[test]
+fn states_and_resources_are_incidents_only_where_no_requests_show_that_all_is_well() {
+    for (kind, values) in
+        [(MeasureKind::Faults, jump(0.0, 60, 2.0)), (MeasureKind::CpuCores, jump(0.2, 60, 3.0))]
+    {
+        let section = |requests| {
+            let measures = vec![measure(kind, "things", "shop", values.clone())];
+            findings(&Observations { measures, ..system(&["shop"], requests, Vec::new()) })[0].section
+        };
+        assert_eq!([section(Vec::new()), section(vec![serving("shop", 0.0, 0.05)])], [Now, WorthALook]);
+    }
+}
+
+#[test]
+fn a_new_pattern_is_an_incident_only_if_it_displaces_the_usual_lines() {
+    let count = |usual: f64| {
+        let info = |text, count| Message { level: Level::Info, count, ..error("worker", text, None) };
+        let messages = vec![info("done", jump(20.0, ONSET, usual)), info("no room", from_onset(20.0))];
+        findings(&system(&[], Vec::new(), messages)).iter().filter(|it| it.section == Now).count()
+    };
+    assert_eq!([count(0.0), count(20.0)], [1, 0]);
 }

@@ -150,6 +150,25 @@ impl Layout {
         }
     }
 
+    /// The same for a status of 4xx.
+    pub fn rejections_query(&self, selector: &str, route: &str) -> Option<String> {
+        let query = self.failures_query(selector, route)?;
+        let (before, after) = query.rsplit_once(if self.format.is_some() { r"5\d\d" } else { "5.." })?;
+        Some(format!("{before}4[0-9][0-9]{after}"))
+    }
+
+    /// A label of metadata, or none for the line, and an expression that it matches for all failed requests and few others.
+    pub fn sign_of_failure(&self) -> Option<(Option<String>, String)> {
+        let name = self.status_label.rsplit('_').next()?;
+        Some(match self.format {
+            Some(format) if self.stages.is_empty() => (None, format.failure.to_owned()),
+            Some(_) => (None, r"[ m=:]5\d\d\b".to_owned()),
+            None if name.is_empty() => return None,
+            None if self.stages.is_empty() => (Some(self.status_label.clone()), self.failures.to_owned()),
+            None => (None, format!(r#"{}[\\" ]*[=:][\\" ]*({})"#, regex::escape(name), self.failures)),
+        })
+    }
+
     /// A query for the mean duration in seconds. `unit` replaces that of the layout, which may be unknown.
     pub fn durations_query(&self, selector: &str, route: &str, unit: Unit) -> String {
         let lines = self.lines(selector, route);

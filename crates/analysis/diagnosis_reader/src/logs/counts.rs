@@ -123,7 +123,7 @@ async fn instance_volumes(
     streams: &LineStreams,
     services: &BTreeSet<Name>,
 ) -> Result<(InstanceVolumes, BTreeSet<String>)> {
-    if context.is_day_before {
+    if context.is_earlier {
         return Ok(Default::default());
     }
     let (streams, services) = (streams.clone(), services.clone());
@@ -160,6 +160,7 @@ pub async fn read(context: &Context<'_>, streams: &LineStreams) -> Result<Option
         &omitted,
         "were not read, because they are too many for this range",
     );
+    context.is_incomplete.fetch_or(blocked.len() + omitted.len() > 0, std::sync::atomic::Ordering::Relaxed);
     if services.is_empty() {
         return Ok(None);
     }

@@ -4,7 +4,7 @@ use crate::context::Context;
 use crate::instances::{NODE, POD, ZONE, node, process};
 use crate::inventory::{Inventory, Scope};
 use base::Result;
-use diagnosis::observations::{Instance, Name, Observations, Requests};
+use diagnosis::observations::{Instance, Name, Observations};
 use hashbrown::{HashMap, HashSet};
 use model::service::first_value;
 use model::{LabelsRef, MatchOp, Matcher, Signal, StreamStats};
@@ -19,15 +19,9 @@ const POD_METRIC: &str = "kube_pod_info";
 const NODE_METRIC: &str = "kube_node_labels";
 
 #[derive(Default)]
-struct Location {
-    node: Name,
-    zone: Name,
-}
-
-#[derive(Default)]
 pub struct Directory {
     /// By service and instance.
-    instances: BTreeMap<(Name, Name), Location>,
+    instances: BTreeMap<(Name, Name), Instance>,
     is_truncated: bool,
     /// The services with lines, spans or requests.
     services: HashSet<Name>,
@@ -92,7 +86,8 @@ impl Directory {
         if let Some(address) = first_value(labels, &["instance"]) {
             self.add_address(address, &key.0);
         }
-        let location = self.instances.entry(key).or_default();
+        let new = Instance { service: key.0.clone(), name: key.1.clone(), ..Instance::default() };
+        let location = self.instances.entry(key).or_insert(new);
         fill(&mut location.node, node(labels));
         fill(&mut location.zone, first_value(labels, &ZONE));
     }
@@ -132,25 +127,9 @@ impl Directory {
         addresses.iter().for_each(|(address, service)| self.add_address(address, service));
     }
 
-    /// Adds the instances that `instances` lacks, and gives all of them their node and zone.
-    pub fn add_instances(&self, instances: &mut Vec<Instance>) {
-        let known: HashMap<(Name, Name), usize> = instances
-            .iter()
-            .enumerate()
-            .map(|(position, one)| ((one.service.clone(), one.name.clone()), position))
-            .collect();
-        for (key @ (service, name), location) in &self.instances {
-            let position = known.get(key).copied().unwrap_or_else(|| {
-                instances.push(Instance {
-                    service: service.clone(),
-                    name: name.clone(),
-                    ..Instance::default()
-                });
-                instances.len() - 1
-            });
-            fill(&mut instances[position].node, Some(&location.node));
-            fill(&mut instances[position].zone, Some(&location.zone));
-        }
+    /// The instances with their node and zone, and without data.
+    pub fn instances(&self) -> Vec<Instance> {
+        self.instances.values().cloned().collect()
     }
 
     /// The known service that a proxy means by `upstream`: an address, Istio's `outbound|80||cart.shop.svc.cluster.local`, Traefik's
@@ -176,20 +155,5 @@ impl Directory {
         let mut parts =
             lengths.flat_map(|length| words.windows(length).skip(1).chain(words.windows(length).take(1)));
         find(host).or_else(|| parts.find_map(|part| find(&part.join("-"))))
-    }
-}
-
-/// Gives instances of `service` their `requests`. One that only the metadata of its lines names is added.
-pub fn set_requests(instances: &mut Vec<Instance>, service: &Name, requests: Vec<(Name, Requests)>) {
-    for (name, own) in requests {
-        match instances.iter_mut().find(|one| one.service == *service && one.name == name) {
-            Some(instance) => instance.requests = Some(own),
-            None => instances.push(Instance {
-                service: service.clone(),
-                name,
-                requests: Some(own),
-                ..Instance::default()
-            }),
-        }
     }
 }

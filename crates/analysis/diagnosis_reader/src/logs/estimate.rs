@@ -1,20 +1,17 @@
 //! Scales the requests in a sample of lines up to series.
-//!
-//! The diagnosis takes counts for exact. One failure in a sample of one line in 500 would look like 500 failures in one step. So the
-//! sample's failures count where they were read only if they are too many for chance, and are spread evenly otherwise.
 
 use super::access::Outcome;
 use super::records::Record;
 use super::sample::ServiceLines;
+use crate::grid::total;
 use diagnosis::observations::{Level, Requests, Series};
-use std::ops::Range;
 
 /// Steps on each side of a step whose lines may help to judge it.
 const RADII: [usize; 5] = [0, 1, 2, 4, 8];
 /// Sampled requests from which their share of the lines is steady.
 const STEADY_REQUESTS_MIN: f64 = 50.0;
-/// Logarithm of the likelihood ratio from which failures are no chance: about one window in a million.
-const SURPRISE_MIN: f64 = 12.0;
+/// Sampled requests with one outcome that are no chance. One alone would look like a burst of hundreds.
+const BURST_REQUESTS_MIN: f64 = 5.0;
 
 /// A request, with the lines among which it was read.
 #[derive(Clone, Copy)]
@@ -38,30 +35,29 @@ impl SampledRequest<'_> {
 /// Counts, failures and durations, without names and queries.
 pub fn series(requests: &[SampledRequest<'_>], steps: usize) -> Requests {
     let zeros = || vec![0.0; steps];
-    let (mut count, mut failed, mut timed, mut seconds) = (zeros(), zeros(), zeros(), zeros());
-    let mut sample: Option<Sample<'_>> = None;
+    // Each has all requests, the failed ones and the rejected ones.
+    let [mut exact, mut sampled] = [(); 2].map(|()| [zeros(), zeros(), zeros()]);
+    let (mut timed, mut seconds, mut sample) = (zeros(), zeros(), None);
     for request in requests {
-        let (step, weight, failures) =
-            (request.record.step, request.weight(), f64::from(request.is_failed()));
+        let (step, weight, lines) = (request.record.step, request.weight(), request.lines);
         // Errors and warnings are counted exactly by their level, and most of them have one outcome.
-        if request.level == Level::Info && request.lines.is_sampled() {
-            let sample = sample.get_or_insert_with(|| Sample {
-                lines: request.lines,
-                count: zeros(),
-                failed: zeros(),
-            });
-            sample.count[step] += 1.0;
-            sample.failed[step] += failures;
+        let (sums, amount) = if request.level == Level::Info && lines.is_sampled() && !lines.has_only_failures
+        {
+            sample = Some(lines);
+            (&mut sampled, 1.0)
         } else {
-            count[step] += weight;
-            failed[step] += weight * failures;
-        }
+            (&mut exact, weight)
+        };
+        let counts =
+            [!lines.has_only_failures, request.is_failed(), request.record.outcome == Outcome::ClientError];
+        sums.iter_mut().zip(counts).for_each(|(sums, counts)| sums[step] += amount * f64::from(counts));
         if let Some(own) = request.seconds {
             timed[step] += weight;
             seconds[step] += weight * own;
         }
     }
-    sample.iter().for_each(|sample| sample.add_to(&mut count, &mut failed));
+    sample.iter().for_each(|lines| scale_up(lines, &sampled, &mut exact));
+    let [mut count, failed, rejected] = exact;
     // A step without a duration keeps the mean of the one before.
     let mut mean =
         timed.iter().position(|timed| *timed > 0.0).map_or(f64::NAN, |step| seconds[step] / timed[step]);
@@ -69,9 +65,10 @@ pub fn series(requests: &[SampledRequest<'_>], steps: usize) -> Requests {
         if timed[step] > 0.0 {
             mean = seconds[step] / timed[step];
         }
+        count[step] = count[step].max(failed[step]);
         seconds[step] = mean * count[step];
     }
-    Requests { count, failed, seconds, p95_seconds: vec![f64::NAN; steps], ..Requests::default() }
+    Requests { count, failed, rejected, seconds, p95_seconds: vec![f64::NAN; steps], ..Requests::default() }
 }
 
 pub fn p95_seconds(requests: &[SampledRequest<'_>], steps: usize) -> Series {
@@ -79,80 +76,25 @@ pub fn p95_seconds(requests: &[SampledRequest<'_>], steps: usize) -> Series {
     for request in requests {
         durations[request.record.step].extend(request.seconds.map(|seconds| (seconds, request.weight())));
     }
-    let p95 = |mut own: Vec<(f64, f64)>| {
-        own.sort_by(|a, b| b.0.total_cmp(&a.0));
-        let mut above = 0.05 * own.iter().map(|(_, weight)| weight).sum::<f64>();
-        let found = own.iter().find(|(_, weight)| {
-            above -= weight;
-            above < 0.0
-        });
-        found.map_or(f64::NAN, |(seconds, _)| *seconds)
-    };
-    durations.into_iter().map(p95).collect()
+    durations.iter_mut().map(|own| diagnosis::weighted_quantile(own, 0.95)).collect()
 }
 
-/// Numbers of the requests that were read in each step.
-struct Sample<'a> {
-    lines: &'a ServiceLines,
-    count: Series,
-    failed: Series,
-}
-
-fn sum(series: &[f64], steps: &Range<usize>) -> f64 {
-    series[steps.clone()].iter().sum()
-}
-
-impl Sample<'_> {
-    fn windows(&self, step: usize) -> [Range<usize>; 5] {
-        RADII.map(|radius| step.saturating_sub(radius)..(step + radius + 1).min(self.count.len()))
-    }
-
-    /// The failed share of the best third of the requests, with one failure added so that it is above zero.
-    fn usual_share(&self) -> f64 {
-        let all = sum(&self.count, &(0..self.count.len()));
-        let (mut thirds, mut before) = ([(1.0, 1.0); 3], 0.0);
-        for (count, failed) in self.count.iter().zip(&self.failed) {
-            let third = &mut thirds[((3.0 * before / all) as usize).min(2)];
-            *third = (third.0 + failed, third.1 + count);
-            before += count;
-        }
-        thirds.iter().map(|(failed, count)| failed / count).fold(1.0, f64::min)
-    }
-
-    /// The failed share of each step that lies in a window with too many failures for chance.
-    fn surprising_shares(&self) -> Vec<Option<f64>> {
-        let usual = self.usual_share();
-        let is_surprising = |steps: &Range<usize>| {
-            let (failed, expected) = (sum(&self.failed, steps), usual * sum(&self.count, steps));
-            failed > expected && failed * (failed / expected).ln() - (failed - expected) >= SURPRISE_MIN
-        };
-        let share = |step: usize| {
-            let window = self.windows(step).into_iter().find(is_surprising)?;
-            let steps = if self.count[step] > 0.0 { step..step + 1 } else { window };
-            Some(sum(&self.failed, &steps) / sum(&self.count, &steps))
-        };
-        (0..self.count.len()).map(share).collect()
-    }
-
-    fn add_to(&self, count: &mut [f64], failed: &mut [f64]) {
-        let shares = self.surprising_shares();
-        let calm = |series: &[f64]| -> f64 {
-            series.iter().zip(&shares).filter(|(_, share)| share.is_none()).map(|(value, _)| value).sum()
-        };
-        let calm_share = calm(&self.failed) / calm(&self.count).max(1.0);
-        for (step, share) in shares.iter().enumerate() {
-            if self.lines.weight(step) <= 1.0 {
-                count[step] += self.count[step];
-                failed[step] += self.failed[step];
-                continue;
-            }
-            let [narrow @ .., widest] = self.windows(step);
-            let steady = narrow.into_iter().find(|steps| sum(&self.count, steps) >= STEADY_REQUESTS_MIN);
-            let steps = steady.unwrap_or(widest);
-            let requests =
-                self.lines.stored[step] * sum(&self.count, &steps) / sum(&self.lines.seen, &steps).max(1.0);
-            count[step] += requests;
-            failed[step] += requests * share.unwrap_or(calm_share);
+/// Adds the requests for which the `sampled` ones stand to `sums`. A step with few of them takes the shares of its neighbours.
+fn scale_up(lines: &ServiceLines, sampled: &[Series; 3], sums: &mut [Series; 3]) {
+    let overall = sampled.each_ref().map(|counts| total(counts) / total(&lines.seen));
+    for (step, stored) in lines.stored.iter().enumerate() {
+        let is_exact = lines.weight(step) <= 1.0;
+        let [narrow @ .., widest] =
+            RADII.map(|radius| step.saturating_sub(radius)..(step + radius + 1).min(lines.seen.len()));
+        let steady = narrow
+            .into_iter()
+            .find(|steps| is_exact || total(&sampled[0][steps.clone()]) >= STEADY_REQUESTS_MIN);
+        let steps = steady.unwrap_or(widest);
+        for (kind, counts) in sampled.iter().enumerate() {
+            let count = total(&counts[steps.clone()]);
+            let share = count / total(&lines.seen[steps.clone()]).max(1.0);
+            let is_chance = kind > 0 && !is_exact && count < BURST_REQUESTS_MIN;
+            sums[kind][step] += stored * if is_chance { share.min(overall[kind]) } else { share };
         }
     }
 }

@@ -1,15 +1,18 @@
 //! Decides which lines are read: a share of each level, the crashes that a sample would miss, and the access logs of busy services.
 
+use super::access::Outcome;
 use super::counts::Counts;
 use super::meaning::SEVERE_TEXTS;
 use super::messages::{self, MessageGroup};
+use super::records::Record;
 use super::sample::{Lines, Subject};
 use super::streams::{LEVELS, LineStreams, affordable, note_services};
-use crate::context::Context;
+use crate::context::{Context, too_many};
 use crate::grid;
 use base::Result;
 use diagnosis::observations::{Level, Name, Series};
-use model::{LineFilter, Needle, TimeRange};
+use model::go_regex::GoRegex;
+use model::{LineFilter, MatchOp, Matcher, Needle, Predicate, TimeRange};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Lines that are read, in the order of [`LEVELS`].
@@ -26,6 +29,8 @@ const REQUEST_LINES_MAX: (f64, f64) = (20e6, 60_000.0);
 const PROBED_LINES_MAX: f64 = 10_000.0;
 /// Bytes of a message besides its counts.
 const MESSAGE_BYTES: usize = 1_000;
+/// Formats of access logs whose failures are counted. Each takes a scan.
+const FORMATS_MAX: usize = 16;
 const INFO: usize = 2;
 
 /// The reads for one grid.
@@ -44,7 +49,7 @@ impl Reads<'_> {
 
     /// Adds a note about today's lines. The day before is only supplementary and has lower limits, so its sampling gets no note.
     fn note(&self, what: &str, services: &BTreeSet<Name>, reason: &str) {
-        if !self.context.is_day_before {
+        if !self.context.is_earlier {
             note_services(self.context, what, services, reason);
         }
     }
@@ -101,7 +106,7 @@ impl Reads<'_> {
         let (chosen, omitted) =
             self.divide(position, |name| position != INFO || has_others(name), SEARCHED_LINES_MAX[position]);
         let reason = "were only counted, because there are too many lines for this range";
-        if position != INFO || !self.context.is_day_before {
+        if position != INFO || !self.context.is_earlier {
             note_services(self.context, what, &omitted, reason);
         }
         let lines = Lines::new(self.context, self.streams, LEVELS[position], Subject::Both)?;
@@ -112,15 +117,16 @@ impl Reads<'_> {
     }
 
     async fn group(&self, mut lines: Lines, what: &str) -> Result<(Vec<MessageGroup>, Lines)> {
-        let (context, is_day_before) = (self.context, self.context.is_day_before);
+        let (context, is_earlier) = (self.context, self.context.is_earlier);
         let job = move || {
-            let grouped = messages::group(&lines, is_day_before);
+            let grouped = messages::group(&lines, is_earlier);
             lines.keep_only_requests();
             grouped.map(|grouped| (grouped, lines))
         };
         let ((groups, cut), lines) = context.reader.pool.run(job).await??;
         self.note(what, &cut, "were limited to the most frequent patterns");
-        let bytes = groups.len() * (context.grid.steps * size_of::<f64>() + MESSAGE_BYTES);
+        let series: usize = groups.iter().map(|group| 1 + group.message.wordings.len()).sum();
+        let bytes = series * (context.grid.steps * size_of::<f64>() + MESSAGE_BYTES);
         context.keep(context.reader.memory.lease(bytes as u64)?);
         Ok((groups, lines))
     }
@@ -136,12 +142,50 @@ impl Reads<'_> {
         let texts = exceptions::CRASH_TEXTS.iter().chain(&SEVERE_TEXTS);
         let filter =
             LineFilter { negated: false, any: texts.map(|text| Needle::text(text.as_bytes())).collect() };
-        let (part, lines_max) = ((self.context.range, Some(filter)), self.bound(CRASH_LINES_MAX.1));
+        let (part, lines_max) =
+            ((self.context.range, Some(Predicate::Line(filter))), self.bound(CRASH_LINES_MAX.1));
         let lines = Lines::new(self.context, self.streams, Level::Info, Subject::Messages)?;
         let lines = lines.read_first(self.context, self.streams, &chosen, part, lines_max).await?;
         let (mut groups, _) = self.group(lines, "The crashes of").await?;
         groups.retain(|group| group.message.level == Level::Error);
         Ok(groups)
+    }
+
+    /// Counts the failed requests of the `wanted` services among all lines for which `sample` stands, and moves them to `found`.
+    pub async fn failures(
+        &self,
+        sample: &mut Lines,
+        wanted: &BTreeSet<Name>,
+        found: &mut Vec<Lines>,
+    ) -> Result<()> {
+        let mut signs = BTreeMap::<_, BTreeSet<Name>>::new();
+        for name in sample.names(true).intersection(wanted) {
+            let own = sample.services[name].requests.layouts.iter().filter_map(|one| one.sign_of_failure());
+            own.for_each(|sign| signs.entry(sign).or_default().extend([name.clone()]));
+        }
+        let (count, lines_max) = (signs.len(), self.bound(REQUEST_LINES_MAX.1));
+        for (sign, services) in signs.into_iter().take(FORMATS_MAX) {
+            let any = vec![Needle::Regex(GoRegex::new(&sign.1)?.into())];
+            let filter = match &sign.0 {
+                Some(label) => Predicate::Metadata(Matcher::new(label, MatchOp::Regex, &sign.1)?),
+                None => Predicate::Line(LineFilter { negated: false, any }),
+            };
+            let lines = Lines::new(self.context, self.streams, Level::Info, Subject::Requests)?;
+            let mut lines = lines
+                .read_matching(self.context, self.streams, &services, filter, lines_max / count as f64)
+                .await?;
+            let is_counted = |one: &Record| {
+                one.outcome == Outcome::Failure && one.layout.sign_of_failure().as_ref() == Some(&sign)
+            };
+            for (name, own) in &mut lines.services {
+                own.has_only_failures = true;
+                own.requests.all.retain(is_counted);
+                let sampled = sample.services.get_mut(name).into_iter().flat_map(|own| &mut own.requests.all);
+                sampled.filter(|one| is_counted(one)).for_each(|one| one.outcome = Outcome::Success);
+            }
+            found.push(lines);
+        }
+        if count > FORMATS_MAX { Err(too_many(FORMATS_MAX, "formats of access logs")) } else { Ok(()) }
     }
 
     /// The requests below warnings of the candidates. The lines of one step show first which of them log any.

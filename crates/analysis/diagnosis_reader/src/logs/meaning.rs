@@ -1,7 +1,7 @@
 //! Reads from one log line its error, how severe that is, and whom it blames.
 
 mod client_errors;
-mod dependency;
+pub mod dependency;
 mod servers;
 mod statements;
 
@@ -91,11 +91,18 @@ fn describe(exception: &Exception, level: Level, is_of_database: bool) -> Messag
     } else {
         dependency::find(exception, &NOISE.replace_all(&report, ""))
     };
+    // A message blames one host, also where its group of errors has several.
+    let host = match &dependency {
+        Some(Dependency::Peer { host, .. }) if !host.is_empty() => {
+            model::stream::fingerprint(exceptions::pattern_of(host).as_bytes())
+        }
+        _ => 0,
+    };
     Message {
         level,
         is_exception: is_exception(exception),
         text: text(exception, dependency.as_ref()),
-        fingerprint: exception.fingerprint(),
+        fingerprint: exception.fingerprint() ^ host,
         is_client_error: is_client_error || (dependency.is_none() && client_errors::is_likely(&lower)),
         dependency,
         ..Message::default()

@@ -1,6 +1,6 @@
 //! Groups lines into messages: errors and warnings by their fingerprint, as the Errors page does, and other lines by their pattern.
 
-use super::meaning::word_filters;
+use super::meaning::{dependency, word_filters};
 use super::sample::{Lines, ServiceLines, fair_share};
 use super::streams::level_matcher;
 use super::variants::Variant;
@@ -21,6 +21,7 @@ const SAMPLED_LINES_MIN: usize = 10;
 /// Most messages of a level, which the services share, and most of one service. The rarest are left out.
 const MESSAGES_MAX: f64 = 5_000.0;
 const SERVICE_MESSAGES_MAX: usize = 200;
+const WORDINGS_MAX: usize = 4;
 
 /// A message, with what is known about its lines.
 pub struct MessageGroup {
@@ -93,35 +94,44 @@ fn members(lines: &ServiceLines) -> Vec<Members<'_>> {
 /// Returns `None` if a sample has fewer than `lines_min` of its lines.
 fn message(lines: &ServiceLines, members: &Members<'_>, lines_min: usize) -> Option<MessageGroup> {
     let mut count = vec![0.0; lines.stored.len()];
-    let (mut traces, mut writer) = (Examples::default(), Writer::default());
+    let (mut traces, mut writer, mut wordings) = (Examples::default(), Writer::default(), BTreeMap::new());
     for variant in &members.variants {
-        variant
-            .steps
-            .iter()
-            .map(|step| usize::from(*step))
-            .for_each(|step| count[step] += lines.weight(step));
+        let text = &variant.meaning.message.text;
+        let mut own = (variant.meaning.filters.is_some() && wordings.len() < WORDINGS_MAX).then(|| {
+            wordings
+                .entry(exceptions::pattern_of(text))
+                .or_insert_with(|| (text.clone(), vec![0.0; count.len()]))
+        });
+        for step in variant.steps.iter().map(|step| usize::from(*step)) {
+            count[step] += lines.weight(step);
+            own.iter_mut().for_each(|own| own.1[step] += lines.weight(step));
+        }
         traces.merge(&variant.traces);
         writer.merge(&variant.writer);
     }
     let (is_crash, read) = (members.is_crash(), members.lines());
     let is_reliable = is_crash || read >= lines_min || grid::total(&count) <= read as f64;
     let first = members.variants.first().filter(|_| is_reliable)?;
-    let message = Message {
+    let mut message = Message {
         count,
+        wordings: if wordings.len() > 1 { wordings.into_values().collect() } else { Vec::new() },
         trace_ids: traces.ids(),
         is_crash,
         is_client_error: members.variants.iter().all(|one| one.meaning.message.is_client_error),
         ..first.meaning.message.clone()
     };
+    if first.meaning.filters.is_none() && !first.is_request {
+        message.dependency = dependency::find(&exceptions::Exception::default(), &message.text);
+    }
     Some(MessageGroup { is_access_log: first.is_request && first.meaning.filters.is_none(), message, writer })
 }
 
 /// Returns the messages, and the services of which some messages were left out. The rare messages of a sample are kept for the
 /// day before, where they show that a message is old.
-pub fn group(lines: &Lines, is_day_before: bool) -> Result<(Vec<MessageGroup>, BTreeSet<Name>)> {
+pub fn group(lines: &Lines, is_earlier: bool) -> Result<(Vec<MessageGroup>, BTreeSet<Name>)> {
     let condition = level_matcher(lines.level)?;
     let condition = format!("{DETECTED_LEVEL}{}{}", condition.op.text(), GoQuoted(&condition.value));
-    let lines_min = if is_day_before { 0 } else { SAMPLED_LINES_MIN };
+    let lines_min = if is_earlier { 0 } else { SAMPLED_LINES_MIN };
     let (mut all, mut cut) = (Vec::new(), BTreeSet::new());
     let services = lines.services.iter().take_while(|_| !base::pool::is_cancelled());
     let services: Vec<_> = services.map(|(service, own)| (service, own, members(own))).collect();

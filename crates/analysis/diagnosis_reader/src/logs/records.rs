@@ -27,7 +27,7 @@ pub struct Records {
     pub all: Vec<Record>,
     names: HashSet<Arc<String>>,
     upstreams: HashSet<Arc<[String; 2]>>,
-    layouts: HashSet<Arc<Layout>>,
+    pub layouts: HashSet<Arc<Layout>>,
 }
 
 /// The one copy of `value`. A new one adds to `bytes`.

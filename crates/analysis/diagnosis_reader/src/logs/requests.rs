@@ -4,7 +4,7 @@ use super::access::{Certainty, Layout, MILLISECONDS, NANOSECONDS, Outcome, SECON
 use super::directory::Directory;
 use super::estimate::{self, SampledRequest};
 use super::sample::ServiceLines;
-use diagnosis::observations::{Calls, Level, Name, OTHER_OPERATIONS, PeerKind, Requests};
+use diagnosis::observations::{Calls, Instance, Level, Name, OTHER_OPERATIONS, PeerKind, Requests};
 use diagnosis::report::{Language, Query};
 use hashbrown::HashMap;
 use std::cmp::Reverse;
@@ -32,7 +32,7 @@ const NANOSECONDS_MIN: f64 = 20_000.0;
 #[derive(Default)]
 pub struct ServiceRequests {
     pub operations: Vec<Requests>,
-    pub instances: Vec<(Name, Requests)>,
+    pub instances: Vec<Instance>,
     pub calls: Vec<Calls>,
     pub is_sampled: bool,
     /// Whether its durations have no unit, so that it was guessed.
@@ -60,7 +60,12 @@ pub fn of_service(
                 Some(Unit::PerSecond(count)) => value / f64::from(*count),
                 _ => value,
             });
-            SampledRequest { record, level, lines, seconds: seconds.filter(|seconds| *seconds < SECONDS_MAX) }
+            SampledRequest {
+                record,
+                level,
+                lines,
+                seconds: seconds.filter(|seconds| *seconds < SECONDS_MAX && !lines.has_only_failures),
+            }
         }));
     }
     let own = surest(&all)?;
@@ -136,6 +141,7 @@ fn usual_layout<'a>(requests: impl Iterator<Item = &'a SampledRequest<'a>>) -> O
 impl Service<'_> {
     /// Whether `requests` were all read, or are enough for an estimate of each step.
     fn is_measurable(&self, requests: &[SampledRequest<'_>]) -> bool {
+        let requests = Vec::from_iter(requests.iter().filter(|one| !one.lines.has_only_failures));
         let mut steps: Vec<usize> = requests.iter().map(|one| one.record.step).collect();
         steps.sort_unstable();
         steps.dedup();
@@ -160,6 +166,9 @@ impl Service<'_> {
             failures_query: failures
                 .and_then(|layout| layout.failures_query(self.selector, operation))
                 .map(query),
+            rejections_query: failures
+                .and_then(|one| one.rejections_query(self.selector, operation))
+                .map(query),
             durations_query: durations.map(query),
             ..estimate::series(requests, self.steps)
         }
@@ -169,7 +178,7 @@ impl Service<'_> {
     /// errors are ignored, so the paths that scanners try do not count.
     fn routes(&self, requests: &[SampledRequest<'_>]) -> Option<(usize, Vec<String>)> {
         let mut served = requests.to_vec();
-        served.retain(|one| one.record.outcome != Outcome::ClientError);
+        served.retain(|one| one.record.outcome != Outcome::ClientError && !one.lines.has_only_failures);
         [usize::MAX, 3, 2, 1].into_iter().find_map(|segments| {
             let mut groups = grouped(&served, |one| Some(route::shortened(&one.record.route, segments)));
             groups.retain(|(route, own)| {
@@ -200,13 +209,15 @@ impl Service<'_> {
 
     /// Returns the requests of each instance. The list is empty unless all instances can be measured, because they are compared
     /// with each other.
-    fn instances(&self, requests: &[SampledRequest<'_>]) -> Vec<(Name, Requests)> {
+    fn instances(&self, requests: &[SampledRequest<'_>]) -> Vec<Instance> {
         let groups =
             grouped(requests, |one| Some(one.record.instance.as_str()).filter(|name| !name.is_empty()));
         if groups.len() > INSTANCES_MAX || !groups.iter().all(|(_, own)| self.is_measurable(own)) {
             return Vec::new();
         }
-        groups.iter().map(|(name, own)| (Name::from(*name), self.requests(own, ""))).collect()
+        let empty = Instance { service: self.name.clone(), ..Instance::default() };
+        let all = groups.iter().map(|(name, own)| (Name::from(*name), Some(self.requests(own, ""))));
+        all.map(|(name, requests)| Instance { name, requests, ..empty.clone() }).collect()
     }
 
     fn calls(&self, requests: &[SampledRequest<'_>], directory: &Directory) -> Vec<Calls> {

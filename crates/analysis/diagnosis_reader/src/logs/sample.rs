@@ -15,7 +15,7 @@ use base::unit::MS_NS;
 use base::{Lease, Result};
 use diagnosis::observations::{Grid, Level, Name, Series};
 use model::filter::TimeSet;
-use model::{LineFilter, Predicate, Projection, Run, Selection, Signal, TimeRange};
+use model::{Predicate, Projection, Run, Selection, Signal, TimeRange};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -41,6 +41,8 @@ pub struct ServiceLines {
     /// For each step, the number of lines from which the current scan chooses. `met` counts how many of them it has seen so far.
     offered: Series,
     met: Series,
+    /// Whether these are the failures among lines that are also sampled as a whole.
+    pub has_only_failures: bool,
     pub variants: Variants,
     pub requests: Records,
 }
@@ -93,6 +95,7 @@ pub struct Lines {
     subject: Subject,
     pub services: BTreeMap<Name, ServiceLines>,
     scan: Scan,
+    filter: Option<Predicate>,
     times_ns: Vec<i64>,
     buffer: Vec<u8>,
     memory: Lease,
@@ -120,6 +123,7 @@ impl Lines {
             subject,
             services: BTreeMap::new(),
             scan: Scan::Complete,
+            filter: None,
             times_ns: Vec::new(),
             buffer: Vec::new(),
             memory: context.lease()?,
@@ -146,13 +150,15 @@ impl Lines {
         }
         let (complete, sampled) = (self.names(false), self.names(true));
         if !complete.is_empty() {
-            let selection = streams.selection(context, &complete, Some(self.level)).await?;
+            let mut selection = streams.selection(context, &complete, Some(self.level)).await?;
+            selection.predicates.extend(self.filter.clone());
             self = context.scan(selection, self).await?;
         }
         if sampled.is_empty() {
             return Ok(self);
         }
         let mut lines = streams.selection(context, &sampled, Some(self.level)).await?;
+        lines.predicates.extend(self.filter.clone());
         let without_texts = |lines: &Selection| Selection {
             projection: Projection { body: false, metadata: false },
             stats: Arc::default(),
@@ -168,13 +174,29 @@ impl Lines {
         context.scan(lines, self.begin(Scan::Sample)).await
     }
 
+    /// Counts the lines of `services` that pass `filter`, and reads about `lines_max` of them.
+    pub async fn read_matching(
+        mut self,
+        context: &Context<'_>,
+        streams: &LineStreams,
+        services: &BTreeSet<Name>,
+        filter: Predicate,
+        lines_max: f64,
+    ) -> Result<Self> {
+        self.filter = Some(filter.clone());
+        self = self.read_first(context, streams, services, (context.range, Some(filter)), 0.0).await?;
+        let stored = std::mem::take(&mut self.services).into_iter().map(|(name, own)| (name, own.stored));
+        let stored = stored.filter(|(_, counts)| grid::total(counts) > 0.0).collect();
+        self.begin(Scan::Complete).read(context, streams, stored, lines_max).await
+    }
+
     /// Reads about `lines_max` lines of `services` in `range` that pass `filter`: the newest of each step.
     pub async fn read_first(
         mut self,
         context: &Context<'_>,
         streams: &LineStreams,
         services: &BTreeSet<Name>,
-        (range, filter): (TimeRange, Option<LineFilter>),
+        (range, filter): (TimeRange, Option<Predicate>),
         lines_max: f64,
     ) -> Result<Self> {
         if services.is_empty() {
@@ -187,7 +209,7 @@ impl Lines {
         let mut lines = streams.selection(context, services, Some(self.level)).await?;
         lines.range =
             TimeRange::new(range.start_ns.max(lines.range.start_ns).min(range.end_ns), range.end_ns);
-        lines.predicates.extend(filter.map(Predicate::Line));
+        lines.predicates.extend(filter);
         context.scan(lines, self.begin(Scan::First)).await
     }
 

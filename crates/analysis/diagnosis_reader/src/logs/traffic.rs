@@ -45,6 +45,12 @@ pub async fn read(
         |name: &Name| levels.iter().any(|one| one.level == Level::Info && one.services.contains_key(name));
     let further = Box::pin(reads.requests(|name| services.contains(name) && !is_read(name))).await;
     levels.extend(context.optional("Some requests in logs", further)?);
+    let mut failures = Vec::new();
+    for sample in levels.iter_mut().filter(|one| one.level == Level::Info) {
+        let read = Box::pin(reads.failures(sample, &services, &mut failures)).await;
+        context.optional("The failed requests outside the sample of logs", read)?;
+    }
+    levels.extend(failures);
     // A level that is missing would distort the failed share.
     let (services, partial): (BTreeSet<Name>, BTreeSet<Name>) = services.into_iter().partition(|name| {
         let stored = reads.counts.get(name).into_iter().flatten().zip(LEVELS);
@@ -73,12 +79,12 @@ pub async fn read(
     let found = context.reader.pool.run(job).await?;
     let entries: usize =
         found.values().map(|one| one.operations.len() + one.instances.len() + one.calls.len()).sum();
-    context.keep(context.reader.memory.lease((entries * 4 * context.grid.steps * size_of::<f64>()) as u64)?);
-    if !context.is_day_before {
+    context.keep(context.reader.memory.lease((entries * 5 * context.grid.steps * size_of::<f64>()) as u64)?);
+    if !context.is_earlier {
         let with = |test: fn(&ServiceRequests) -> bool| {
             found.iter().filter(|(_, one)| test(one)).map(|(name, _)| name.clone()).collect()
         };
-        let reason = "were estimated from a sample of the lines, which may hide a small share of failures";
+        let reason = "were estimated from a sample of the lines, apart from their failures";
         note_services(context, "The requests in the logs of", &with(|one| one.is_sampled), reason);
         let reason =
             "have no unit, so it was guessed from their values. A field name such as duration_ms states it";

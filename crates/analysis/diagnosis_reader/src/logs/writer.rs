@@ -49,7 +49,8 @@ pub fn name_writers(groups: &mut [MessageGroup]) {
         let is_alone = *lines >= LINES_MIN && *lead as f64 >= LEAD_SHARE_MIN * *lines as f64;
         let has_others = services.get(&message.service).is_some_and(|all| all.lead < all.lines);
         if message.level == Level::Error && !instance.is_empty() && is_alone && has_others {
-            message.text = format!("{} (on {instance})", message.text);
+            let texts = message.wordings.iter_mut().map(|one| &mut one.0).chain([&mut message.text]);
+            texts.for_each(|text| *text += &format!(" (on {instance})"));
         }
     }
 }

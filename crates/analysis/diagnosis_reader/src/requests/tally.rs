@@ -12,7 +12,7 @@ use diagnosis::observations::{Grid, Instance, Name, OTHER_OPERATIONS, Requests, 
 use diagnosis::report::{Language, Query};
 use integrations::meanings::{self, Conditions, Selector, Source};
 use model::service::{self, first_value};
-use model::{Labels, Matcher};
+use model::{Labels, MatchOp, Matcher};
 use promql::run::sample::bucket::{CumulativeBucket, quantile};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -49,6 +49,8 @@ struct Service {
     identity: BTreeMap<String, BTreeSet<String>>,
     /// The label that names its operations.
     operation_label: Option<String>,
+    /// The label in which a series of it has a status of 4xx.
+    rejection_label: Option<String>,
     /// Positions of the conditions for failures that a series of it has met.
     failures: BTreeSet<usize>,
     /// Whether the service's durations have other labels than its counts, so that it cannot be broken down further.
@@ -81,7 +83,7 @@ impl Tally {
             failed: attribution::failure_conditions(&meaning.failed, &inventory.meanings),
             known: known.clone(),
             services: BTreeMap::new(),
-            free_instances: (!context.is_day_before && !context.is_overview).then_some(INSTANCES_MAX),
+            free_instances: (!context.is_earlier && !context.is_overview).then_some(INSTANCES_MAX),
             has_more_instances: false,
             is_mixed: false,
         }
@@ -113,7 +115,12 @@ impl Tally {
             let failure = failure.filter(|_| self.meaning.failures.is_none());
             let Some(service) = self.services.get_mut(&owner.service) else { continue };
             service.failures.extend(failure);
+            let mut statuses = self.failed.iter().flat_map(|one| &one.0).filter(|_| failure.is_none());
+            let rejection = statuses.find(|one| labels.get(&one.name).is_some_and(super::is_rejection));
+            service.rejection_label =
+                rejection.map(|one| one.name.to_string()).or(service.rejection_label.take());
             for entry in service.entries(&owner) {
+                rejection.iter().for_each(|_| grid::add(&mut entry.rejected, values));
                 grid::add(&mut entry.count, values);
                 if failure.is_some() {
                     grid::add(&mut entry.failed, values);
@@ -142,6 +149,7 @@ impl Tally {
             operation,
             count: vec![0.0; steps],
             failed: vec![0.0; steps],
+            rejected: vec![0.0; steps],
             seconds: vec![f64::NAN; steps],
             p95_seconds: vec![f64::NAN; steps],
             ..Requests::default()
@@ -202,7 +210,8 @@ impl Tally {
             {
                 p95.iter().for_each(|p95| entry.p95_seconds.clone_from(p95));
                 if self.meaning.source != Source::Spans {
-                    (entry.failures_query, entry.durations_query) = self.queries(&service, &entry.operation);
+                    [entry.failures_query, entry.rejections_query, entry.durations_query] =
+                        self.queries(&service, &entry.operation);
                 }
                 requests.push(entry);
             }
@@ -231,8 +240,8 @@ impl Tally {
         services.into_iter().map(|(name, own)| (name, p95(own))).collect()
     }
 
-    /// PromQL for the rate of failures, and for the mean duration.
-    fn queries(&self, service: &Service, operation: &str) -> (Option<Query>, Option<Query>) {
+    /// PromQL for the rates of failures and rejections, and for the mean duration.
+    fn queries(&self, service: &Service, operation: &str) -> [Option<Query>; 3] {
         let identity = service.identity.iter().filter_map(|(label, values)| any_of(label, values).ok());
         let is_route =
             !operation.is_empty() && operation != OTHER_OPERATIONS && !operation.starts_with("instance = ");
@@ -265,8 +274,11 @@ impl Tally {
                 part_rate(count, HistogramPart::Count)
             )
         });
-        let query = |text| Query { language: Language::Promql, text };
-        (failed.map(query), durations.map(query))
+        let status =
+            service.rejection_label.as_ref().and_then(|name| Matcher::new(name, MatchOp::Regex, "4..").ok());
+        let rejected = count.as_ref().zip(status).map(|(count, status)| count.and(&[status]));
+        let rejected = rejected.map(|one| format!("sum({})", part_rate(&one, HistogramPart::Count)));
+        [failed, rejected, durations].map(|text| Some(Query { language: Language::Promql, text: text? }))
     }
 }
 
@@ -289,6 +301,7 @@ fn fold_operations(mut operations: Vec<Requests>, kept: usize) -> Vec<Requests> 
     let rest = operations.split_off(named.min(kept)).into_iter().reduce(|mut sum, one| {
         grid::add(&mut sum.count, &one.count);
         grid::add(&mut sum.failed, &one.failed);
+        grid::add(&mut sum.rejected, &one.rejected);
         grid::add(&mut sum.seconds, &one.seconds);
         sum
     });

@@ -256,6 +256,7 @@ impl Collector {
             start_ns: stored.start_ns,
             duration_ns: stored.duration_ns.max(0),
             is_failed,
+            is_rejected: !is_failed && http_status.is_some_and(crate::requests::is_rejection),
             weight,
             error: error.map(|text| self.name(&text)),
             peer: attributes.peer(kind).map(|(kind, name)| (kind, self.name(&name))),

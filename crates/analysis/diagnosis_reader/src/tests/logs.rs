@@ -159,7 +159,7 @@ async fn the_day_before_has_logs_errors_and_requests() {
         world.lines(WEB, "error", [(second, format!("order {} was refused", second.abs()))]).await;
     }
     let seen = world.observe().await;
-    let earlier = seen.day_before.as_ref().unwrap();
+    let earlier = &seen.earlier[0];
     assert_eq!(
         (totals(earlier), grid::total(&earlier.logs[0].lines)),
         (vec![("web", "GET /", 60.0, 10.0)], 61.0)
@@ -198,7 +198,13 @@ async fn a_sample_shows_an_outage_and_a_crash_but_makes_no_bursts_of_rare_failur
         let seen = observe_busy_service(share).await;
         let requests = &seen.aggregates.as_ref().unwrap().requests[0];
         assert!(requests.count.iter().all(|count| (55.0..62.0).contains(count)), "{:?}", requests.count);
-        assert!(requests.failed[..210].iter().all(|failed| *failed < 3.0), "{:?}", requests.failed);
+        let fails = |line: &i64| model::stream::fingerprint(&line.to_le_bytes()).is_multiple_of(50);
+        let exact = (0..220).map(|step| (60 * step..60 * step + 60).filter(fails).count() as f64);
+        assert!(
+            requests.failed[..220].iter().map(|failed| failed.round()).eq(exact),
+            "{:?}",
+            requests.failed
+        );
         assert!(requests.failed[220..].iter().all(|failed| *failed > 55.0), "{:?}", requests.failed);
         assert_eq!(seen.instances.iter().filter(|one| one.requests.is_some()).count(), instances);
         let crashes = seen.messages.iter().filter(|one| one.is_crash).map(|one| grid::total(&one.count));

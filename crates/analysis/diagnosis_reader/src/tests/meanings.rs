@@ -221,7 +221,7 @@ async fn a_host_has_the_name_of_its_node_on_both_days() {
         }
     }
     let seen = world.observe().await;
-    for measures in [&seen.measures, &seen.day_before.as_ref().unwrap().measures] {
+    for measures in [&seen.measures, &seen.earlier[0].measures] {
         let hosts: Vec<&str> =
             measures.iter().filter(|one| one.is_of_host).map(|one| &*one.instance).collect();
         assert_eq!(hosts, ["local:1", "local:2", "n1", "n2", "n3", "n4"]);

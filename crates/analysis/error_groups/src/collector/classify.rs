@@ -15,8 +15,8 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 #[derive(Clone, Copy)]
 pub(super) struct Class {
     pub number: u64,
-    /// Its group in earlier releases, if they saw it.
-    pub former: Option<u64>,
+    /// Its groups in earlier releases, if they saw it.
+    pub formers: [Option<u64>; 2],
 }
 
 impl Collector {
@@ -61,14 +61,16 @@ impl Collector {
     fn group_of(&mut self, report: &Report<'_>, exception: &Exception) -> Option<Class> {
         let Origin { service, place_hash, key, .. } = report.origin;
         let error = group_number(&service.name, exception.fingerprint());
-        let former = (report.evidence != Evidence::Crash)
-            .then(|| group_number(&service.name, exception.former_fingerprint()));
-        let number =
-            self.merged_key(report.origin, error, former).unwrap_or_else(|| id::in_place(error, *place_hash));
+        let oldest = (report.evidence != Evidence::Crash).then(|| exception.former_fingerprint());
+        let formers =
+            [oldest, exception.previous_fingerprint()].map(|one| Some(group_number(&service.name, one?)));
+        let number = self
+            .merged_key(report.origin, error, formers)
+            .unwrap_or_else(|| id::in_place(error, *place_hash));
         let is_asked = |own: u64| self.detailed.iter().any(|detailed| id::related(*detailed).contains(&own));
-        let is_detailed = is_asked(number) || former.is_some_and(is_asked);
-        let is_former_needed =
-            former.is_some_and(|former| is_asked(former) || marks::is_marked(&self.marks, former));
+        let is_detailed = is_asked(number) || formers.into_iter().flatten().any(is_asked);
+        let needs = formers
+            .map(|one| one.map(|former| (former, is_asked(former) || marks::is_marked(&self.marks, former))));
         if !self.is_looking_back && !self.groups.contains_key(&number) {
             let usage = self.usage.get_mut(key)?;
             // The groups that a search is about have a second share, which the others cannot use up.
@@ -86,26 +88,29 @@ impl Collector {
                 self.expect_returns(number, related);
             }
         }
-        if let Some(group) = self.groups.get_mut(&number) {
-            if is_detailed && !self.is_looking_back && group.examples.is_none() {
-                group.examples = Some(Box::default());
-                self.detailed_count += 1;
-            }
+        if let Some(group) = self.groups.get_mut(&number)
+            && is_detailed
+            && !self.is_looking_back
+            && group.examples.is_none()
+        {
+            group.examples = Some(Box::default());
+            self.detailed_count += 1;
+        }
+        for (former, is_needed) in needs.into_iter().flatten() {
+            let Some(group) = self.groups.get_mut(&number) else { break };
             let has_room = !self.is_looking_back && group.formers.len() < FORMERS_MAX;
-            if let Some(former) =
-                former.filter(|former| (has_room || is_former_needed) && group.formers.insert(*former))
-            {
+            if (has_room || is_needed) && group.formers.insert(former) {
                 self.expect_returns(number, former);
             }
         }
-        Some(Class { number, former: former.map(|former| id::in_place(former, *place_hash)) })
+        Some(Class { number, formers: formers.map(|former| Some(id::in_place(former?, *place_hash))) })
     }
 
     /// The key of the joined group into which `error` is merged.
-    fn merged_key(&self, origin: &Origin<'_>, error: u64, former: Option<u64>) -> Option<u64> {
+    fn merged_key(&self, origin: &Origin<'_>, error: u64, formers: [Option<u64>; 2]) -> Option<u64> {
         let service =
             self.services.as_ref().filter(|_| !self.merged_keys.is_empty())?.find(&origin.service)?;
-        let mut numbers = former.into_iter().chain([error]);
+        let mut numbers = formers.into_iter().flatten().chain([error]);
         let (_, target) = numbers.find_map(|number| self.merges.find(&service.aliases(number)))?;
         self.merged_keys.get(&(target, origin.key)).copied()
     }

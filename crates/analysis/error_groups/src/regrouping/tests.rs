@@ -115,3 +115,14 @@ async fn only_errors_that_were_new_before_or_began_after_the_upgrade_begin_an_al
     alerts.sort();
     assert_eq!(alerts, ["HTTP 429", "fresh", "panic: late"]);
 }
+
+#[tokio::test]
+async fn a_mark_from_before_hosts_were_told_apart_covers_only_the_hosts_of_its_time() {
+    let [old, new] =
+        ["orders", "catalog"].map(|host| format!("Error: http://{host}\n    at call (/app/web.js:6:25)"));
+    let upgraded = Installation::with_marks(&[(90, &old), (30, &old), (3, &old), (2, &new)]).await;
+    let previous = exceptions::Exception::of_log(&old, []).previous_fingerprint().unwrap();
+    let id = crate::id::format_id(exceptions::group_number("shop", previous));
+    upgraded.store.set(&Tenant::single(), Subject::Error, &id, crate::MarkState::Ignored, "").await.unwrap();
+    assert_eq!(upgraded.states(&last_hour()).await, ["http://catalog Unresolved", "http://orders Ignored"]);
+}

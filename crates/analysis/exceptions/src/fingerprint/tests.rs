@@ -164,3 +164,22 @@ fn only_uncaught_exceptions_are_crashes() {
         assert!(may_be_crash(&line) || !is_crash, "{line}");
     }
 }
+
+#[test]
+fn calls_of_different_hosts_are_different_errors() {
+    let call = |url: &str| of(&format!("Error: GET {url} failed\n    at call (/app/web.js:6:25)"));
+    let [orders, again, catalog] =
+        ["http://orders:80/a", "https://ann:pw@orders/b", "http://catalog/a"].map(call);
+    assert_eq!(orders.fingerprint(), again.fingerprint());
+    assert_ne!(orders.fingerprint(), catalog.fingerprint());
+    assert_eq!(call("http://10.0.0.1/").fingerprint(), call("http://10.0.0.2/").fingerprint());
+    assert_eq!(orders.previous_fingerprint(), Some(call("/a").fingerprint()));
+}
+
+#[test]
+fn an_exhausted_heap_is_a_crash_whatever_line_it_is_joined_to() {
+    let line = "GET /verify 200\nFATAL ERROR: Reached heap limit Allocation failed - JavaScript heap out of memory\n 1: 0xb7a940 node::Abort() [node]";
+    assert!(may_be_crash(line) && of(line).is_crash());
+    assert_eq!(of(line).title(), "JavaScript heap out of memory");
+    assert!(!of("INFO the job reported JavaScript heap out of memory").is_crash());
+}

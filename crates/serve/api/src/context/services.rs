@@ -25,7 +25,7 @@ pub struct Services {
     pub integrations: integrations::Catalog,
     /// States of errors, and the findings that are expected.
     pub marks: Option<MarkStore>,
-    /// The groups of errors of past hours and days.
+    /// The groups of errors of past hours and days, and recent diagnoses.
     pub error_cache: Option<Arc<error_groups::SummaryCache>>,
     /// Recorded reads and monthly volumes.
     pub usage: Option<Arc<usage::UsageService>>,

@@ -8,7 +8,7 @@ use crate::schema::{list, object, text, texts};
 use base::unit::MS_NS;
 use serde_json::{Value, json};
 
-const EVIDENCE_MAX: usize = 4;
+const EVIDENCE_MAX: usize = 5;
 const NAMES_MAX: usize = 8;
 const SENTENCE_CHARS_MAX: usize = 300;
 

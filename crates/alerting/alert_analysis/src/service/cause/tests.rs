@@ -13,6 +13,7 @@ fn finding(service: &str, affected: &[&str]) -> Finding {
         state: State::Ongoing,
         section: Section::Now,
         summary: format!("{service} fails."),
+        cause: Default::default(),
         confidence: Confidence::Strong,
         score: 1.0,
         start_ms: 0,

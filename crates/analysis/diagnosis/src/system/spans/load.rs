@@ -48,15 +48,15 @@ pub fn by_operation(events: &[Event]) -> impl Iterator<Item = &[Event]> {
 /// Returns the series of events that are in the order of [`sort`].
 pub fn of_events(system: &System<'_>, events: &[Event]) -> Load {
     let traces = &system.traces;
-    let zeros = || system.timeline.zeros();
-    let mut load =
-        Load { count: zeros(), failed: zeros(), seconds: zeros(), slow: zeros(), ..Load::default() };
+    let [count, failed, rejected, seconds, slow] = [(); 5].map(|()| system.timeline.zeros());
+    let mut load = Load { count, failed, rejected, seconds, slow, ..Load::default() };
     for of_operation in by_operation(events) {
         let limit_seconds = slow_limit_seconds(traces, of_operation);
         for event in of_operation {
             let (step, weight) = (event.span.step(traces), event.span.weight(traces));
             load.count[step] += weight;
             load.failed[step] += weight * f64::from(traces[event.span].is_failed);
+            load.rejected[step] += weight * f64::from(traces[event.span].is_rejected);
             load.seconds[step] += weight * event.seconds;
             load.slow[step] += weight * f64::from(event.seconds > limit_seconds);
             load.spans.push(event.span.index());

@@ -196,6 +196,7 @@ impl<'a> Simulation<'a> {
 
     fn span(&self, place: Place<'_>, name: &Name, start: f64, (end, error): Outcome) -> Span {
         Span {
+            is_rejected: false,
             trace_id: self.trace_id,
             span_id: place.span_id,
             parent_id: 0,

@@ -48,7 +48,7 @@ impl Routine {
     }
 
     /// The part of the day before that the routine fills. Only a system with all its baseline is that old.
-    pub fn day_before(&self, system: &System, random: &mut Random) -> Option<Box<Observations>> {
+    pub fn day_before(&self, system: &System, random: &mut Random) -> Option<Observations> {
         if system.start > 0.0 {
             return None;
         }
@@ -61,7 +61,7 @@ impl Routine {
         let offset_ns = (LEAD_SECONDS * 1e9) as i64 - DAY_NS;
         observations.grid.start_ns += offset_ns;
         observations.spans.iter_mut().for_each(|span| span.start_ns += offset_ns);
-        Some(Box::new(observations))
+        Some(observations)
     }
 
     fn record_daily(&self, recording: &mut Recording, shift: f64, random: &mut Random) {

@@ -64,7 +64,7 @@ fn reader(request: &QueryRequest) -> HttpResult<Reader> {
 }
 
 /// Readers share summaries only if they have the same policy in each tenant.
-fn cache_access(request: &QueryRequest) -> HttpResult<Option<CacheAccess>> {
+pub(super) fn cache_access(request: &QueryRequest) -> HttpResult<Option<CacheAccess>> {
     let Some(cache) = request.context.services().error_cache.clone() else { return Ok(None) };
     let policies: Vec<_> =
         request.tenants.all().iter().map(|tenant| request.tenants.policy(tenant)).collect();

@@ -16,7 +16,7 @@ use diagnosis::report::{Finding, ServiceSummary};
 use diagnosis_reader::namesakes::{Services, labels_of};
 use diagnosis_reader::own_changes::ChangeLookup;
 use diagnosis_reader::{Diagnosis, Reader, Request};
-use error_groups::Subject;
+use error_groups::{Question, Subject};
 use model::{Labels, PerSignal, Tenant, TimeRange};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -26,7 +26,7 @@ use std::sync::Arc;
 const FILTER_BYTES_MAX: usize = 2048;
 
 /// Body of the response. Findings are JSON, because those of an incident file take their place.
-#[derive(Serialize)]
+#[derive(Clone, Serialize)]
 pub(super) struct Answer {
     pub findings: Vec<Value>,
     services: Vec<ServiceRow>,
@@ -39,7 +39,7 @@ pub(super) struct Answer {
 }
 
 /// The figures of a service, under the name that its rows have.
-#[derive(Serialize)]
+#[derive(Clone, Serialize)]
 struct ServiceRow {
     #[serde(flatten)]
     summary: ServiceSummary,
@@ -48,7 +48,7 @@ struct ServiceRow {
 }
 
 /// The fields that set a service apart from others of its name.
-#[derive(Serialize)]
+#[derive(Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Namesake {
     display_name: String,
@@ -169,12 +169,35 @@ pub(super) async fn diagnose(request: &QueryRequest, range: TimeRange) -> HttpRe
     let (expected, note) = marks::of_query(request, Subject::Finding).await;
     let reader = reader(request)?;
     let subject = Request { range, environment, namespace, expected: expected.into_keys().collect() };
-    let Diagnosis { report, environments, namespaces, services: known } = reader.diagnose(&subject).await?;
+    let compute = Box::pin(answer_of(&reader, &subject));
+    let mut answer = match super::errors::cache_access(request)? {
+        Some(cache) => {
+            let Request { environment, namespace, expected, .. } = &subject;
+            let changes = Vec::from_iter(reader.changes.iter().map(|one| (&one.text, one.at_ns)));
+            let parameters = format!("{:?}", (environment, namespace, expected, changes, &reader.limits));
+            let (tenants, memory) = (reader.tenants.clone(), reader.memory.clone());
+            cache
+                .share(Question { tenants, parameters, range, now_ns: request.now_ns, memory }, compute)
+                .await?
+        }
+        None => compute.await?.0,
+    };
+    answer.notes.extend(note);
+    if let Some(manifest) = &request.context.services().incidents.opened {
+        saved::apply(manifest, range, is_filtered, &mut answer);
+    }
+    Ok(answer)
+}
+
+/// A new diagnosis, and an estimate of its bytes in memory.
+async fn answer_of(reader: &Reader, subject: &Request) -> base::Result<(Answer, usize)> {
+    let Diagnosis { report, environments, namespaces, services: known } = reader.diagnose(subject).await?;
+    let chart_values: usize = report.findings.iter().map(|finding| finding.chart.values.len()).sum();
     let findings =
         report.findings.into_iter().map(|finding| finding_json(finding, &known)).collect::<Result<_, _>>();
     let findings = findings.map_err(|e| Error::bug("a finding cannot be written as JSON").with_source(e))?;
     let services = report.services.into_iter().map(|summary| ServiceRow::new(summary, &known)).collect();
-    let mut answer = Answer {
+    let answer = Answer {
         findings,
         services,
         recent_seconds: report.recent_seconds,
@@ -183,11 +206,8 @@ pub(super) async fn diagnose(request: &QueryRequest, range: TimeRange) -> HttpRe
         environments,
         namespaces,
     };
-    answer.notes.extend(note);
-    if let Some(manifest) = &request.context.services().incidents.opened {
-        saved::apply(manifest, range, is_filtered, &mut answer);
-    }
-    Ok(answer)
+    let text_bytes = serde_json::to_vec(&answer).map_or(0, |text| text.len());
+    Ok((answer, 3 * text_bytes + chart_values * size_of::<Value>()))
 }
 
 /// Whether `service`, a name or a display name, is the cause of `finding`, a candidate or affected. A finding about the whole system concerns every service.

@@ -1,19 +1,18 @@
-//! Compares requests with the same time a day before. That finds a problem which is older than the grid, and tells a daily job from a
-//! new problem.
+//! Finds requests that have been failing or slow since before the grid began.
 //!
 //! The totals of the day before become one more step of each series, after the end of the grid. An episode with that step as its baseline
 //! is followed to its cause like any other.
 
+use super::{Baseline, age_days, same_subject};
 use crate::change::{Episode, SIGNIFICANCE_STRONG, contrast_of_shares};
 use crate::describe::{describe, load_of};
-use crate::observations::{OTHER_OPERATIONS, PeerKind, Series};
+use crate::observations::{OTHER_OPERATIONS, Series};
 use crate::report::Kind;
 use crate::symptom::{Subject, Symptom};
-use crate::system::{Edge, Load, Node, System};
+use crate::system::{Load, Node, System};
 use crate::timeline::{ratio, total};
 use std::ops::Range;
 
-const DAY_MS: i64 = 86_400_000;
 /// Minimum ratio and minimum rise of the mean duration, in seconds. [`MORE_FAILURES`] has the ratio and the rise for the failed
 /// share. Days differ more than minutes do, so the thresholds are high.
 const SLOWER: (f64, f64) = (4.0, 0.25);
@@ -29,15 +28,10 @@ const HEALTHY_REQUESTS_MIN: f64 = 20.0;
 const PART_REQUESTS_MIN: f64 = 3.0;
 /// Requests that the day before needs if only their mean is known. Fewer may lack the rare slow ones by chance.
 const MEAN_REQUESTS_MIN: f64 = 200.0;
-/// Significance is capped, so that a problem that has just begun ranks before an old one.
-const SIGNIFICANCE_MAX: f64 = 2.0 * SIGNIFICANCE_STRONG;
-/// Time by which the start of a daily job may differ between days.
-pub const JITTER_SECONDS: f64 = 300.0;
-/// Ratio by which the added time of a daily job may differ between days.
-const JOB_FACTOR_MAX: f64 = 2.0;
 
 /// Adds the symptoms of requests that have been much worse than a day before for most of the data.
-pub fn detect(system: &mut System<'_>, earlier: &System<'_>, symptoms: &mut Vec<Symptom>) {
+pub fn detect(system: &mut System<'_>, baseline: &Baseline<'_>, symptoms: &mut Vec<Symptom>) {
+    let Some(earlier) = baseline.0.first().filter(|day| age_days(system, day) == 1) else { return };
     let (timeline, mut found) = (system.timeline, Vec::new());
     let steps = system.first_step()..timeline.steps;
     if timeline.seconds_of(&steps) < LASTING_SECONDS_MIN {
@@ -54,9 +48,14 @@ pub fn detect(system: &mut System<'_>, earlier: &System<'_>, symptoms: &mut Vec<
             };
             let judge = |operation| {
                 let subject = Subject::Requests(id, operation);
-                Some((subject, sign, episode(system, earlier, subject, sign, &steps)?))
+                let worse = |day| episode(system, day, subject, sign, &steps);
+                // Weekdays differ in their load, so slowness must be unusual for the week before too.
+                let is_weekly = || baseline.loads(system, subject).any(|(day, _)| worse(day).is_none());
+                Some((subject, sign, worse(earlier).filter(|_| sign == Kind::Errors || !is_weekly())?))
             };
-            let mut own: Vec<_> = (0..node.operations.len()).filter_map(|index| judge(Some(index))).collect();
+            let named =
+                (0..node.operations.len()).filter(|index| *node.operations[*index].0 != *OTHER_OPERATIONS);
+            let mut own: Vec<_> = named.filter_map(|index| judge(Some(index))).collect();
             // The mix of operations differs between days, so a symptom of the whole service counts only if one of its operations
             // has a symptom too, or if it has no operations.
             if !own.is_empty() || node.operations.is_empty() && old.operations.is_empty() {
@@ -80,61 +79,12 @@ pub fn detect(system: &mut System<'_>, earlier: &System<'_>, symptoms: &mut Vec<
     }
 }
 
-/// Whether ongoing slowness also began at the same time a day before, and was about as strong then.
-pub fn is_daily(system: &System<'_>, earlier: &System<'_>, symptom: &Symptom) -> bool {
-    let (subject, episode, timeline) = (symptom.subject, &symptom.episode, &earlier.timeline);
-    let Some((load, old)) = load_of(system, subject).zip(same_load(system, subject, earlier)) else {
-        return false;
-    };
-    let Some(Range { start, end }) = same_steps(system, earlier, &episode.steps) else { return false };
-    let jitter = timeline.steps_in(JITTER_SECONDS);
-    let (usual, mean) = episode.levels(&load.seconds, &load.count);
-    let added = |steps: Range<usize>| Some((level(old, Kind::Latency, &steps)? - usual) / (mean - usual));
-    let is_alike = |shift: usize| {
-        added(start + shift..(end + shift + 1).min(timeline.steps))
-            .is_some_and(|added| (1.0 / JOB_FACTOR_MAX..JOB_FACTOR_MAX).contains(&added))
-    };
-    // Without an onset, the day before may have had a long incident.
-    added(0..start.saturating_sub(jitter)).is_some_and(|added| added < 0.2)
-        && [0, jitter].into_iter().any(is_alike)
-}
-
-/// The steps of the day before that have the same time of day; `None` if its data does not cover them.
-pub fn same_steps(system: &System<'_>, earlier: &System<'_>, steps: &Range<usize>) -> Option<Range<usize>> {
-    let step_of = |step| {
-        earlier.timeline.step_at(system.timeline.start_ms(step).checked_sub(DAY_MS)?.checked_mul(1_000_000)?)
-    };
-    Some(step_of(steps.start)?..step_of(steps.end)?)
-}
-
-/// The failed share of a subject a day before.
-pub fn failed_share(system: &System<'_>, subject: Subject, earlier: &System<'_>) -> Option<f64> {
-    level(same_load(system, subject, earlier)?, Kind::Errors, &(0..earlier.timeline.steps))
-}
-
 fn same_node<'a>(system: &System<'_>, node: usize, earlier: &'a System<'_>) -> Option<&'a Node> {
     Some(&earlier.nodes[earlier.node_id(system.name(node))?]).filter(|node| node.is_instrumented())
 }
 
-fn same_edge<'a>(system: &System<'_>, edge: &Edge, earlier: &'a System<'_>) -> Option<&'a Edge> {
-    let mut edges = earlier.outgoing(earlier.node_id(system.name(edge.client))?).map(|(_, old)| old);
-    edges.find(|old| {
-        earlier.name(old.server) == system.name(edge.server)
-            && (old.kind == PeerKind::Queue) == (edge.kind == PeerKind::Queue)
-    })
-}
-
 fn same_load<'a>(system: &System<'_>, subject: Subject, earlier: &'a System<'_>) -> Option<&'a Load> {
-    match subject {
-        Subject::Requests(node, None) => Some(&same_node(system, node, earlier)?.requests),
-        Subject::Requests(node, Some(index)) => {
-            let name = &system.nodes[node].operations[index].0;
-            let mut operations = same_node(system, node, earlier)?.operations.iter();
-            operations.find(|(old, _)| old == name && **name != *OTHER_OPERATIONS).map(|(_, load)| load)
-        }
-        Subject::Calls(edge) => Some(&same_edge(system, &system.edges[edge], earlier)?.calls),
-        Subject::Statement | Subject::Other => None,
-    }
+    load_of(earlier, same_subject(system, subject, earlier)?)
 }
 
 /// The failed share or the mean duration; `None` if there are too few requests or no durations.
@@ -200,12 +150,7 @@ fn episode(
         contrast_of_shares((slow(earlier, old, &all), old_count), (slow(system, load, steps), count))
             / load.unit(&system.traces)
     };
-    (significance >= SIGNIFICANCE_STRONG).then(|| Episode {
-        steps: steps.clone(),
-        baseline: std::iter::once(data.end..data.end + 1).collect(),
-        significance: significance.min(SIGNIFICANCE_MAX),
-        is_recurring: false,
-    })
+    (significance >= SIGNIFICANCE_STRONG).then(|| Episode::against_earlier_day(steps.clone(), significance))
 }
 
 /// Appends the total of `old` to `series`. Without `old`, it appends the series' own total times `scale`, so that the series
@@ -232,7 +177,10 @@ fn append_totals(system: &mut System<'_>, earlier: &System<'_>) {
             append_load(&mut system.nodes[id].operations[index].1, old, scale);
         }
         for edge in system.nodes[id].outgoing.clone() {
-            let old = same_edge(system, &system.edges[edge], earlier);
+            let old = match same_subject(system, Subject::Calls(edge), earlier) {
+                Some(Subject::Calls(old)) => Some(&earlier.edges[old]),
+                _ => None,
+            };
             let edge = &mut system.edges[edge];
             append_load(&mut edge.calls, old.map(|old| &old.calls), scale);
             append_load(&mut edge.gaps, old.map(|old| &old.gaps), scale);

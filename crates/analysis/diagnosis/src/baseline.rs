@@ -1,0 +1,159 @@
+//! The same time a day and a week before. It tells routine from a new problem, and shows problems that are older than the grid.
+
+pub mod requests;
+
+use crate::describe::{figure, load_of};
+use crate::observations::{Level, Message, Observations, PeerKind, Series};
+use crate::report::{Kind, Unit};
+use crate::symptom::{Subject, Symptom};
+use crate::system::{Load, System, WHOLE, owner_of};
+use crate::timeline::{Timeline, ratios};
+use crate::wording::words_of;
+use std::ops::Range;
+
+const DAY_MS: i64 = 86_400_000;
+/// Time by which the start of a scheduled job may differ between days.
+const JITTER_SECONDS: f64 = 300.0;
+/// Share of today's change that an earlier day must have had.
+const ROUTINE_SHARE_MIN: f64 = 0.5;
+
+/// The earlier times for which there is data, the newest first.
+pub struct Baseline<'a>(pub Vec<System<'a>>);
+
+impl<'a> Baseline<'a> {
+    pub fn new(observations: &'a Observations) -> Self {
+        Self(
+            observations
+                .earlier
+                .iter()
+                .filter_map(|one| Some(System::new(one, Timeline::new(one)?)))
+                .collect(),
+        )
+    }
+
+    /// The requests or calls of a subject on each day that had it.
+    pub fn loads(&self, system: &System<'_>, subject: Subject) -> impl Iterator<Item = (&System<'a>, &Load)> {
+        self.0.iter().filter_map(move |day| Some((day, load_of(day, same_subject(system, subject, day)?)?)))
+    }
+
+    /// The day on which the series of a symptom changed in the same way at the same time. Failed requests are never routine.
+    pub fn routine_day(&self, system: &System<'_>, symptom: &Symptom) -> Option<&'static str> {
+        let repeats = |day: &&System<'_>| {
+            same_series(system, symptom, day).iter().any(|old| has_same_change(system, symptom, day, old))
+        };
+        let may_repeat = symptom.sign != Kind::Errors && !symptom.episode.is_against_day_before();
+        self.0.iter().filter(|_| may_repeat).find(repeats).map(|day| name_of(system, day))
+    }
+
+    /// The highest rate that a message may have had on each day on which its service sent logs.
+    pub fn rates_of(&self, message: &Message) -> impl Iterator<Item = (&System<'a>, f64)> {
+        self.0.iter().filter(|day| !day.observations.has_only_volumes).filter_map(|day| {
+            let node =
+                Some(&day.nodes[day.node_id(&message.service)?]).filter(|node| !node.lines.is_empty())?;
+            let all = if message.level == Level::Error { &node.error_lines } else { &node.lines };
+            let errors = day
+                .observations
+                .messages
+                .iter()
+                .filter(|one| one.level == Level::Error || message.level != Level::Error);
+            let read: f64 =
+                errors.filter(|one| one.service == message.service).map(|one| mean(&one.count)).sum();
+            let unread = (mean(all) - read).max(0.0);
+            Some((day, (mean(&same_message(message, day)) + unread) / day.timeline.step_seconds))
+        })
+    }
+}
+
+fn age_days(system: &System<'_>, day: &System<'_>) -> i64 {
+    let [now, then] = [system.timeline, day.timeline].map(|timeline| timeline.start_ms(timeline.steps));
+    (now - then + DAY_MS / 2) / DAY_MS
+}
+
+pub fn name_of(system: &System<'_>, day: &System<'_>) -> &'static str {
+    if age_days(system, day) > 1 { "a week before" } else { "a day before" }
+}
+
+/// The mean of the values that are known; NaN without any.
+pub fn mean(values: &[f64]) -> f64 {
+    let known = || values.iter().filter(|value| !value.is_nan());
+    known().sum::<f64>() / known().count() as f64
+}
+
+fn same_subject(system: &System<'_>, subject: Subject, day: &System<'_>) -> Option<Subject> {
+    match subject {
+        Subject::Requests(node, operation) => {
+            let id = day.node_id(system.name(node)).filter(|id| day.nodes[*id].is_instrumented())?;
+            let Some(index) = operation else { return Some(Subject::Requests(id, None)) };
+            let mut names = day.nodes[id].operations.iter().map(|(name, _)| name);
+            Some(Subject::Requests(
+                id,
+                Some(names.position(|name| *name == system.nodes[node].operations[index].0)?),
+            ))
+        }
+        Subject::Calls(id) => {
+            let edge = &system.edges[id];
+            let key = (system.name(edge.server), edge.kind == PeerKind::Queue);
+            let mut edges = day.outgoing(day.node_id(system.name(edge.client))?);
+            Some(Subject::Calls(
+                edges.find(|(_, old)| (day.name(old.server), old.kind == PeerKind::Queue) == key)?.0,
+            ))
+        }
+        _ => None,
+    }
+}
+
+fn same_message(message: &Message, day: &System<'_>) -> Series {
+    let mut counts = day.timeline.zeros();
+    let all = day.observations.messages.iter();
+    all.filter(|old| (old.fingerprint, &old.service) == (message.fingerprint, &message.service))
+        .filter(|old| old.fingerprint != 0 || words_of(&old.text) == words_of(&message.text))
+        .for_each(|old| Timeline::add(&mut counts, &old.count));
+    counts
+}
+
+/// The values that the chart of a symptom had on an earlier day. Pods change their names, so a measure has those of all instances.
+pub fn same_series(system: &System<'_>, symptom: &Symptom, day: &System<'_>) -> Vec<Series> {
+    let (name, timeline) = (system.name(symptom.node), &day.timeline);
+    let seconds = if symptom.chart.unit == Unit::PerSecond { 1.0 } else { system.timeline.step_seconds };
+    let rates =
+        |counts: &[f64]| vec![counts.iter().map(|count| count * seconds / timeline.step_seconds).collect()];
+    if let Some(subject) = same_subject(system, symptom.subject, day) {
+        let (_, _, sums, weights) = figure(day, subject, symptom.sign);
+        vec![ratios(sums, &weights)]
+    } else if let Some(index) = symptom.message {
+        rates(&same_message(&system.observations.messages[index], day))
+    } else if symptom.node == WHOLE {
+        let whole = &day.nodes[WHOLE];
+        rates(if symptom.subject == Subject::Lines { &whole.lines } else { &whole.requests.count })
+    } else if let Some(id) = day.node_id(name).filter(|_| symptom.subject == Subject::Lines) {
+        rates(&day.nodes[id].lines)
+    } else {
+        let titled =
+            day.observations.measures.iter().filter(|one| Some(&one.title) == symptom.measure.as_ref());
+        titled.filter(|one| **owner_of(one) == *name).map(|one| timeline.values(&one.values)).collect()
+    }
+}
+
+fn has_same_change(system: &System<'_>, symptom: &Symptom, day: &System<'_>, old: &[f64]) -> bool {
+    let (steps, usual) = (&symptom.episode.steps, symptom.chart.baseline.unwrap_or(0.0));
+    let level = symptom.chart.values.get(steps.clone()).map_or(f64::NAN, mean);
+    let offset_ms = age_days(system, day) * DAY_MS + day.timeline.start_ms(0);
+    let position =
+        |step| (system.timeline.start_ms(step) - offset_ms) as f64 / 1e3 / day.timeline.step_seconds;
+    let (start, end) = (position(steps.start), position(steps.end));
+    let mean_of = |part: Range<f64>| {
+        old.get(part.start as usize..(part.end.ceil() as usize).min(old.len())).map_or(f64::NAN, mean)
+    };
+    let share = |value: f64| (value - usual) / (level - usual);
+    let is_alike = |shift: f64| {
+        let (value, length) = (mean_of(start + shift..end + shift), end.ceil() - start.floor());
+        // Less traffic at closing time does not excuse the loss of all of it. Longer steps dilute a burst.
+        share(value) * length / (end - start) >= ROUTINE_SHARE_MIN
+            && (level > usual || value <= 2.0 * level + 0.02 * usual)
+    };
+    let jitter = day.timeline.steps_in(JITTER_SECONDS) as i32;
+    // A rise without an onset may have been a long incident.
+    let before = share(mean_of(0.0..start - f64::from(jitter)));
+    let has_onset = before < ROUTINE_SHARE_MIN || before.is_nan() && (level < usual || start >= 0.0);
+    has_onset && mean(old) > 0.0 && (-jitter..=jitter).map(f64::from).any(is_alike)
+}

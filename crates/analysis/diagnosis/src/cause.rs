@@ -1,0 +1,42 @@
+//! States the cause of a finding, and how it is known.
+
+use crate::report::{Basis, Cause, Kind};
+use crate::symptom::{Attribution, Standing, Symptom};
+use crate::system::System;
+use crate::wording::names;
+
+/// The statement for the finding that `lead` names, and whether its basis leaves no other explanation open.
+pub fn of(system: &System<'_>, lead: &Symptom, has_own_error: bool, affected: &[String]) -> (Cause, bool) {
+    let Attribution { standing, is_named, is_shared, ref simultaneous, guess } = lead.attribution;
+    let (node, name) = (&system.nodes[lead.cause], system.name(lead.cause));
+    let is_unneeded = matches!(lead.kind, Kind::Silence | Kind::TrafficDrop) && node.incoming.is_empty();
+    let is_end_of_calls = node.has_known_calls() || !node.incoming.is_empty() && !node.is_instrumented();
+    let (basis, text) = if let Some(other) = guess.map(|id| system.name(id)) {
+        (
+            Basis::Simultaneous,
+            format!("The cause may be {other}, but its problem only began at the same time"),
+        )
+    } else if is_end_of_calls && !is_unneeded && !is_shared {
+        (Basis::Traced, format!("The problem was traced to {name}"))
+    } else if is_named {
+        (Basis::Named, format!("Errors name {name} as the cause"))
+    } else if standing >= Standing::Exhausted {
+        (Basis::Measured, format!("The cause was measured at {name}"))
+    } else if is_shared && !affected.is_empty() {
+        let all = names(affected.iter().map(String::as_str).chain([name]));
+        (Basis::Unknown, format!("An error that names no cause links {all}"))
+    } else if has_own_error {
+        (Basis::Named, format!("The messages of {name} name a problem of its own"))
+    } else {
+        (Basis::Unknown, "The data does not show the cause".to_owned())
+    };
+    // The name of a product does not say which of its servers it is, and a named service may only pass a failure on.
+    let is_definite = if node.has_data() {
+        standing > Standing::Named
+    } else {
+        node.name != node.product && standing >= Standing::Named
+    };
+    let is_conclusive = simultaneous.is_empty()
+        && (matches!(basis, Basis::Traced | Basis::Measured) || basis == Basis::Named && is_definite);
+    (Cause { basis, text: text + ".", sign: None }, is_conclusive)
+}

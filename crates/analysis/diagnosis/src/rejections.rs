@@ -1,0 +1,84 @@
+//! Judges requests with a status of 4xx. Those that take the place of successful requests count as failures. Those that come on top
+//! of them, as a scanner's do, are taken out of the counts, where they would look like a surge.
+
+use crate::baseline::Baseline;
+use crate::change::{Noise, SIGNIFICANCE_STRONG, Test};
+use crate::symptom::Subject;
+use crate::system::{Load, System};
+use crate::timeline::{Timeline, first_step, quantile, ratio, total};
+use std::ops::Range;
+
+/// Share of the successful requests that must be lost.
+const LOST_SHARE_MIN: f64 = 0.3;
+/// Time before the rejections that gives the usual rate. A longer one would take a daily curve for a loss.
+const USUAL_SECONDS: f64 = 600.0;
+
+pub fn judge(system: &mut System<'_>, baseline: &Baseline<'_>) {
+    let timeline = system.timeline;
+    // Where no status is known, the messages about missing files and the like stand for it.
+    let lacks_status =
+        Vec::from_iter(system.nodes.iter().map(|one| one.requests.rejected.iter().sum::<f64>() <= 0.0));
+    for message in system.observations.messages.iter().filter(|message| message.is_client_error) {
+        let Some(id) = system.node_id(&message.service).filter(|id| lacks_status[*id]) else { continue };
+        Timeline::add(&mut system.nodes[id].requests.rejected, &message.count);
+    }
+    for (id, lacks_status) in lacks_status.into_iter().enumerate() {
+        for operation in (0..system.nodes[id].operations.len()).map(Some).chain([None]) {
+            let earlier = baseline.loads(system, Subject::Requests(id, operation));
+            let earlier =
+                earlier.map(|(day, old)| rates(&day.timeline, old, &(0..day.timeline.steps))).next();
+            let node = &mut system.nodes[id];
+            if let Some(index) = operation.filter(|_| lacks_status) {
+                // Messages name no operation, so each gets as many of them as it has requests beyond its usual ones.
+                let load = &mut node.operations[index].1;
+                let usual = quantile(&mut load.count[first_step(&load.count)..].to_vec(), 0.5);
+                let pairs = load.count.iter().zip(&node.requests.rejected);
+                load.rejected = pairs.map(|(count, most)| (count - usual).max(0.0).min(*most)).collect();
+            }
+            let load = operation.map_or(&mut node.requests, |index| &mut node.operations[index].1);
+            divide(&timeline, load.unit(&system.traces), load, earlier.filter(|_| !lacks_status));
+        }
+    }
+}
+
+/// The accepted and the rejected requests a second.
+fn rates(timeline: &Timeline, load: &Load, steps: &Range<usize>) -> [f64; 2] {
+    let rejected = total(&load.rejected, steps);
+    [total(&load.count, steps) - rejected, rejected].map(|count| ratio(count, timeline.seconds_of(steps)))
+}
+
+fn divide(timeline: &Timeline, unit: f64, load: &mut Load, earlier: Option<[f64; 2]>) {
+    let test = Test::new(Noise::Binomial, &load.rejected, &load.count, 3.0, timeline);
+    let (first, mut failed) = (first_step(&load.count), timeline.zeros());
+    let with_usual = |steps: Range<usize>| {
+        let before = steps.start.saturating_sub(timeline.steps_in(USUAL_SECONDS)).max(first)..steps.start;
+        (steps, rates(timeline, load, &before))
+    };
+    let mut times =
+        Vec::from_iter(Test { unit, ..test }.episodes().into_iter().map(|one| with_usual(one.steps)));
+    let [accepted, rejected] = rates(timeline, load, &timeline.present());
+    if times.is_empty() && rejected > accepted {
+        times.extend(
+            earlier.filter(|usual| 3.0 * usual[1] < usual[0]).map(|usual| (first..timeline.steps, usual)),
+        );
+    }
+    load.strays = timeline.zeros();
+    for (steps, usual) in times {
+        let [accepted, rejected] = rates(timeline, load, &steps);
+        let lost = usual[0] - accepted;
+        let is_failure = lost >= LOST_SHARE_MIN * usual[0]
+            && 2.0 * (rejected - usual[1]) >= lost
+            && lost * lost * timeline.seconds_of(&steps) > 2.0 * SIGNIFICANCE_STRONG * unit * usual[0];
+        for step in steps {
+            let count = load.rejected[step].min(load.count[step] - load.failed[step]).max(0.0);
+            if is_failure {
+                failed[step] = count;
+            } else {
+                load.strays[step] = count.min(load.count[step] - usual[0] * timeline.step_seconds).max(0.0);
+                load.count[step] -= load.strays[step];
+            }
+        }
+    }
+    Timeline::add(&mut load.failed, &failed);
+    load.rejected = failed;
+}

@@ -1,0 +1,126 @@
+//! Merges problems that began together if a place, a call or an error links them. The others stay apart, and only refer to each other.
+
+use super::{Inquiry, Suspect};
+use crate::detect::messages::is_connection_failure;
+use crate::report::Kind;
+use crate::symptom::Standing;
+use crate::system::{Role, is_anonymous};
+
+/// Services with traces that must have one error for it to count as shared. Two may be a caller and its callee, which traces relate.
+const TRACED_SERVICES_MIN: usize = 3;
+
+pub fn blame(inquiry: &mut Inquiry<'_>) {
+    let system = inquiry.system;
+    let mut roots =
+        Vec::from_iter((0..inquiry.suspects.len()).filter(|index| inquiry.suspects[*index].parent.is_none()));
+    let errors = Vec::from_iter(inquiry.suspects.iter().map(|suspect| error_of(inquiry, suspect)));
+    for &index in &roots {
+        let shares = |other: &usize| {
+            errors[index].is_some() && errors[*other] == errors[index] && are_together(inquiry, *other, index)
+        };
+        let sharers = 1 + (0..errors.len()).filter(shares).count();
+        let suspect = &mut inquiry.suspects[index];
+        let node = &system.nodes[suspect.cause];
+        suspect.attribution.is_shared =
+            sharers >= if node.has_known_calls() { TRACED_SERVICES_MIN } else { 2 };
+        if is_anonymous(&node.name) && node.role == Role::Service && !node.has_data() {
+            suspect.standing = Standing::Relayed;
+        } else if node.role == Role::Database && !node.incoming.is_empty() && suspect.is_incident {
+            // This node is the name under which clients call the database, so it also represents its log and its exporter.
+            (suspect.standing, suspect.size) = (Standing::Down, 2.0);
+        } else if sharers > 1 && suspect.standing == Standing::OwnError {
+            suspect.standing = Standing::Unclear;
+        }
+    }
+    roots.sort_by(|a, b| {
+        let (a, b) = (&inquiry.suspects[*a], &inquiry.suspects[*b]);
+        b.standing.cmp(&a.standing).then(b.size.total_cmp(&a.size))
+    });
+    for (position, &effect) in roots.iter().enumerate() {
+        let (all, own) = (&inquiry.suspects, &inquiry.suspects[effect]);
+        let origins = Vec::from_iter(roots[..position].iter().copied().filter(|origin| {
+            are_together(inquiry, *origin, effect) && !inquiry.began_before(own, &all[*origin])
+        }));
+        let has_link = |origin: &&usize| {
+            own.attribution.is_shared && errors[**origin] == errors[effect]
+                || is_linked(inquiry, &all[**origin], own)
+        };
+        if let Some(origin) = origins.iter().find(has_link) {
+            inquiry.attach(effect, *origin);
+        } else if let Some(origin) = origins.iter().find(|origin| may_explain(inquiry, &all[**origin], own)) {
+            let origin = &all[inquiry.root(*origin)];
+            inquiry.suspects[effect].attribution.guess = origin.attribution.guess.or(Some(origin.cause));
+        }
+    }
+    roots.retain(|index| inquiry.suspects[*index].parent.is_none());
+    for &index in &roots {
+        let others = roots
+            .iter()
+            .filter(|other| inquiry.suspects[**other].is_incident && are_together(inquiry, **other, index));
+        inquiry.suspects[index].attribution.simultaneous =
+            others.map(|other| inquiry.suspects[*other].cause).collect();
+    }
+}
+
+/// Whether two suspects began together, and may belong to one system. A dependency belongs where its clients run.
+fn are_together(inquiry: &Inquiry<'_>, a: usize, b: usize) -> bool {
+    let [first, second] = [a, b].map(|index| &inquiry.suspects[index]);
+    let witness = |one: &Suspect| {
+        let symptom = one.account.as_ref().or_else(|| Some(&inquiry.symptoms[*one.symptoms.first()?]))?;
+        (!symptom.episode.is_against_day_before()).then_some(symptom.node)
+    };
+    first.cause != second.cause
+        && inquiry.coincide(a, b)
+        && witness(first).zip(witness(second)).is_some_and(|(a, b)| !inquiry.system.are_apart(a, b))
+}
+
+/// The fingerprint of the most frequent new error of a suspect.
+fn error_of(inquiry: &Inquiry<'_>, suspect: &Suspect) -> Option<u64> {
+    let symptoms = suspect.symptoms.iter().map(|index| &inquiry.symptoms[*index]);
+    let own = symptoms.filter(|one| one.node == suspect.cause && one.is_harmful && one.message.is_some());
+    let message = own.max_by(|a, b| a.events.total_cmp(&b.events))?.message?;
+    Some(inquiry.system.observations.messages[message].fingerprint).filter(|fingerprint| *fingerprint != 0)
+}
+
+/// Whether `effect` runs in `origin`, calls it, or is the same database under another name.
+fn is_linked(inquiry: &Inquiry<'_>, origin: &Suspect, effect: &Suspect) -> bool {
+    let system = inquiry.system;
+    let (cause, node) = (&system.nodes[origin.cause], &system.nodes[effect.cause]);
+    if cause.role == Role::Database && node.role == Role::Database {
+        // If both nodes have clients, or both have a log, they are two different databases.
+        return cause.may_be(&node.product)
+            && (cause.incoming.is_empty() || node.incoming.is_empty())
+            && (cause.lines.is_empty() || node.lines.is_empty());
+    }
+    if cause.is_place() && origin.standing >= Standing::Down {
+        let mut processes = system.nodes.iter().flat_map(|node| node.processes.values());
+        return node.runs_in(origin.cause)
+            || processes.any(|one| one.is_in(effect.cause) && one.is_in(origin.cause));
+    }
+    // The walk has ruled out the measured calls, but traces lack the attempts to connect.
+    let is_open = !node.has_known_calls() || cause.role == Role::Database && effect.shows(&[Kind::Errors]);
+    let is_called = system.outgoing(effect.cause).any(|(_, edge)| edge.server == origin.cause);
+    node.runs_only_in(origin.cause) && effect.standing < origin.standing
+        || is_called && is_open && effect.standing <= Standing::OwnError && origin.is_incident
+}
+
+/// Whether `origin` is worth naming as a guess. An error of its own, or its measured calls, rule out other services for `effect`.
+fn may_explain(inquiry: &Inquiry<'_>, origin: &Suspect, effect: &Suspect) -> bool {
+    let (cause, node) = (&inquiry.system.nodes[origin.cause], &inquiry.system.nodes[effect.cause]);
+    if node.has_known_calls() || effect.standing >= Standing::Named {
+        let is_common =
+            !matches!(cause.role, Role::Service | Role::Proxy) || origin.standing == Standing::Surge;
+        return is_common
+            && cause.incoming.is_empty()
+            && origin.standing >= Standing::Complaint
+            && effect.standing <= Standing::OwnError;
+    }
+    // A service that has stopped refuses connections, whereas one that has nothing to do does not.
+    let is_idle = origin.standing <= Standing::Suspect
+        && origin.signs.iter().all(|sign| matches!(sign, Kind::Silence | Kind::TrafficDrop));
+    if is_idle {
+        return origin.is_incident
+            && effect.symptoms.iter().any(|index| is_connection_failure(&inquiry.symptoms[*index].text));
+    }
+    origin.is_incident || origin.standing > Standing::Unclear
+}

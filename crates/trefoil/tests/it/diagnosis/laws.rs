@@ -1,0 +1,223 @@
+//! Laws that hold for every incident, on raw lines, samples and spans. Each system is a tenant, and the clock stands still.
+
+use super::attribute;
+use crate::harness::{Client, Server, TestClock};
+use base::unit::SECOND_NS;
+use reqwest::Method;
+use serde_json::{Value, json};
+
+pub const NOW_NS: i64 = 1_800_000_000 * SECOND_NS;
+const DAY_SECONDS: i64 = 86_400;
+
+#[derive(Clone, Copy, Debug)]
+enum Sign {
+    AccessLog(u16),
+    Counter(u16),
+    Spans(u16),
+    /// This line takes the place of the usual one.
+    Line(&'static str),
+    Silence,
+}
+
+const REFUSED: Sign = Sign::Line("ERROR dial tcp 10.0.0.5:5432: connection refused");
+const WITHOUT_LEVEL: Sign = Sign::Line("cannot reach stock:80: connection refused");
+const SIGNS: [Sign; 9] = [
+    Sign::AccessLog(503),
+    Sign::AccessLog(401),
+    Sign::Counter(500),
+    Sign::Counter(429),
+    Sign::Spans(500),
+    Sign::Spans(404),
+    REFUSED,
+    Sign::Silence,
+    WITHOUT_LEVEL,
+];
+
+/// A service that works every 15 seconds, and has shown `sign` for the last `seconds`.
+#[derive(Clone, Copy, Debug)]
+struct Service {
+    name: &'static str,
+    environment: &'static str,
+    sign: Sign,
+    seconds: i64,
+}
+
+fn shop(sign: Sign) -> Service {
+    Service { name: "shop", environment: "production", sign, seconds: 900 }
+}
+
+pub async fn post(client: &Client, path: &str, body: Value) {
+    let (status, text) = client.send(Method::POST, path, body.to_string()).await;
+    assert!(status < 300, "{path}: {text}");
+}
+
+pub fn time(seconds_ago: i64) -> String {
+    (NOW_NS - seconds_ago * SECOND_NS).to_string()
+}
+
+impl Service {
+    /// Pushes the hour before the same time some `days` ago, and for an earlier day also the minutes after it.
+    async fn push(self, client: &Client, days: i64) {
+        let moments = || {
+            (if days > 0 { -50 } else { 0 }..250)
+                .rev()
+                .map(|step| 15 * step + 7)
+                .map(|ago| (ago + days * DAY_SECONDS, self.seconds > 0 && ago < self.seconds))
+        };
+        let resource = json!({"attributes": [attribute("service.name", self.name), attribute("deployment.environment.name", self.environment)]});
+        let status = |code: u16, fails: bool| {
+            attribute("http.response.status_code", &if fails { code } else { 200 }.to_string())
+        };
+        let (path, body) = match self.sign {
+            Sign::Spans(code) => {
+                let span = |(ago, fails)| {
+                    json!({
+                        "traceId": format!("{:016x}{ago:016x}", model::stream::fingerprint(self.name.as_bytes())),
+                        "spanId": "0000000000000001", "name": "GET /", "kind": 2, "attributes": [status(code, fails)],
+                        "startTimeUnixNano": time(ago), "endTimeUnixNano": time(ago - 1),
+                    })
+                };
+                let spans = Vec::from_iter(moments().map(span));
+                (
+                    "traces",
+                    json!({"resourceSpans": [{"resource": resource, "scopeSpans": [{"spans": spans}]}]}),
+                )
+            }
+            Sign::Counter(code) => {
+                let (mut counts, mut points) = ([0; 2], Vec::new());
+                for (ago, fails) in moments() {
+                    counts[usize::from(fails)] += 30;
+                    points.extend([false, true].map(|fails| {
+                        let count = counts[usize::from(fails)];
+                        json!({"timeUnixNano": time(ago), "asDouble": count, "attributes": [status(code, fails)]})
+                    }));
+                }
+                let sum = json!({"aggregationTemporality": 2, "isMonotonic": true, "dataPoints": points});
+                let scopes = json!([{"metrics": [{"name": "http_requests_total", "sum": sum}]}]);
+                ("metrics", json!({"resourceMetrics": [{"resource": resource, "scopeMetrics": scopes}]}))
+            }
+            Sign::Silence if moments().all(|(_, fails)| fails) => return,
+            _ => {
+                let line = |(ago, fails)| {
+                    Some(json!({"timeUnixNano": time(ago), "body": {"stringValue": self.line(fails)?}}))
+                };
+                let scopes = json!([{"logRecords": Vec::from_iter(moments().filter_map(line))}]);
+                ("logs", json!({"resourceLogs": [{"resource": resource, "scopeLogs": scopes}]}))
+            }
+        };
+        post(client, &format!("/otlp/v1/{path}"), body).await;
+    }
+
+    fn line(self, fails: bool) -> Option<String> {
+        match self.sign {
+            Sign::AccessLog(code) => {
+                Some(format!(r#""GET / HTTP/1.1" {} 512"#, if fails { code } else { 200 }))
+            }
+            Sign::Line(text) if fails => Some(text.to_owned()),
+            _ => (!fails).then(|| "job done".to_owned()),
+        }
+    }
+}
+
+/// A tenant in which one healthy service keeps the data flowing on each of `days`.
+async fn system(server: &Server, tenant: &str, days: &[i64]) -> Client {
+    let client = server.member_of(tenant).await;
+    for day in days {
+        for (name, sign) in [("wiki", Sign::AccessLog(200)), ("mail", Sign::Spans(200))] {
+            Service { name, seconds: 0, ..shop(sign) }.push(&client, *day).await;
+        }
+    }
+    client
+}
+
+pub async fn start() -> (TestClock, Server) {
+    let clock = TestClock::standing_at(NOW_NS);
+    let mut server = Server::with_tokens("", "limits_config: {reject_old_samples: false}\n");
+    server.start().await;
+    (clock, server)
+}
+
+/// The findings under Now that concern `service`, without their relative scores and the ids of traces.
+async fn incidents(client: &Client, service: &str) -> Vec<Value> {
+    let path = format!("/trefoil/api/v1/findings?start={}&end={NOW_NS}&service={service}", time(1800));
+    let answer: Value =
+        serde_json::from_str(&client.send(Method::GET, &path, String::new()).await.1).unwrap();
+    let mut all = answer["findings"].as_array().unwrap().clone();
+    all.retain(|one| one["section"] == "now");
+    for one in &mut all {
+        one["score"] = Value::Null;
+        one["evidence"].as_array_mut().unwrap().iter_mut().for_each(|fact| fact["traceId"] = Value::Null);
+    }
+    all
+}
+
+#[tokio::test]
+async fn other_names_healthy_services_and_an_unrelated_system_change_no_finding() {
+    let (_clock, server) = start().await;
+    for (number, sign) in SIGNS.into_iter().enumerate() {
+        let alone = system(&server, &format!("alone-{number}"), &[0]).await;
+        shop(sign).push(&alone, 0).await;
+        let expected = incidents(&alone, "shop").await;
+        assert_eq!(expected.len(), 1, "{sign:?}");
+
+        let crowded = system(&server, &format!("crowded-{number}"), &[0]).await;
+        let staging = |name, sign| Service { name, environment: "staging", sign, seconds: 920 };
+        for service in [
+            Service { name: "bazaar", ..shop(sign) },
+            Service { name: "busy", seconds: 0, ..shop(Sign::Counter(500)) },
+            staging(
+                "report",
+                Sign::Line("panic: no port\n\ngoroutine 1 [running]:\nmain.main()\n\t/app/main.go:7 +0x1d"),
+            ),
+            staging("postgres", Sign::Line("ERROR password authentication failed")),
+            staging("other", SIGNS[(number + 1) % SIGNS.len()]),
+        ] {
+            service.push(&crowded, 0).await;
+        }
+        let found = json!(incidents(&crowded, "bazaar").await).to_string();
+        assert_eq!(found.replace("bazaar", "shop"), json!(expected).to_string(), "{sign:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_longer_incident_is_still_found() {
+    let (_clock, server) = start().await;
+    for (number, sign) in SIGNS.into_iter().enumerate() {
+        let client = system(&server, &format!("long-{number}"), &[1, 0]).await;
+        for (name, seconds) in [("longer", 2700), ("nearly", 3500), ("older", 10_000)] {
+            Service { name, seconds: 0, ..shop(sign) }.push(&client, 1).await;
+            Service { name, seconds, ..shop(sign) }.push(&client, 0).await;
+            assert_eq!(incidents(&client, name).await.len(), 1, "{sign:?} for {seconds} s");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_job_that_ends_as_a_day_or_a_week_before_is_no_incident() {
+    let (_clock, server) = start().await;
+    for (days, seconds, expected) in [(1, 900, 0), (7, 900, 0), (7, 0, 1), (3, 900, 1)] {
+        let client = system(&server, &format!("job-{days}-{seconds}"), &[0]).await;
+        Service { seconds, ..shop(Sign::Silence) }.push(&client, days).await;
+        shop(Sign::Silence).push(&client, 0).await;
+        let found = incidents(&client, "shop").await;
+        assert_eq!(found.len(), expected, "{days} days before");
+        assert!(found.iter().all(|one| one["confidence"] == "weak"), "{found:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_quoted_text_occurs_as_often_as_its_sentence_says() {
+    let (_clock, server) = start().await;
+    let pairs =
+        [("the cart is empty", "the card is blocked"), ("http://orders timed out", "http://stock timed out")];
+    for (number, (old, new)) in pairs.into_iter().enumerate() {
+        let client = system(&server, &format!("quotes-{number}"), &[0]).await;
+        let line = |ago, text| json!([time(ago), format!("Error: {text}\n    at call (/app/web.js:6:25)")]);
+        let lines =
+            (130..3600).step_by(20).map(|ago| line(ago, old)).chain((1..=120).map(|ago| line(ago, new)));
+        let stream = json!({"stream": {"service_name": "shop"}, "values": Vec::from_iter(lines)});
+        post(&client, "/loki/api/v1/push", json!({"streams": [stream]})).await;
+        let found = json!(incidents(&client, "shop").await).to_string();
+        assert!(found.contains(&format!("{new}” 120 times")) && !found.contains(old), "{found}");
+    }
+}
