@@ -96,7 +96,9 @@
 
   // svelte-ignore state_referenced_locally
   let typedFor = $state(before ? (before.for ?? '') : draft && !draft.searches ? '5m' : undefined)
-  const forText = $derived(typedFor ?? parts?.pendingPeriod ?? '5m')
+  // A proposal that arrives while the field has the focus would end its selection, and typed text would be appended.
+  let focusedFor = $state<string>()
+  const forText = $derived(typedFor ?? focusedFor ?? parts?.pendingPeriod ?? '5m')
   let keepText = $state(before?.keep_firing_for ?? '')
   let severity = $state(oldSeverity)
   let receiver = $state(oldReceiver)
@@ -211,6 +213,8 @@
           class="input"
           placeholder="none"
           bind:value={() => forText, (next) => (typedFor = next)}
+          onfocus={() => (focusedFor = forText)}
+          onblur={() => (focusedFor = undefined)}
           pattern={DURATION}
         />
       </label>

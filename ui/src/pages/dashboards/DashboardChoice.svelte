@@ -28,6 +28,8 @@
   const parseAll = () => Promise.all(queries.map((query) => parseLeniently(query, language)))
   const titleOf = (all: Syntax[]) => [...new Set(all.map((syntax) => describeQuery(syntax).title))].join(', ')
   const parsed = ask(parseAll)
+  /** The proposed title must not change under the cursor. */
+  let focusedTitle = $state<string>()
   let typedTitle = $state<string>()
   let folderPath = $state<string>()
   let addedTo = $state('')
@@ -74,7 +76,9 @@
   <label>
     Title of the panel <input
       class="input"
-      bind:value={() => typedTitle ?? titleOf(parsed.data ?? []), (text) => (typedTitle = text)}
+      bind:value={() => typedTitle ?? focusedTitle ?? titleOf(parsed.data ?? []), (text) => (typedTitle = text)}
+      onfocus={(event) => (focusedTitle = event.currentTarget.value)}
+      onblur={() => (focusedTitle = undefined)}
     />
   </label>
   <FolderChoice bind:path={folderPath} />
