@@ -468,8 +468,7 @@ impl FileFollower {
         }
         log.current = Some(file);
         if offset == 0 {
-            let is_replaced =
-                self.known.last_of_log(path).is_some_and(|(last_id, last)| last_id != id && last.offset > 0);
+            let is_replaced = self.known.last_of_log(path).is_some_and(|(_, last)| last.offset > 0);
             let has_known_text = self.open_unread(path, log).await.has_known_text;
             if is_replaced && !has_known_text && log.rotated.is_empty() {
                 tracing::warn!(
@@ -478,7 +477,7 @@ impl FileFollower {
                      written to that file after the last read are missing"
                 );
             }
-        } else if !self.horizons.contains_key(path) {
+        } else {
             self.open_unread(path, log).await;
         }
         if (self.skipped_until_ns.is_some() || (offset > 0 && self.known.get(id, path).is_none()))
@@ -517,7 +516,10 @@ impl FileFollower {
             encoding: self.encoding,
         };
         let mut found = state.rotated_files();
-        found.unread.retain(|_| current.is_new);
+        // One of several writers may have gone on in a rotated file.
+        found
+            .unread
+            .retain(|file| current.is_new || file.reader.offset() > 0 && !file.reader.is_compressed());
         let current = current.id;
         let mut positions = Vec::new();
         if let Some(horizon) = found.horizon.filter(|new| self.horizons.get(path) != Some(new)) {

@@ -109,8 +109,9 @@ impl LogState<'_> {
     /// compressed into another file. Each position is therefore first assigned to the file that holds its content now. The other files are
     /// unread unless they lie behind the [`Horizon`]. Names only help to put them in order.
     pub fn rotated_files(&self) -> RotatedFiles {
-        // This comes before the listing: no file that is rotated later is older.
-        let mut pending_ns = self.current.1.metadata().and_then(|file| file.modified()).map_or(0, unix_ns);
+        // This comes before the listing: no file that is rotated later is older, unless this time lies in the future.
+        let modified = self.current.1.metadata().and_then(|file| file.modified()).ok();
+        let mut pending_ns = modified.filter(|time| time.elapsed().is_ok()).map_or(0, unix_ns);
         let (mut siblings, mut horizon) = self.own_siblings();
         // The file at the path may have been rotated and compressed since it was opened. Its archive is no older text.
         let current = siblings

@@ -157,6 +157,32 @@ async fn text_that_was_rotated_away_meanwhile_is_found() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_late_writer_and_a_wrong_time_of_a_file_lose_nothing() {
+    let mut logs = Logs::new();
+    let expect = async |logs: &mut Logs, lines: &[&str]| {
+        logs.start("a.log");
+        assert_eq!(logs.lines(lines.len()).await, lines);
+        logs.stop().await;
+    };
+    let rotate = |logs: &Logs, name: &str, line: &str| {
+        std::fs::rename(logs.path("a.log"), logs.path(name)).unwrap();
+        logs.append("a.log", line);
+    };
+    logs.append("a.log", "1\n");
+    expect(&mut logs, &["1"]).await;
+    rotate(&logs, "a.log.3", "2\n");
+    let future = std::time::SystemTime::now() + Duration::from_secs(3600);
+    File::open(logs.path("a.log")).unwrap().set_modified(future).unwrap();
+    expect(&mut logs, &["2"]).await;
+    logs.append("a.log.3", "3\n");
+    expect(&mut logs, &["3"]).await;
+    logs.append("a.log", "4\n");
+    rotate(&logs, "a.log.2", "5\n");
+    rotate(&logs, "a.log.1", "6\n");
+    expect(&mut logs, &["4", "5", "6"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_log_that_was_copied_and_cut_meanwhile_loses_nothing() {
     let mut logs = Logs::new();
     logs.append("a.log", "a line that is long enough\n1\n");
