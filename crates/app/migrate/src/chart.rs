@@ -219,6 +219,7 @@ pub fn translate(chart: Chart, file: &Value) -> TranslatedValues {
 fn note_differences(file: &Value, translated: &mut TranslatedValues) {
     let TranslatedValues { chart, values, notes, .. } = translated;
     let mut own = serde_json::json!({"scrape_configs": items(values, "agent.scrapeConfigs")});
+    own["auth_enabled"] = tree::is_true(values, "multiTenant").into();
     tree::merge(&mut own, values["config"].clone());
     // A variable in place of a number hides only the differences that need typed settings.
     let config = config::Config::from_value(own.clone()).unwrap_or_default();

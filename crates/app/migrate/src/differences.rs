@@ -32,6 +32,7 @@ pub fn of_server(
     runtime: &Value,
     rules: &[(String, String)],
 ) -> Result<Vec<String>> {
+    check_retention_of_single_tenant(config, runtime)?;
     let mut notes = storage::overridden_stores(config)?;
     let unmet = prerequisites::unmet(&product::translate(Product::Trefoil, file).file, runtime);
     notes.extend(unmet.iter().map(|(key, reason)| format!("{key}: {reason}")));
@@ -64,6 +65,19 @@ pub fn read_runtime_files(config: &Config, locate: &dyn Fn(&Path) -> Option<Path
         tree::merge(&mut keys, crate::read_yaml(&path, false).unwrap_or_default());
     }
     keys
+}
+
+/// Without tenants, Tempo and Mimir apply the overrides under these names to all data. Ignoring their retention could delete it early.
+fn check_retention_of_single_tenant(config: &Config, runtime: &Value) -> Result<()> {
+    let overrides = &runtime["overrides"];
+    if config.auth_enabled || !config.compactor.retention_enabled || overrides.get("fake").is_some() {
+        return Ok(());
+    }
+    let has_retention =
+        |name: &&str| tree::paths(&overrides[*name]).iter().any(|key| key.contains("retention"));
+    let Some(name) = ["single-tenant", "anonymous"].into_iter().find(has_retention) else { return Ok(()) };
+    let reason = "without auth_enabled, data belongs to the tenant `fake`, so this retention would not apply; rename the tenant to `fake`";
+    Err(crate::RefusedKey::error(format!("overrides.{name}"), reason))
 }
 
 fn retention_of_tables(file: &Value, config: &Config) -> Option<String> {

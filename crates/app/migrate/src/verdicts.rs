@@ -45,6 +45,11 @@ pub fn verify_values(file: &Value, translated: &mut TranslatedValues) {
     });
 }
 
+/// Like [`verify`], for a `file` of the agent or Promtail.
+pub fn verify_agent(file: &Value, effects: &mut Effects) {
+    mark_idle(file, effects, &|file| crate::agent::parse(file).ok().map(|parsed| parsed.config));
+}
+
 /// Marks the keys that lack a prerequisite. The targets of `effects` have the `settings` in `section`.
 fn mark_unmet(settings: &Value, runtime: &Value, section: &str, effects: &mut Effects) {
     for (key, reason) in prerequisites::unmet(settings, runtime) {

@@ -102,6 +102,9 @@ async fn check_agent(options: &CheckOptions, collector: Collector) -> Result<()>
         Err(_) if !translated.components.is_empty() => translated.components.clone(),
         Err(_) => migrate::agent::effects(&translated.settings),
     };
+    if translated.components.is_empty() {
+        migrate::verdicts::verify_agent(&translated.settings, &mut effects);
+    }
     // Keys of lists occur once for each item.
     let mut shown = std::collections::HashSet::new();
     effects.retain(|effect| shown.insert(effect.clone()));

@@ -51,6 +51,11 @@ impl<'a> ConfigText<'a> {
         read
     }
 
+    /// Whether no other value can reach the dotted `key`, because its section is no template.
+    pub fn fixes(&self, key: &str) -> bool {
+        self.is_complete || key.split('.').next().is_some_and(|section| self.sections.get(section).is_some())
+    }
+
     /// Effect of the sections that are not read. In the charts' own templates they mostly insert other values, which are translated.
     pub fn effect_of_rest(&self, chart: Chart) -> Option<KeyEffect> {
         let is_decisive = |(key, value): (&str, &str)| {

@@ -45,13 +45,15 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
     let original = file.clone();
     let chart = translated.chart;
     let mut found = Vec::new();
-    // A complete text replaces the template that has the chart's defaults and inserts its other values.
-    let template = sections(chart).first().and_then(|(place, _)| tree::text(file, place));
-    let has_own_file = template.is_some_and(|text| ConfigText::read(text).is_complete);
-    let mut configuration = tree::empty();
-    if !has_own_file {
-        merge(&mut configuration, defaults::of(chart)["configuration"].clone());
-    }
+    // A text replaces the template that has the chart's defaults. Only its sections that are templates can insert other values.
+    let template = sections(chart).first().and_then(|(place, _)| tree::text(&original, place));
+    let text = template.map(ConfigText::read);
+    let is_fixed = |key: &str| text.as_ref().is_some_and(|text| text.fixes(key));
+    let has_default =
+        |key: &str| !is_fixed(key) && template.is_none_or(|text| text.is_empty() || text.contains(key));
+    let mut configuration = defaults::of(chart)["configuration"].as_object().cloned().unwrap_or_default();
+    configuration.retain(|key, _| has_default(key));
+    let mut configuration = Value::from(configuration);
     take_tempo_switches(file, &mut configuration, translated);
     for (place, section) in sections(chart) {
         let value = match take(file, place).filter(|value| !is_empty(value)) {
@@ -63,7 +65,9 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
                     .extend(text.effect_of_rest(chart).map(|effect| ((*place).to_owned(), effect)));
                 text.sections
             }
-            Some(value) if has_own_file && !section.is_empty() && !place.starts_with("loki.storage.") => {
+            Some(value)
+                if !section.is_empty() && is_fixed(section) && !place.starts_with("loki.storage.") =>
+            {
                 if tree::at(&defaults::of(chart)["values"], place) != Some(&value) {
                     translated
                         .report(*place, ignored("the text in `config` replaces it, as in the original"));
@@ -98,10 +102,14 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
         unescape_dollars(&mut own);
     }
     // The templates of Loki's charts always decide about tenants.
-    if has_own_file || chart.product() != Product::Loki {
+    if !has_default("auth_enabled") || chart.product() != Product::Loki {
         tree::add_defaults(&mut own, chart.product().defaults(Defaults::Server));
     }
     translated.notes.extend(product::add_migration_defaults(chart.product(), &mut own));
+    // Mimir and Tempo have no switch for retention, so only their translation has one to turn off.
+    if matches!(chart, Chart::Mimir | Chart::TempoDistributed) {
+        remove_work_of_missing_pods(&original, &mut own, translated);
+    }
     note_defaults(&original, &configuration, &own, translated);
     runtime_file::refuse_mounts(&original, &own, translated);
     lift(own, translated);
@@ -184,6 +192,7 @@ fn note_defaults(original: &Value, configuration: &Value, own: &Value, translate
     let key = format!("config.{TEMPO_RETENTION}");
     if let Some(period) =
         tree::text(own, TEMPO_RETENTION).filter(|_| !is_named(&KeyEffect::UsedAs(key.clone().into())))
+        && tree::is_true(own, "compactor.retention_enabled")
     {
         translated
             .notes

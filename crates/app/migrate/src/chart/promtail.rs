@@ -81,6 +81,11 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
     let rows = [replaced_pods("promtail", "", "Trefoil's chart decides it")];
     remainder::walk(VALUES, &rows, &own, translated);
     translated.notes.push("Lines have the labels that Promtail gave them, except for `filename`.".to_owned());
+    if items(&translated.values, "agent.logs.stages").is_empty() {
+        translated
+            .notes
+            .push("Unlike Promtail, the agent joins the lines of a stack trace into one entry.".to_owned());
+    }
     let values = &mut translated.values;
     let own_rules = items(values, "agent.logs.relabelConfigs").to_vec();
     tree::set(values, "agent.logs.relabelConfigs", default_rules().into_iter().chain(own_rules).collect());

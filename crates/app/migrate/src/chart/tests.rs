@@ -650,3 +650,39 @@ fn services_keep_their_names_and_ports() {
         assert_eq!(translate(chart, &parse(file)).values["serviceAliases"], expected, "{file}");
     }
 }
+
+#[test]
+fn nothing_is_deleted_earlier_than_in_the_original() {
+    let template = r#"config: "server: {{ .Values.server }}\nlimits_config: {retention_period: 100d}""#;
+    for (chart, file, key, expected) in [
+        (Chart::Mimir, "compactor: {replicas: 0}", "compactor.retention_enabled", "false"),
+        (Chart::TempoDistributed, "compactor: {replicas: 0}", "compactor.retention_enabled", "false"),
+        (
+            Chart::Tempo,
+            "config: 'storage: {{ .Values.tempo.storage }}'",
+            "limits_config.block_retention",
+            "14d",
+        ),
+        (
+            Chart::Loki,
+            &format!("loki: {{limits_config: {{retention_period: 1d}}, {template}}}"),
+            "limits_config.retention_period",
+            "100d",
+        ),
+    ] {
+        assert_eq!(
+            tree::at(&translate(chart, &parse(file)).values["config"], key),
+            Some(&parse(expected)),
+            "{file}"
+        );
+    }
+    for has_tenants in [false, true] {
+        let overrides = "{single-tenant: {compaction: {block_retention: 99d}}}";
+        let file =
+            format!("tempo: {{multitenancyEnabled: {has_tenants}, per_tenant_overrides: {overrides}}}");
+        assert_eq!(
+            translate(Chart::Tempo, &parse(&file)).notes.concat().contains("rename the tenant"),
+            !has_tenants
+        );
+    }
+}

@@ -141,8 +141,14 @@ fn warn_if_data_is_overridden(data: &Path, file: &AgentFile) {
     }
 }
 
-/// Logs keys without effect, and the differences from other collectors.
+/// Logs the dialect of the file, keys without effect, and the differences from other collectors.
 fn report(source: &ConfigSource, config: &agent_config::AgentConfig, effects: &[(String, KeyEffect)]) {
+    // A pipe can be read only once.
+    if let Some(file) = source.config_file.as_ref().filter(|file| file.is_file() || file.is_dir())
+        && let Ok(Some(dialect)) = migrate::agent::Collector::at(file, source.expand_env)
+    {
+        tracing::info!(file = %file.display(), %dialect, "configuration loaded");
+    }
     for note in source.config_file.iter().flat_map(|_| agent::differences::find(config)) {
         // This is no warning, because a file that was written for the agent could not avoid it.
         tracing::info!(note, "if this file comes from Promtail or Alloy, check this part");

@@ -48,6 +48,11 @@ fn check_part(options: &CheckOptions, named: Option<Chart>, file: &Value) -> Res
 fn check_values(options: &CheckOptions, chart: Chart, file: &Value) -> Result<()> {
     let mut translated = chart::translate(chart, file);
     migrate::verdicts::verify_values(file, &mut translated);
+    let stages = &translated.values["agent"]["logs"]["stages"];
+    let pods = serde_json::json!({"scrape_configs": [{"job_name": "pods", "pipeline_stages": stages}]});
+    if let Ok(pods) = migrate::agent::parse(&pods) {
+        translated.notes.extend(agent::differences::find(&pods.config));
+    }
     let mut refused = translated.effects.clone();
     refused.retain(|(_, effect)| matches!(effect, KeyEffect::Refused(_)));
     if !options.translate {
