@@ -123,6 +123,10 @@ async fn check_agent(options: &CheckOptions, collector: Collector) -> Result<()>
         }
     };
     print!("{}", pipelines::tree(&config));
+    let differences = Vec::from_iter(agent::differences::find(&config));
+    if !differences.is_empty() {
+        println!("\nNotes for a file that comes from Promtail or Alloy:\n- {}", differences.join("\n- "));
+    }
     if !unset.is_empty() {
         println!("\nThese variables are not set, and count as empty: {}", unset.join(", "));
     }

@@ -12,7 +12,7 @@ use std::fmt::Write as _;
 /// Names in one line; of more, only the number is shown.
 const NAMES_MAX: usize = 6;
 
-/// The tree of all signals that the agent collects, and the places where their way differs from that in another collector.
+/// The tree of all signals that the agent collects.
 pub fn tree(config: &AgentConfig) -> String {
     let mut out = String::new();
     for signal in Signal::ALL {
@@ -31,10 +31,6 @@ pub fn tree(config: &AgentConfig) -> String {
                 tree.branches(&[Branch::Text(format!("stages: {}", source.stages), next)], "  ");
             }
         }
-    }
-    for (at, difference) in agent::differences::find(config).iter().enumerate() {
-        let heading = if at == 0 { "\nNotes for a file that comes from Promtail or Alloy:\n" } else { "" };
-        let _ = writeln!(out, "{heading}- {difference}");
     }
     out
 }
