@@ -126,6 +126,8 @@ pub async fn use_all(administrator: &Caller, member: &Caller, markers: &Markers,
     member.send_all([super::rows::calm_past()]).await;
     member.send_all(markers.customer.pushes().into_iter().chain(markers.bystander.pushes())).await;
     member.send_all(super::protocols::pushes(&markers.customer)).await;
+    // The first diagnosis of a process compiles its patterns, which must not use up the time for the evidence of an alert.
+    member.text(&Call::get("/trefoil/api/v1/findings").with("since", "1h")).await;
     for kind in StateKind::ALL {
         member.send_all(use_of(*kind, markers, webhook_url).calls).await;
     }

@@ -29,6 +29,7 @@ const WITHOUT_DATA: &[(&str, &[&str])] = &[
         &[
             "/buildinfo",
             "/cluster/status",
+            "/api/v2/status",
             "/runtimeinfo",
             "limits",
             "/ready",
