@@ -70,7 +70,8 @@ pub fn read_runtime_files(config: &Config, locate: &dyn Fn(&Path) -> Option<Path
 /// Without tenants, Tempo and Mimir apply the overrides under these names to all data. Ignoring their retention could delete it early.
 fn check_retention_of_single_tenant(config: &Config, runtime: &Value) -> Result<()> {
     let overrides = &runtime["overrides"];
-    if config.auth_enabled || !config.compactor.retention_enabled || overrides.get("fake").is_some() {
+    if !config.has_default_tenant() || !config.compactor.retention_enabled || overrides.get("fake").is_some()
+    {
         return Ok(());
     }
     let has_retention =

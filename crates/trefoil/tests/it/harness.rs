@@ -42,3 +42,14 @@ pub fn http_client() -> reqwest::Client {
 pub fn now_ns() -> i64 {
     clock::for_server().now_ns()
 }
+
+/// An alert waits three seconds of real time for its evidence, so a server in this process needs the CPU before other tests
+/// while alerts begin to fire. This has no effect without root.
+pub fn set_priority(is_high: bool) {
+    let threads = std::fs::read_dir("/proc/self/task").into_iter().flatten().flatten();
+    let mut renice = std::process::Command::new("renice");
+    _ = renice
+        .args([if is_high { "-6" } else { "0" }, "-p"])
+        .args(threads.map(|thread| thread.file_name()))
+        .output();
+}

@@ -65,7 +65,7 @@ impl Run {
     }
 
     async fn plant(&self, markers: Markers) -> Tenant {
-        set_niceness(-6);
+        crate::harness::set_priority(true);
         let administrator = self.installation.administrator(markers.tenant);
         let name = format!("member-{}", crate::harness::now_ns());
         let token = json!({"name": name, "tenants": [markers.tenant], "permissions": ["read", "write"]});
@@ -82,7 +82,7 @@ impl Run {
             member.send_all(markers.bystander.pushes().into_iter().chain(markers.customer.pushes())).await;
         }
         self.clock.advance_in_steps(2 * MINUTE, INTERVAL).await;
-        set_niceness(0);
+        crate::harness::set_priority(false);
     }
 
     /// Returns just after the server has written its own samples, so that the next ones are an interval away. One that is written
@@ -292,12 +292,4 @@ fn the_guide_names_each_kind_that_a_deletion_keeps() {
         let is_kept = matches!(kind.on_deletion, tenant_state::kind::OnDeletion::Kept(_));
         assert!(!is_kept || exceptions.contains(&kind.name.to_lowercase()), "the guide lacks {}", kind.name);
     }
-}
-
-/// An alert waits three seconds of real time for its evidence, so the server needs the CPU before other tests while alerts begin to
-/// fire. This has no effect without root.
-fn set_niceness(niceness: i32) {
-    let threads = std::fs::read_dir("/proc/self/task").into_iter().flatten().flatten();
-    let mut renice = std::process::Command::new("renice");
-    _ = renice.args([&niceness.to_string(), "-p"]).args(threads.map(|thread| thread.file_name())).output();
 }

@@ -314,6 +314,7 @@ async fn messages_and_pins_are_only_about_the_service_of_their_alert() {
             team.work(&installation.server, first_ns - ago_ns).await;
         }
     }
+    crate::harness::set_priority(true);
     first.fail(&installation.server).await;
     let mut violations = installation.wait_for_messages(&clock, &[first]).await;
 
@@ -325,6 +326,7 @@ async fn messages_and_pins_are_only_about_the_service_of_their_alert() {
         team.fail(&installation.server).await;
     }
     violations.extend(installation.wait_for_messages(&clock, &others).await);
+    crate::harness::set_priority(false);
     violations.extend(installation.leaks());
 
     // Only pinned rows outlive retention. The later pins reach back over the window of their rule, so they are removed.

@@ -95,10 +95,7 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
             (None, _) => {}
         }
     }
-    if chart == Chart::Mimir
-        || texts(&original, "").iter().any(is_expansion_flag)
-        || has_expansion_key(&original)
-    {
+    if chart == Chart::Mimir || expands_variables(&original) {
         unescape_dollars(&mut own);
     }
     // The templates of Loki's charts always decide about tenants.
@@ -266,6 +263,10 @@ fn effect_of_own_key(chart: Chart, key: &str, own: &Value) -> KeyEffect {
     } else {
         KeyEffect::UsedAs(format!("config.{key}").into())
     }
+}
+
+fn expands_variables(values: &Value) -> bool {
+    texts(values, "").iter().any(is_expansion_flag) || has_expansion_key(values)
 }
 
 fn is_expansion_flag((path, text): &(String, &str)) -> bool {
