@@ -1,4 +1,4 @@
-# Runs .ci/run and the tests of Docker for pushes and pull requests, and for the workflow `release`. See docs/design/releases.md.
+# Runs .ci/run and the tests of Docker for pushes and pull requests, and for the workflow `release`. See docs/internals/design/releases.md.
 name: tests
 
 on:

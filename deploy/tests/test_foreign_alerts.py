@@ -23,7 +23,7 @@ import pytest
 from harness import PROGRAM, wait_for
 from lib.monitoring import Target, evaluate, three_nodes
 
-GUIDE = Path(__file__).parents[2] / "docs" / "guide" / "monitoring.md"
+GUIDE = Path(__file__).parents[2] / "docs" / "guide" / "operate" / "monitoring.md"
 MIXINS = os.environ.get("TREFOIL_MIXINS")
 
 

@@ -18,7 +18,7 @@ from lib.chart import CHART, LOADER, Object, of_kind, render
 from lib.examples import blocks
 
 DOCS = CHART.parents[1] / "docs"
-PAGES = {page.stem: page.read_text() for page in sorted((DOCS / "guide").glob("*.md"))}
+PAGES = {page.stem: page.read_text() for page in sorted((DOCS / "guide").rglob("*.md"))}
 # Examples that differ in one of these sections are alternatives, as are those that give one key two values.
 CHOICES = {"storage"}
 # Keys that identify the item of a list.

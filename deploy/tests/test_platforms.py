@@ -192,7 +192,7 @@ def test_the_program_reads_dollar_signs_as_they_were_meant(values: Object, meani
 
 
 def test_examples_of_the_guide() -> None:
-    guide = (CHART.parent.parent / "docs/guide/kubernetes-platforms.md").read_text()
+    guide = (CHART.parent.parent / "docs/guide/operate/kubernetes-platforms.md").read_text()
     examples = [yaml.safe_load(text) for text in re.findall(r"^```yaml\n(.*?)^```", guide, re.M | re.S)]
     assert examples and all(with_agent(values) for values in examples)
 

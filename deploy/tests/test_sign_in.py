@@ -28,7 +28,7 @@ from test_agent import agent_pod, with_agent
 from test_chart import S3, check_schemas, config_of
 from test_secret import Kubernetes
 
-GUIDE = (CHART.parent.parent / "docs/guide/sign-in-kubernetes.md").read_text()
+GUIDE = (CHART.parent.parent / "docs/guide/access/sign-in-kubernetes.md").read_text()
 SSO, LOCAL = (yaml.safe_load(text) for text in re.findall(r"^```yaml\n# \S+\n(.*?)^```", GUIDE, re.M | re.S))
 PASSWORD = "password-of-the-test"
 PASSWORD_HASH = "$2b$05$o7Ncq/SFfZzqL82Q/E5avuAqL5wkeEbagYmydrZ3M759mx/X5I9dG"

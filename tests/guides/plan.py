@@ -30,7 +30,8 @@ class Plan:
 
     @staticmethod
     def of(page: Path) -> "Plan":
-        path = FOLDER / f"{page.stem}.toml"
+        topic = "" if page.stem == "README" else page.parent.name
+        path = FOLDER / topic / f"{page.stem}.toml"
         return Plan(**tomllib.loads(path.read_text())) if path.exists() else Plan()
 
     def skip_reason(self, command: str) -> str | None:

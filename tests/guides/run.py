@@ -37,7 +37,7 @@ def waits_long(page: Path) -> bool:
 
 
 def main() -> str | None:
-    all_pages = [sandbox.ROOT / "README.md", *sorted((sandbox.ROOT / "docs/guide").glob("*.md"))]
+    all_pages = [sandbox.ROOT / "README.md", *sorted((sandbox.ROOT / "docs/guide").rglob("*.md"))]
     target = Path(os.environ.get("CARGO_TARGET_DIR", sandbox.ROOT / "target"))
     program = Path(os.environ.get("TREFOIL_BINARY", target / "debug/trefoil"))
     parser = argparse.ArgumentParser(prog=".ci/guides", description=__doc__)
@@ -53,7 +53,7 @@ def main() -> str | None:
         trial.run()
         return f"{trial.failures} failed" if trial.failures else None
 
-    if orphans := {path.stem for path in plan.FOLDER.glob("*.toml")} - {page.stem for page in all_pages}:
+    if orphans := {path.stem for path in plan.FOLDER.rglob("*.toml")} - {page.stem for page in all_pages}:
         return f"guides: these plans have no page: {', '.join(sorted(orphans))}"
     sandbox.require_namespaces()
     # No slow page shall be left to run alone at the end.

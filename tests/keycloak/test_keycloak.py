@@ -11,7 +11,7 @@ from keycloak import Keycloak
 
 from harness import Server
 
-GUIDE = Path(__file__).parents[2] / "docs/guide/identity-providers.md"
+GUIDE = Path(__file__).parents[2] / "docs/guide/access/identity-providers.md"
 SITE = "https://trefoil.example.org"
 API = f"{SITE}/trefoil/api/v1"
 LABELS = f"{SITE}/loki/api/v1/labels"

@@ -1,1 +1,1 @@
-"""Scripts that print figures for docs/design. `.ci/deploy run` starts them."""
+"""Scripts that print figures for docs/internals/design. `.ci/deploy run` starts them."""

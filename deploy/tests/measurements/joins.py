@@ -1,10 +1,10 @@
-"""Measures joins, and asks the ten questions of docs/guide/example-queries.md.
+"""Measures joins, and asks the ten questions of docs/guide/query/example-queries.md.
 
     python measure_joins.py PROGRAM              # 1 GB of lines and a million spans; trace ids are metadata
     python measure_joins.py PROGRAM --ids text   # the same, with trace ids in the text of lines
     python measure_joins.py PROGRAM --demo       # only the questions, over `trefoil demo`
 
-Needs Linux. docs/design/joins.md explains the output.
+Needs Linux. docs/internals/design/joins.md explains the output.
 """
 
 import argparse
@@ -28,7 +28,7 @@ SECOND_NS = 10**9
 MS_NS = 10**6
 HOUR_S = 3600
 RUNS = 15
-QUESTIONS = Path(__file__).parents[3] / "docs/guide/example-queries.md"
+QUESTIONS = Path(__file__).parents[3] / "docs/guide/query/example-queries.md"
 SHOP = '{namespace="shop"}'
 EXHAUSTED = '{service_name="payment"} |= "exhausted"'
 SETTINGS = (

@@ -23,7 +23,7 @@ from lib.chart import Object
 from lib.control_plane import ControlPlane, programs, wait_for
 from test_kubernetes_state import APPLY, OBJECTS, Metrics
 
-# The differences that docs/guide/kubernetes-state.md lists.
+# The differences that docs/guide/query/kubernetes-state.md lists.
 LISTED = re.compile(
     r"^kube_deployment_status_condition .*reason=(unknown|FailedCreate)|^kube_ingress_path .*service_port=(0|web) "
     r"|^kube_node_info .*node=rare-1|_status_target_metric .* 0.00[12]| -62135596800.0$"

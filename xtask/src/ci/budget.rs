@@ -54,7 +54,7 @@ impl Budget {
             return Ok(figures);
         }
         Err(format!(
-            "{figures}\nMake the slowest tests or crates cheaper. docs/design/build.md says when the budget may be raised."
+            "{figures}\nMake the slowest tests or crates cheaper. docs/internals/design/build.md says when the budget may be raised."
         ))
     }
 }

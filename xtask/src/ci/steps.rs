@@ -135,7 +135,7 @@ pub const STEPS: &[Step] = &[
         name: "deploy",
         command: ".ci/deploy tests",
         needs: &["program", "install-servers", "install-deploy"],
-        paths: &["deploy/", "tests/harness/", "docs/guide/sign-in-kubernetes.md", ".ci/deploy"],
+        paths: &["deploy/", "tests/harness/", "docs/guide/access/sign-in-kubernetes.md", ".ci/deploy"],
         ..SUITE
     },
     Step {
@@ -160,7 +160,7 @@ pub const STEPS: &[Step] = &[
         paths: &[
             "crates/access/identity/",
             "crates/access/sessions/",
-            "docs/guide/identity-providers.md",
+            "docs/guide/access/identity-providers.md",
             "tests/harness/",
             "tests/keycloak/",
             ".ci/keycloak",

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 /// Longest seed. libFuzzer makes no inputs that are longer than the longest seed.
 const SEED_BYTES_MAX: usize = 8192;
-/// Sizes of the headers of a segment and of a record, see `docs/format/wal.md`.
+/// Sizes of the headers of a segment and of a record, see `docs/internals/format/wal.md`.
 const SEGMENT_HEADER_BYTES: usize = 40;
 const RECORD_HEADER_BYTES: usize = 32;
 

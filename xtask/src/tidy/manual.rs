@@ -46,7 +46,7 @@ mod tests {
     fn pages_below_docs_must_be_in_the_index() {
         assert!(findings("docs/guide/a.md", "").is_empty());
         assert!(findings("CONTRIBUTING.md", "").is_empty());
-        assert!(findings("docs/design/a.md", "")[0].contains("the index lacks"));
+        assert!(findings("docs/internals/design/a.md", "")[0].contains("the index lacks"));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Checks that every stored format has a page in `docs/format`.
+//! Checks that every stored format has a page in `docs/internals/format`.
 
 use crate::source::Source;
 use std::path::Path;
@@ -16,7 +16,7 @@ pub fn check(root: &Path, sources: &[Source]) -> Vec<String> {
             source.text.lines().any(|line| line.contains("const ") && line.contains("MAGIC"));
         if has_magic_number && format_pages(&source.text).is_empty() {
             findings.push(format!(
-                "{}: declares a magic number, but refers to no page in docs/format",
+                "{}: declares a magic number, but refers to no page in docs/internals/format",
                 source.path.display()
             ));
         }
@@ -26,7 +26,7 @@ pub fn check(root: &Path, sources: &[Source]) -> Vec<String> {
 
 /// Paths of format pages in a text.
 fn format_pages(text: &str) -> Vec<&str> {
-    let begins = text.match_indices("docs/format/").map(|(at, _)| &text[at..]);
+    let begins = text.match_indices("docs/internals/format/").map(|(at, _)| &text[at..]);
     begins
         .filter_map(|rest| rest.find(".md").map(|end| &rest[..end + 3]))
         .filter(|page| !page.contains('\n'))

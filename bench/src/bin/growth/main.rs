@@ -2,7 +2,7 @@
 //! catalogue, ring and gossip bear large numbers.
 //!
 //! `cargo x bench --growth [--signal NAME] [--percent 100] [--days 1,10,100] [--data FOLDER] [--trefoil PROGRAM]`,
-//! `cargo x bench --bill` and `cargo x bench --scale`; see `docs/design/growth.md`.
+//! `cargo x bench --bill` and `cargo x bench --scale`; see `docs/internals/design/growth.md`.
 
 mod bill;
 mod copies;

@@ -1,6 +1,6 @@
 //! Benchmark of ingest rules: the CPU time that servers with and without rules take to receive and flush the same pushes.
 //!
-//! `cargo x bench --ingest-rules`; see `docs/design/ingest-rules.md`.
+//! `cargo x bench --ingest-rules`; see `docs/internals/design/ingest-rules.md`.
 
 mod rules;
 

@@ -3,7 +3,7 @@
 //! host has little influence.
 //!
 //! `cargo x bench [--mb 200] [--streams 1000] [--lines FOLDER] [--keep] [--write-path] [--trefoil PROGRAM]`; see
-//! `docs/design/speed.md`.
+//! `docs/internals/design/speed.md`.
 
 mod cost;
 mod measure;

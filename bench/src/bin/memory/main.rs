@@ -2,7 +2,7 @@
 //!
 //! `cargo x bench --memory [--container-mb 1024] [--lines 5000] [--spans 2000] [--series 100000] [--minutes 10]`,
 //! `cargo x bench --memory --roles [--history-minutes 0]` with the same rates and minutes, or
-//! `cargo x bench --memory --write-mb 1040 [--victoria-logs PATH]`; see `docs/design/memory.md`.
+//! `cargo x bench --memory --write-mb 1040 [--victoria-logs PATH]`; see `docs/internals/design/memory.md`.
 
 mod container;
 mod load;

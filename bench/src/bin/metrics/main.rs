@@ -1,7 +1,7 @@
 //! Benchmark of metrics: the same scrapes and queries for Trefoil and, as baselines, for VictoriaMetrics and
 //! Prometheus.
 //!
-//! `cargo x bench --metrics [--victoria-metrics PATH] [--prometheus PATH]`; see `docs/design/speed.md`.
+//! `cargo x bench --metrics [--victoria-metrics PATH] [--prometheus PATH]`; see `docs/internals/design/speed.md`.
 
 mod compare;
 mod real_time;

@@ -1,6 +1,6 @@
 //! Benchmark beside the best peer for each signal, and beside another Trefoil: ingest, memory, stored bytes, and warm and cold queries.
 //!
-//! `cargo x bench --peers`; see `docs/design/speed.md`.
+//! `cargo x bench --peers`; see `docs/internals/design/speed.md`.
 
 mod contest;
 mod counting_proxy;

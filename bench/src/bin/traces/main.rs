@@ -1,7 +1,7 @@
 //! Benchmark of traces: the same spans and searches for Trefoil and, as baselines, for VictoriaTraces and
 //! Tempo.
 //!
-//! `cargo x bench --traces [--victoria-traces PATH] [--tempo PATH]`; see `docs/design/speed.md`.
+//! `cargo x bench --traces [--victoria-traces PATH] [--tempo PATH]`; see `docs/internals/design/speed.md`.
 
 mod real_time;
 

@@ -1,4 +1,4 @@
-//! The records of the document `access/sessions` (`docs/format/sessions.md`). Times are Unix nanoseconds.
+//! The records of the document `access/sessions` (`docs/internals/format/sessions.md`). Times are Unix nanoseconds.
 
 use crate::secrets::sha256;
 use auth::Person;

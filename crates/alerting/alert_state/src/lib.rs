@@ -1,5 +1,5 @@
 //! The state of alerts, in the one form in which rulers report it and Alertmanagers hold, exchange and store it.
-//! `docs/design/alerts.md` has the design.
+//! `docs/internals/design/alerts.md` has the design.
 
 mod built_in;
 mod group;

@@ -1,4 +1,4 @@
-//! Evidence as the alert history stores it: a query and a range. See `docs/format/alert-logs.md`.
+//! Evidence as the alert history stores it: a query and a range. See `docs/internals/format/alert-logs.md`.
 
 use model::Tenant;
 use policy::Policy;

@@ -1,5 +1,5 @@
 //! Knows which of Trefoil's own sources of data have stopped, so that rules do not mistake missing data for a real change.
-//! `docs/design/alerts.md` has the reasons.
+//! `docs/internals/design/alerts.md` has the reasons.
 //!
 //! ```text
 //! Report of each source ─▶ Tracker ─▶ Stops ─▶ rules, status and metric

@@ -1,5 +1,5 @@
 //! Finds what is wrong with a system and which service causes it. [`diagnose`] is a pure function of [`Observations`], so it is tested
-//! without a server. `docs/design/diagnosis.md` has the reasons.
+//! without a server. `docs/internals/design/diagnosis.md` has the reasons.
 //!
 //! `system` turns spans or aggregates into series, `detect` finds symptoms in them with `change`, `novelty` weighs them against the
 //! `baseline`, `blame`, `explain` and `shared` give each symptom a cause, and `findings` groups and ranks them.

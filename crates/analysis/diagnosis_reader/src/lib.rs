@@ -1,4 +1,4 @@
-//! Reads the observations for a diagnosis from the stores, within the limits of a query. `docs/design/diagnosis-reader.md` says what is
+//! Reads the observations for a diagnosis from the stores, within the limits of a query. `docs/internals/design/diagnosis-reader.md` says what is
 //! read, and within which bounds.
 
 mod context;

@@ -1,4 +1,4 @@
-//! Reads what logs tell: their volumes, their messages and the requests in them. `docs/design/diagnosis-logs.md` has the rules.
+//! Reads what logs tell: their volumes, their messages and the requests in them. `docs/internals/design/diagnosis-logs.md` has the rules.
 //!
 //! `counts` counts all lines, `levels` chooses those that are read, and `sample` reads them. `meaning` and `messages` make messages of
 //! them, and `access`, `requests` and `traffic` make requests.

@@ -1,4 +1,4 @@
-//! Keeps the summaries of past hours and days (`docs/design/errors.md`).
+//! Keeps the summaries of past hours and days (`docs/internals/design/errors.md`).
 //!
 //! An entry has the revision of the data that it was made of, and is used only while the data has that revision. So nothing has to
 //! tell the cache of a late row, a deletion or retention.

@@ -1,4 +1,4 @@
-//! The ids of error groups (`docs/design/errors.md`).
+//! The ids of error groups (`docs/internals/design/errors.md`).
 //!
 //! An error of a service name has a number for all places, and one for each place. They share their upper half, so the marks and
 //! groups of one error are neighbours in a sorted map.

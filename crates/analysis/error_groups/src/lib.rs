@@ -1,4 +1,4 @@
-//! Reads exceptions and error lines from the stores, and groups them (`docs/guide/errors.md`).
+//! Reads exceptions and error lines from the stores, and groups them (`docs/guide/query/errors.md`).
 //!
 //! Groups are computed from the rows, and those of past hours and days are kept in the [`SummaryCache`]. Only the states that users give
 //! them are stored, in the [`MarkStore`].

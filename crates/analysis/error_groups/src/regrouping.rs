@@ -1,4 +1,4 @@
-//! Carries states over from the groups of earlier releases, which had other fingerprints (`docs/design/errors.md`).
+//! Carries states over from the groups of earlier releases, which had other fingerprints (`docs/internals/design/errors.md`).
 //!
 //! Every occurrence also has its former fingerprint, and a group inherits the marks of its former groups. A failure that has
 //! begun after the upgrade inherits nothing if another failure explains the mark.

@@ -1,4 +1,4 @@
-//! Decides which service the rows of a stream belong to, when several have the same name (`docs/design/errors.md`).
+//! Decides which service the rows of a stream belong to, when several have the same name (`docs/internals/design/errors.md`).
 
 use crate::context::{UNKNOWN_SERVICE, service_label};
 use crate::id::{self, Aliases};

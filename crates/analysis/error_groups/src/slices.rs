@@ -1,5 +1,5 @@
 //! Reads a long range with much data as hours and days, newest first, and takes those that are unchanged from the cache
-//! (`docs/design/errors.md`).
+//! (`docs/internals/design/errors.md`).
 
 mod examples;
 

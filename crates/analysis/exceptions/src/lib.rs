@@ -1,6 +1,6 @@
 //! Finds exceptions in log lines and spans, and gives equal errors one fingerprint.
 //!
-//! All functions are pure, accept any text, and take time in proportion to its length. `docs/guide/errors.md` has the rules
+//! All functions are pure, accept any text, and take time in proportion to its length. `docs/guide/query/errors.md` has the rules
 //! of grouping.
 
 mod crash;

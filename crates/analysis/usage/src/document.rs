@@ -1,4 +1,4 @@
-//! Reads and writes the documents of this crate as JSON (`docs/format/document.md`).
+//! Reads and writes the documents of this crate as JSON (`docs/internals/format/document.md`).
 
 use base::{Error, Pool, Result};
 use serde::Serialize;

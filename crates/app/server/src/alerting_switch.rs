@@ -11,7 +11,7 @@ use bucket::Bucket;
 use config::Config;
 use std::path::Path;
 
-/// Empty object in a storage that had nothing before its restore (`docs/format/backup.md`).
+/// Empty object in a storage that had nothing before its restore (`docs/internals/format/backup.md`).
 const STORAGE_MARK: &str = "cluster/restored-copy";
 
 /// Empty file in a data directory whose first start has found the [`STORAGE_MARK`].

@@ -1,4 +1,4 @@
-//! A backup is a folder with a list of states: the blocks and documents that a storage had at one moment (`docs/design/backup.md`).
+//! A backup is a folder with a list of states: the blocks and documents that a storage had at one moment (`docs/internals/design/backup.md`).
 //!
 //! ```text
 //! @states/blocks/…          the blocks of all states

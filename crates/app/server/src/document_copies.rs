@@ -1,4 +1,4 @@
-//! Rules, alerting, dashboards and other documents of tenants in a backup (`docs/format/document.md`).
+//! Rules, alerting, dashboards and other documents of tenants in a backup (`docs/internals/format/document.md`).
 
 use anyhow::{Context as _, Result};
 use bucket::Bucket;

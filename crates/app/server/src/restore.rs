@@ -1,4 +1,4 @@
-//! Restores one state of a backup to a storage that may be in use (`docs/design/tenant-state.md`).
+//! Restores one state of a backup to a storage that may be in use (`docs/internals/design/tenant-state.md`).
 //!
 //! ```text
 //! delete requests, ingest rules, pins ─▶ wait for the servers ─▶ blocks ─▶ delete requests again ─▶ other documents ─▶ rule groups
@@ -25,7 +25,7 @@ use forms::Step;
 use model::{Signal, Tenant, TenantLimits};
 use std::time::Duration;
 
-/// Times within which running servers apply a document that a command has written, with a margin (`docs/design/idle-cost.md`).
+/// Times within which running servers apply a document that a command has written, with a margin (`docs/internals/design/idle-cost.md`).
 const DIRECTORY_NOTICE: Duration = Duration::from_secs(4);
 const OBJECT_STORE_NOTICE: Duration = Duration::from_secs(70);
 

@@ -1,4 +1,4 @@
-//! The bytes of a file (`docs/format/incident.md`).
+//! The bytes of a file (`docs/internals/format/incident.md`).
 
 use crate::Manifest;
 use base::{Error, Result};

@@ -1,4 +1,4 @@
-//! An incident in a file (`docs/format/incident.md`): the lines, samples, traces, alerts and dashboards of a time range and of some
+//! An incident in a file (`docs/internals/format/incident.md`): the lines, samples, traces, alerts and dashboards of a time range and of some
 //! services. [`export`] collects them from any [`model::Select`], and [`IncidentFile`] is the file.
 
 mod bounded;

@@ -1,4 +1,4 @@
-//! Pins keep the data of a time range beyond retention. People and firing alerts create them; see `docs/design/pins.md`.
+//! Pins keep the data of a time range beyond retention. People and firing alerts create them; see `docs/internals/design/pins.md`.
 
 mod alert_links;
 mod alerts;

@@ -1,4 +1,4 @@
-//! A pin as it is stored (`docs/format/document.md`).
+//! A pin as it is stored (`docs/internals/format/document.md`).
 
 use base::unit::MS_NS;
 use base::{Error, Result};

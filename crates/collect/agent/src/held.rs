@@ -1,7 +1,7 @@
 //! Lines that stages hold in order to join them with later lines.
 //!
 //! Their sender does not send them again. So they are stored in the outbox as positions, and each position is removed by the record that
-//! has the joined line (`docs/format/outbox.md`).
+//! has the joined line (`docs/internals/format/outbox.md`).
 
 use crate::entry::{Entry, SourceId};
 use crate::outbox::{Delivery, Outbox};

@@ -1,4 +1,4 @@
-//! Divides targets among the nodes of a cluster that have discovered them (`docs/design/cluster.md#scraping`).
+//! Divides targets among the nodes of a cluster that have discovered them (`docs/internals/design/cluster.md#scraping`).
 //!
 //! Each node tells the others which targets it has, and all derive the same owner from these [`Claims`]. While they disagree, two
 //! nodes scrape a target at the same scheduled times, so their samples count once.

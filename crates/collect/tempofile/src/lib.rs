@@ -6,7 +6,7 @@
 //! ```
 //!
 //! The `parquet` crate decodes levels and values. The footer and the page headers are read here, because the crate
-//! allocates whatever they claim. docs/guide/import-tempo.md lists the limits.
+//! allocates whatever they claim. docs/guide/migrate/import-tempo.md lists the limits.
 
 mod column;
 mod footer;

@@ -1,4 +1,4 @@
-//! Defaults of limits that grow with the memory for unflushed rows. `docs/design/memory.md` has the reasons for the numbers.
+//! Defaults of limits that grow with the memory for unflushed rows. `docs/internals/design/memory.md` has the reasons for the numbers.
 
 use crate::{Config, Limits, MemoryPlan};
 use base::unit::ByteSize;

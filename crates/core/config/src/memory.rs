@@ -11,7 +11,7 @@ const FLUSH_BYTES_MAX: u64 = 128 << 20;
 /// Largest default of `trefoil.page_cache`. The other caches are parts of this default.
 const CACHE_BYTES_MAX: u64 = 256 << 20;
 
-/// Bytes that each part of a process may take. `docs/design/memory.md` has the reasons for the shares.
+/// Bytes that each part of a process may take. `docs/internals/design/memory.md` has the reasons for the shares.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MemoryPlan {
     /// Rows that are in no block yet.

@@ -1,4 +1,4 @@
-//! Typed attributes of OpenTelemetry, stored as labels (`docs/format/batch.md`, "attribute").
+//! Typed attributes of OpenTelemetry, stored as labels (`docs/internals/format/batch.md`, "attribute").
 //!
 //! Attributes of spans and resources have types; labels are text. Storing each attribute as one label lets matchers,
 //! postings, metadata columns and filters work on attributes without knowing their types. A string is stored under

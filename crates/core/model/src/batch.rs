@@ -1,4 +1,4 @@
-//! Batches: rows of one tenant and signal, encoded once when a push is admitted (`docs/format/batch.md`).
+//! Batches: rows of one tenant and signal, encoded once when a push is admitted (`docs/internals/format/batch.md`).
 //!
 //! The first node that stores or sends a batch compresses it. The write-ahead log and all copies get those bytes, so nothing is
 //! encoded twice.

@@ -1,4 +1,4 @@
-//! Label sets in canonical encoding (`docs/format/batch.md`, "label set").
+//! Label sets in canonical encoding (`docs/internals/format/batch.md`, "label set").
 //!
 //! Pairs are sorted by name; each is the length-prefixed name and the length-prefixed value. Equal sets therefore
 //! have equal bytes: they are hashed and compared without decoding, and a set takes one allocation.

@@ -1,4 +1,4 @@
-//! Copies of records of a write-ahead log, which other nodes keep (`docs/format/copy.md`).
+//! Copies of records of a write-ahead log, which other nodes keep (`docs/internals/format/copy.md`).
 
 use crate::batch::Batch;
 use crate::select::BoxFuture;

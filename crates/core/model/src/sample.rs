@@ -1,4 +1,4 @@
-//! Samples of metrics and their encoding as rows (`docs/format/batch.md`, "sample").
+//! Samples of metrics and their encoding as rows (`docs/internals/format/batch.md`, "sample").
 //!
 //! A series is a stream whose labels include `__name__`. The body of a row holds a float, a native histogram, or an
 //! exemplar, whose labels are the metadata of the row.

@@ -1,4 +1,4 @@
-//! Samples that are not stored, because a straight line between two stored ones stands for them (`docs/format/batch.md`).
+//! Samples that are not stored, because a straight line between two stored ones stands for them (`docs/internals/format/batch.md`).
 //!
 //! The later of the two samples describes the segment in its metadata. So the description stays with its series through
 //! compactions, deletions and copies, and nothing is ever interpolated where no segment says so.

@@ -1,4 +1,4 @@
-//! Spans of OpenTelemetry traces and their encoding as rows (`docs/format/batch.md`, "span").
+//! Spans of OpenTelemetry traces and their encoding as rows (`docs/internals/format/batch.md`, "span").
 //!
 //! Spans of the same resource and instrumentation scope form a stream, whose labels are the attributes of both
 //! ([`Origin`]). The timestamp of a row is the start of the span, its metadata are the span's attributes

@@ -1,4 +1,4 @@
-//! File with the position of each server: the first record that it has not confirmed (`docs/format/outbox.md`).
+//! File with the position of each server: the first record that it has not confirmed (`docs/internals/format/outbox.md`).
 
 use base::{Error, Result};
 use serde::Deserialize;

@@ -1,4 +1,4 @@
-//! Inventory of a log: which segments it should have. The lock file holds it (`docs/format/wal.md`).
+//! Inventory of a log: which segments it should have. The lock file holds it (`docs/internals/format/wal.md`).
 //!
 //! Older programs empty that file when they open the WAL, so they never leave an inventory behind that their
 //! changes have outdated.

@@ -1,5 +1,5 @@
 //! Write-ahead log. An acknowledged record survives `kill -9` and power loss. The WAL does not interpret the
-//! bytes of a record. The file layout is described in `docs/format/wal.md`.
+//! bytes of a record. The file layout is described in `docs/internals/format/wal.md`.
 //!
 //! ```text
 //! append ─▶ queue (bounded in bytes) ─▶ writer thread: write a group, sync once ─▶ acknowledge all

@@ -1,4 +1,4 @@
-//! Byte layout of a segment (`docs/format/wal.md`): encoding and decoding of headers, and a scanner that
+//! Byte layout of a segment (`docs/internals/format/wal.md`): encoding and decoding of headers, and a scanner that
 //! returns records and damaged ranges in order. This module does not write to the disk.
 
 mod scan;

@@ -1,4 +1,4 @@
-//! The record of the series and times that a sum contains (`docs/format/batch.md`).
+//! The record of the series and times that a sum contains (`docs/internals/format/batch.md`).
 //!
 //! Rows can return after they were aggregated: by a repeated import, the WAL of a node that was down, or a
 //! rebuilt catalogue. The record keeps them from counting twice.

@@ -1,5 +1,5 @@
 //! The stored formats that an earlier release cannot read or would ignore, and the gate that keeps them out of the bucket until the
-//! format version allows them (`docs/design/compatibility.md`).
+//! format version allows them (`docs/internals/design/compatibility.md`).
 //!
 //! A new format is one row in the table below. A writer with an older form to fall back to asks [`Bucket::may_write`]. Whether it asks
 //! or not, the bucket rejects an object that has the row's signature.

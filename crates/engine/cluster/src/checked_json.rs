@@ -1,4 +1,4 @@
-//! JSON behind a line with its kind, version and checksum, as `docs/format/cluster.md` describes it.
+//! JSON behind a line with its kind, version and checksum, as `docs/internals/format/cluster.md` describes it.
 
 use base::{Error, Result};
 use serde::Serialize;

@@ -1,4 +1,4 @@
-//! The list of disks in the bucket. `docs/format/cluster.md` describes its objects.
+//! The list of disks in the bucket. `docs/internals/format/cluster.md` describes its objects.
 //!
 //! An object never changes: a node writes the next object of its disk, and deletes the previous one. A node that has made sure
 //! that all rows of a disk are in blocks *releases* the disk: it writes a release mark, and deletes the disk's objects. Only

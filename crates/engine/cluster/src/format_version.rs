@@ -1,5 +1,5 @@
 //! The format version of a cluster: one number in the bucket that only rises, and says which [formats](bucket::formats) may be written
-//! and which releases may join. `docs/design/compatibility.md` has the reasons.
+//! and which releases may join. `docs/internals/design/compatibility.md` has the reasons.
 //!
 //! Every node keeps the highest version that it has found in the bucket, in its data directory or in the record of a member. There is no
 //! coordinator: whichever node first sees the wait end stores the next version.

@@ -6,7 +6,7 @@
 //!
 //! A copy of a bucket has the same id. So a starting node also leaves a mark there, which the others look for. Each node also notes
 //! the id on its disk, so that it can join without the bucket, and put back an id that the bucket has lost. The formats are
-//! described in `docs/format/cluster.md`.
+//! described in `docs/internals/format/cluster.md`.
 
 mod home;
 mod place;

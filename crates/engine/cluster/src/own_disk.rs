@@ -1,4 +1,4 @@
-//! The disk of this node, and whether it still holds what it has confirmed. `docs/format/cluster.md` describes its history.
+//! The disk of this node, and whether it still holds what it has confirmed. `docs/internals/format/cluster.md` describes its history.
 //!
 //! | finding | consequence |
 //! |---|---|

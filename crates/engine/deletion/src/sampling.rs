@@ -6,7 +6,7 @@
 //! ```
 //!
 //! A trace is kept or removed as a whole. The span metrics were made before, and the traces of the share
-//! record their probability for TraceQL metrics (`docs/design/sampling.md`).
+//! record their probability for TraceQL metrics (`docs/internals/design/sampling.md`).
 
 mod references;
 mod sampler;

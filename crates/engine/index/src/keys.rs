@@ -1,4 +1,4 @@
-//! Key index: finds the blocks that have a key (`docs/format/key-index.md`).
+//! Key index: finds the blocks that have a key (`docs/internals/format/key-index.md`).
 //!
 //! ```text
 //! manifest: blocks, parts ─▶ part: directory ─▶ segment: keys in order, each with the number of a block

@@ -1,4 +1,4 @@
-//! Index from labels to the streams of a block (`docs/format/block.md`, "Index"). It holds a sorted
+//! Index from labels to the streams of a block (`docs/internals/format/block.md`, "Index"). It holds a sorted
 //! dictionary of label names and values, the postings of each value, and the labels of each stream. An index
 //! is written once, with its block. The position of a stream in the block is its *ordinal*.
 //!

@@ -1,4 +1,4 @@
-//! Row counts of a page by run, time cell and level (`docs/format/page.md`, "COUNTS"). Queries that only count rows read this
+//! Row counts of a page by run, time cell and level (`docs/internals/format/page.md`, "COUNTS"). Queries that only count rows read this
 //! table and nothing else of the page.
 //!
 //! ```text

@@ -1,4 +1,4 @@
-//! Dense pages: those of old blocks, which take more CPU time to encode and fewer bytes (`docs/design/pages.md`).
+//! Dense pages: those of old blocks, which take more CPU time to encode and fewer bytes (`docs/internals/design/pages.md`).
 //!
 //! Their lines refer to the times and the metadata that they repeat ([`crate::line::encode_with`]), and their sections are compressed
 //! with more effort. They hold as many rows as other pages, so a query decodes no more and needs no more memory.

@@ -20,7 +20,7 @@ pub struct PageDescription {
     pub columns: Vec<ColumnStats>,
 }
 
-/// Number, name and content of each section (`docs/format/page.md`).
+/// Number, name and content of each section (`docs/internals/format/page.md`).
 const SECTIONS: [(u16, &str, SectionKind); 26] = [
     (1, "times", SectionKind::Times),
     (2, "lengths", SectionKind::Times),

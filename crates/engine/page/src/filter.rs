@@ -1,4 +1,4 @@
-//! Filters that rule out pages without certain ids, metadata values or words (`docs/format/page.md`, "FILTER", "WORD FILTER").
+//! Filters that rule out pages without certain ids, metadata values or words (`docs/internals/format/page.md`, "FILTER", "WORD FILTER").
 //!
 //! They are binary fuse filters with 8-bit fingerprints of 64-bit keys. The `xorf` crate builds them. Layout and lookup are
 //! implemented here, so that stored filters do not depend on the serialization of a crate.

@@ -1,4 +1,4 @@
-//! Keys by which key indexes find blocks (`docs/format/key-index.md`): those that rows have, and those that a request needs.
+//! Keys by which key indexes find blocks (`docs/internals/format/key-index.md`): those that rows have, and those that a request needs.
 //!
 //! The keys of a page's filters are too short for this: with six hexadecimal digits, every block has most of them.
 

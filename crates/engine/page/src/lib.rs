@@ -1,4 +1,4 @@
-//! Pages: encoded rows of one signal (`docs/format/page.md`). Sealing, scanning and merging, without I/O.
+//! Pages: encoded rows of one signal (`docs/internals/format/page.md`). Sealing, scanning and merging, without I/O.
 //!
 //! [`seal`] encodes rows of one or more streams into a page. A [`Page`] is the entry of such a page in a block's directory. For
 //! a [`ScanRequest`] it tells whether the page may have matching rows ([`Page::may_match`]) and which bytes to fetch

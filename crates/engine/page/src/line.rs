@@ -1,4 +1,4 @@
-//! Log lines as templates and columns (`docs/format/page.md`, "Column page").
+//! Log lines as templates and columns (`docs/internals/format/page.md`, "Column page").
 //!
 //! The lines `GET /cart took 5 ms` and `GET /cart took 31 ms` are stored as one template,
 //! `GET /cart took <0> ms`, and a column with the numbers 5 and 31. Templates are few, and the values of a

@@ -1,4 +1,4 @@
-//! Rows of any signal in a page (`docs/format/page.md`), and operations on rows that are not in a page yet.
+//! Rows of any signal in a page (`docs/internals/format/page.md`), and operations on rows that are not in a page yet.
 //!
 //! Times, lengths and metadata are columns, the same for all signals. Bodies are stored by [`crate::line`], [`crate::sample`]
 //! and [`crate::span`], or as text in one zstd frame.

@@ -1,4 +1,4 @@
-//! Samples in a page (`docs/format/page.md`, "Sample page").
+//! Samples in a page (`docs/internals/format/page.md`, "Sample page").
 //!
 //! Timestamps are parts of shared [`clocks`], floats are columns of scaled [`integers`], and bodies that are not floats
 //! (histograms, exemplars) are stored unchanged. To decode one run, a reader decompresses the sections and walks over the

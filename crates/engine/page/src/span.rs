@@ -1,4 +1,4 @@
-//! Spans in a page (`docs/format/page.md`, "Span page").
+//! Spans in a page (`docs/internals/format/page.md`, "Span page").
 //!
 //! Each part of a span's body is a column: trace ids and texts are dictionaries, the parent is a reference to another row of
 //! the trace, the duration is an integer. To find the spans of a trace, a reader needs only the trace ids; it decodes the

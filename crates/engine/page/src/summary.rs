@@ -1,4 +1,4 @@
-//! Summary of a page in its directory entry (`docs/format/page.md`, "Summary"): hashes of its trace ids and metadata names.
+//! Summary of a page in its directory entry (`docs/internals/format/page.md`, "Summary"): hashes of its trace ids and metadata names.
 //!
 //! A query for traces or for an attribute chooses its pages and their columns from the directory, without another request.
 

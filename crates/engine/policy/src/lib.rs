@@ -1,4 +1,4 @@
-//! Access by label: the part of the data of a tenant that a reader may see. See `docs/design/access-by-label.md`.
+//! Access by label: the part of the data of a tenant that a reader may see. See `docs/internals/design/access-by-label.md`.
 
 mod confine;
 mod conjunction;

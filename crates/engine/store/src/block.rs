@@ -1,4 +1,4 @@
-//! Blocks: immutable objects in the bucket that hold rows and their index (`docs/format/block.md`).
+//! Blocks: immutable objects in the bucket that hold rows and their index (`docs/internals/format/block.md`).
 //!
 //! A block has pages, then their filters, then the tail: label index, run table, page directory, facts and
 //! footer. The functions here work on bytes and do not access the bucket. To read rows, the caller

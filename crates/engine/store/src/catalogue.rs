@@ -1,4 +1,4 @@
-//! Catalogue: the list of blocks, stored as a log of objects in the bucket (`docs/format/catalogue.md`).
+//! Catalogue: the list of blocks, stored as a log of objects in the bucket (`docs/internals/format/catalogue.md`).
 //!
 //! ```text
 //! catalogue/logs/00000000000000000041            entry 41: blocks added, removed or deleted; checkpoints

@@ -1,4 +1,4 @@
-//! Compaction: merges small blocks in the background (`docs/design/storage.md`).
+//! Compaction: merges small blocks in the background (`docs/internals/design/storage.md`).
 //!
 //! ```text
 //! plan ─▶ read inputs page by page ─▶ merge ─▶ put blocks ─▶ one catalogue entry replaces the inputs by the outputs

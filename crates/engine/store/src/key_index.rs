@@ -1,4 +1,4 @@
-//! Key indexes: find the few blocks that have an id, a word or a label, without opening the others (`docs/design/growth.md`).
+//! Key indexes: find the few blocks that have an id, a word or a label, without opening the others (`docs/internals/design/growth.md`).
 //!
 //! ```text
 //! keys/logs/TENANT/manifests/MIN_MAX_HASH.manifest   the blocks and the parts of an index

@@ -1,4 +1,4 @@
-//! Copies of records from the write-ahead logs of other nodes (`docs/design/cluster.md`).
+//! Copies of records from the write-ahead logs of other nodes (`docs/internals/design/cluster.md`).
 //!
 //! ```text
 //! add ─▶ log of copies (synced) ─▶ index: what must be kept until when

@@ -1,4 +1,4 @@
-//! The version of the segments that may have compressed batches (`docs/format/wal.md`).
+//! The version of the segments that may have compressed batches (`docs/internals/format/wal.md`).
 
 use model::Batch;
 use wal::Wal;

@@ -1,4 +1,4 @@
-//! Samples in the write-ahead log (`docs/format/wal.md`, "Samples").
+//! Samples in the write-ahead log (`docs/internals/format/wal.md`, "Samples").
 //!
 //! A sample takes a few bytes, and the labels of its series some hundred. So a record has labels only of the series that no
 //! earlier record of the segment has, and refers to the others by number. A segment can then be read without those before it,

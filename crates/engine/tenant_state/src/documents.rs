@@ -1,4 +1,4 @@
-//! Documents: small objects that change as a whole, such as the rules of a tenant (`docs/format/document.md`).
+//! Documents: small objects that change as a whole, such as the rules of a tenant (`docs/internals/format/document.md`).
 //!
 //! Objects of a bucket never change, so each change creates an object with the next version number. Of two writers that
 //! replace the same version exactly one succeeds.

@@ -1,4 +1,4 @@
-//! Everything that a server keeps beside its rows: rules, dashboards, tokens, alerts, caches (`docs/design/tenant-state.md`).
+//! Everything that a server keeps beside its rows: rules, dashboards, tokens, alerts, caches (`docs/internals/design/tenant-state.md`).
 //!
 //! ```text
 //! StateKind    the registry: each kind declares its readers, deletion, removal, expiry, quota and backup

@@ -1,4 +1,4 @@
-//! The stored ingest rules: one document for each tenant (`docs/format/document.md`), which every node keeps in memory.
+//! The stored ingest rules: one document for each tenant (`docs/internals/format/document.md`), which every node keeps in memory.
 //!
 //! A rule may mask secrets, so a node that does not know the rules of a tenant rejects its pushes. It learns them from the bucket, and
 //! during an outage from its local copy.

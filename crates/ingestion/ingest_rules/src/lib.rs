@@ -3,7 +3,7 @@
 //! A [`RuleSet`] is a pure function of a batch, so a repeated push gives the same rows on any node; only lines that rules make
 //! equal are moved apart by nanoseconds. [`TenantRules`] keeps the
 //! compiled rules of each tenant, and counts their effects. All rows from outside enter a store through an [`Intake`].
-//! `docs/design/ingest-rules.md` has the reasons.
+//! `docs/internals/design/ingest-rules.md` has the reasons.
 
 mod action;
 mod checks;

@@ -1,4 +1,4 @@
-//! Turns the deltas of OTLP into cumulative series (`docs/design/ingest.md`).
+//! Turns the deltas of OTLP into cumulative series (`docs/internals/design/ingest.md`).
 //!
 //! ```text
 //! batch with deltas ─▶ wait for its series ─▶ read their last samples ─▶ add the deltas that these lack ─▶ append

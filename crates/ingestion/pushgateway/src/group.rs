@@ -1,4 +1,4 @@
-//! One group as it is stored (`docs/format/document.md`). It has only what the ingest rules have left.
+//! One group as it is stored (`docs/internals/format/document.md`). It has only what the ingest rules have left.
 
 use base::{Error, Result};
 use base64::Engine as _;

@@ -12,7 +12,7 @@
 //! Every stored span that is not late counts with its sampling weight when its push is acknowledged, so rates stay true whatever
 //! is deleted later. Memory is bounded
 //! by a number of series and a number of unpaired spans for each tenant. A process that dies loses what it counted since the last
-//! collection, and its next start reports that. `docs/design/ingest.md` has the reasons.
+//! collection, and its next start reports that. `docs/internals/design/ingest.md` has the reasons.
 
 mod access_labels;
 mod attributes;

@@ -3,7 +3,7 @@
 //! in `lines`, `samples` and `spans`.
 //!
 //! The status of the response tells agents how to continue: they repeat a push after 5xx, most also after 429, and drop it after any
-//! other 4xx. docs/guide/rejected-requests.md lists the clients.
+//! other 4xx. docs/guide/operate/rejected-requests.md lists the clients.
 
 mod backfill;
 pub(crate) mod body;

@@ -1,4 +1,4 @@
-//! Tools of the MCP server (`docs/guide/mcp.md`): queries with small answers. Each tool queries the server's
+//! Tools of the MCP server (`docs/guide/query/mcp.md`): queries with small answers. Each tool queries the server's
 //! HTTP API through [`Api`] with the permissions of its caller, so tokens, tenants, the query queue and
 //! limits apply as to any query.
 //!

@@ -285,7 +285,7 @@ async fn a_removed_tenant_leaves_nothing() {
 
 #[test]
 fn the_guide_names_each_kind_that_a_deletion_keeps() {
-    let guide = include_str!("../../../../docs/guide/delete.md").to_lowercase();
+    let guide = include_str!("../../../../docs/guide/manage/delete.md").to_lowercase();
     let (_, exceptions) = guide.split_once("## what a request does not erase").unwrap();
     let (exceptions, _) = exceptions.split_once("\n## ").unwrap();
     for kind in tenant_state::StateKind::ALL.iter().map(|kind| kind.declaration()) {

@@ -90,15 +90,19 @@ fn the_scenes_get_the_changed_sources_and_the_server_embeds_the_built_files() {
 
 #[test]
 fn a_guide_and_its_plan_select_that_page() {
-    let files = ["docs/guide/agent.md", "tests/guides/pages/README.toml", "tests/guides/pages/pins.toml"];
-    assert_eq!(parts("guides", &files), "README.md docs/guide/agent.md docs/guide/pins.md");
+    let files = [
+        "docs/guide/collect/agent.md",
+        "tests/guides/pages/README.toml",
+        "tests/guides/pages/manage/pins.toml",
+    ];
+    assert_eq!(parts("guides", &files), "README.md docs/guide/collect/agent.md docs/guide/manage/pins.md");
     assert_eq!(parts("guides", &["tests/guides/trial.py"]), "all");
     assert_eq!(parts("guides", &["docs/guide/deleted.md"]), "all");
 }
 
 #[test]
 fn documentation_selects_tidy_and_an_unknown_file_everything() {
-    assert_eq!(Vec::from_iter(select(&["docs/design/build.md"]).steps.into_keys()), ["tidy"]);
+    assert_eq!(Vec::from_iter(select(&["docs/internals/design/build.md"]).steps.into_keys()), ["tidy"]);
     let selection = select(&["tests/new/data.bin", "ui/tests/slos.test.ts"]);
     assert_eq!(selection.unknown_files, ["tests/new/data.bin"]);
     for step in ["lints", "tests", "scenes", "guides", "deploy", "kafka-trial"] {

@@ -138,7 +138,7 @@ fn only_admins_and_unrestricted_tokens_read_the_audit_log() {
 
 #[test]
 fn the_bindings_of_the_keycloak_guide_match_only_the_full_path_of_a_group() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/guide/identity-providers.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/guide/access/identity-providers.md");
     let guide = std::fs::read_to_string(path).unwrap();
     let section = guide.split("\n## ").find(|section| section.starts_with("Keycloak")).unwrap();
     let example = section.split("```").find_map(|block| block.strip_prefix("yaml"));

@@ -1,4 +1,4 @@
-//! Tokens that all nodes of a cluster know. They are stored in one document in the bucket (`docs/format/document.md`).
+//! Tokens that all nodes of a cluster know. They are stored in one document in the bucket (`docs/internals/format/document.md`).
 //!
 //! Administrators create and revoke them over the API. Each node of a cluster also shares the tokens of the file in its data
 //! directory, where earlier releases and `trefoil token` without a server keep them.

@@ -1,4 +1,4 @@
-//! The form in which a notification is stored: without quotes of rows, and without deleted values. See `docs/format/alert-logs.md`.
+//! The form in which a notification is stored: without quotes of rows, and without deleted values. See `docs/internals/format/alert-logs.md`.
 
 use super::{KnownAlert, Notification};
 use crate::alert::Alert;

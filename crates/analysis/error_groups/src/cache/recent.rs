@@ -1,4 +1,4 @@
-//! Shares an answer about data that is still arriving, such as a diagnosis, for a few seconds (`docs/design/diagnosis-reader.md`).
+//! Shares an answer about data that is still arriving, such as a diagnosis, for a few seconds (`docs/internals/design/diagnosis-reader.md`).
 
 use super::{CacheAccess, Dependencies, Key};
 use base::unit::{MINUTE_NS, SECOND_NS};

@@ -1,4 +1,4 @@
-//! The record of a state (`docs/format/backup.md`).
+//! The record of a state (`docs/internals/format/backup.md`).
 
 use base::{Error, Result};
 use cluster::checked_json;

@@ -1,4 +1,4 @@
-//! The file that carries the confirmed time from one process to the next, as `docs/format/confirmed-time.md` describes it.
+//! The file that carries the confirmed time from one process to the next, as `docs/internals/format/confirmed-time.md` describes it.
 
 use super::judgement::Judgement;
 use base::clock::Reading;

@@ -1,4 +1,4 @@
-//! The file in which a data directory records how it was run, as `docs/format/last-run.md` describes it.
+//! The file in which a data directory records how it was run, as `docs/internals/format/last-run.md` describes it.
 
 use crate::config_source::ConfigSource;
 use base::Result;

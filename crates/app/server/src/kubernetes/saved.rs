@@ -1,4 +1,4 @@
-//! The last valid version of each object of one kind, in the data directory, as `docs/format/kubernetes-objects.md` describes it.
+//! The last valid version of each object of one kind, in the data directory, as `docs/internals/format/kubernetes-objects.md` describes it.
 //! Without it, a restart while the API server is down would resolve the alerts of all PrometheusRules.
 
 use base::{Error, Result};

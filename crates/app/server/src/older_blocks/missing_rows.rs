@@ -1,5 +1,5 @@
 //! Rows that are on the disk of a node, but not in the object store. Each node publishes its own as a document
-//! (`docs/format/document.md`), and warns about those of all.
+//! (`docs/internals/format/document.md`), and warns about those of all.
 
 use api::context::SignalStore;
 use base::{Error, Result};

@@ -5,7 +5,7 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 
-/// The arrangement of the records in a document (`docs/format/document.md`).
+/// The arrangement of the records in a document (`docs/internals/format/document.md`).
 #[derive(Clone, Copy)]
 pub enum Layout {
     /// The document is one record, and empty after its deletion.

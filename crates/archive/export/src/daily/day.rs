@@ -1,4 +1,4 @@
-//! Writes the folder of one day exactly once, whatever crashes and however many nodes try (`docs/format/export.md`).
+//! Writes the folder of one day exactly once, whatever crashes and however many nodes try (`docs/internals/format/export.md`).
 //!
 //! Each attempt stages its files where readers do not look. The first attempt that creates the manifest wins. Any node then copies the
 //! files of that manifest to their final names, which gives the same result each time. Late rows lead to a further revision of the day,

@@ -1,6 +1,6 @@
 //! Detail: debug lines and unsampled spans, which stay on the disk of the agent until a server asks for them.
 //!
-//! They are records of the outbox in a WAL of their own (`docs/format/outbox.md`), and have passed all stages
+//! They are records of the outbox in a WAL of their own (`docs/internals/format/outbox.md`), and have passed all stages
 //! and processors. The oldest segments go when this WAL is too large, or when they are older than the
 //! retention.
 

@@ -1,7 +1,7 @@
 //! Positions up to which sources were read.
 //!
 //! Each record of the outbox has the positions after its lines, so that both are stored together or not at all. The file saves them
-//! before the segments with older records are removed (`docs/format/outbox.md`).
+//! before the segments with older records are removed (`docs/internals/format/outbox.md`).
 
 use base::{Error, Result};
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,4 @@
-//! Records of the outbox (`docs/format/outbox.md`): lines and requests that wait for a server, with the positions up to which their
+//! Records of the outbox (`docs/internals/format/outbox.md`): lines and requests that wait for a server, with the positions up to which their
 //! sources were read.
 
 use crate::route::Servers;

@@ -1,4 +1,4 @@
-//! The stored identities of clients (`docs/format/outbox.md`).
+//! The stored identities of clients (`docs/internals/format/outbox.md`).
 //!
 //! Records and positions call a client by an id that never changes, whereas names and places pass from one client to another when the
 //! configuration is edited.

@@ -1,6 +1,6 @@
 //! Spans on the disk whose traces are not decided on yet. An agent that is killed goes on with them.
 //!
-//! The WAL has the records of the outbox (`docs/format/outbox.md`), each with one request.
+//! The WAL has the records of the outbox (`docs/internals/format/outbox.md`), each with one request.
 
 use crate::outbox::{Content, Importance, Outbox, Part, Record, SignalRequest};
 use base::{Error, Result};

@@ -1,4 +1,4 @@
-//! Version 3 of a batch (`docs/format/batch.md`): the header as in version 2, followed by the streams as one zstd frame.
+//! Version 3 of a batch (`docs/internals/format/batch.md`): the header as in version 2, followed by the streams as one zstd frame.
 
 use super::{MAGIC, VERSION, buffer_pool, corrupt};
 use base::{Error, Result};

@@ -34,7 +34,7 @@ fn the_layout_is_the_documented_one() {
     assert_eq!(golden_bytes(), GOLDEN);
     let expected = [record(0, b"first"), record(1, b""), record(2, b"third record")];
     assert_eq!(read(GOLDEN).unwrap(), expected);
-    // Checks single fields against `docs/format/wal.md`.
+    // Checks single fields against `docs/internals/format/wal.md`.
     assert_eq!(&GOLDEN[..8], b"TREFWAL\n");
     assert_eq!(GOLDEN[8..16], [1, 0, 0, 0, 0, 0, 0, 0]);
     assert_eq!(GOLDEN[16..24], 7u64.to_le_bytes());

@@ -1,4 +1,4 @@
-//! Format of a file in the disk cache (`docs/format/cache-page.md`).
+//! Format of a file in the disk cache (`docs/internals/format/cache-page.md`).
 
 use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64;

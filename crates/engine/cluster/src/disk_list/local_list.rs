@@ -1,5 +1,5 @@
 //! The disks that a node knows, in its local copy of the bucket. It needs them when it starts first after an outage of all, and the
-//! bucket is unavailable or has lost the list. `docs/format/cluster.md` has the format.
+//! bucket is unavailable or has lost the list. `docs/internals/format/cluster.md` has the format.
 
 use super::objects::MARK_KEPT_NS;
 use crate::checked_json;

@@ -1,4 +1,4 @@
-//! The format version in a bucket or a backup, and the note about it in the data directory (`docs/format/cluster.md`).
+//! The format version in a bucket or a backup, and the note about it in the data directory (`docs/internals/format/cluster.md`).
 
 use super::decision::USAGE_FOLDER;
 use crate::checked_json;

@@ -1,5 +1,5 @@
 //! The list of members in the bucket, by which nodes find each other without DNS. The format is described in
-//! `docs/format/cluster.md`.
+//! `docs/internals/format/cluster.md`.
 
 use super::AddressList;
 use base::unit::{HOUR_NS, MINUTE_NS};

@@ -1,5 +1,5 @@
 //! Random histories of a small model of replication: no acknowledged row is lost or missed by a query. Each rule of
-//! `docs/design/cluster.md` has a variant without it, in which such a row is found.
+//! `docs/internals/design/cluster.md` has a variant without it, in which such a row is found.
 //!
 //! The model has one tenant. A row is a number, a write-ahead log is a name with positions, a block is a set of rows.
 

@@ -1,4 +1,4 @@
-//! Coverage of the key indexes of a tenant (`docs/format/key-index.md`).
+//! Coverage of the key indexes of a tenant (`docs/internals/format/key-index.md`).
 
 use super::manifest::{checked_content, take};
 use base::{Error, Result};

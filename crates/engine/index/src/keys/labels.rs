@@ -1,4 +1,4 @@
-//! Label summary of a key index: the names and values of labels, each with the blocks that have it (`docs/format/key-index.md`).
+//! Label summary of a key index: the names and values of labels, each with the blocks that have it (`docs/internals/format/key-index.md`).
 
 use base::{Error, Result};
 use model::varint;

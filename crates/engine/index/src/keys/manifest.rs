@@ -1,4 +1,4 @@
-//! Manifest of a key index: the list of its blocks and parts (`docs/format/key-index.md`).
+//! Manifest of a key index: the list of its blocks and parts (`docs/internals/format/key-index.md`).
 
 use super::{BLOCKS_MAX, BlockName, stored_key};
 use base::{Error, Result};

@@ -1,5 +1,5 @@
 //! Part of a key index: an object with the entries of a range of keys, in segments, and a directory of these
-//! (`docs/format/key-index.md`).
+//! (`docs/internals/format/key-index.md`).
 
 use super::rice::{BitReader, BitWriter};
 use super::{BLOCK_BITS, PartMeta, block_of, stored_key};

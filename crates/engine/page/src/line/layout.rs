@@ -1,4 +1,4 @@
-//! Layout of a column page that writer and reader share (`docs/format/page.md`, "Column page"): limits,
+//! Layout of a column page that writer and reader share (`docs/internals/format/page.md`, "Column page"): limits,
 //! section tags, streams, tables of templates and columns, and the number formats of columns.
 
 pub mod alphabet;

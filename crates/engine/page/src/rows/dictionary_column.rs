@@ -1,4 +1,4 @@
-//! Metadata columns that store each distinct value once (`docs/format/page.md`, "Metadata").
+//! Metadata columns that store each distinct value once (`docs/internals/format/page.md`, "Metadata").
 //!
 //! Nearly every span has a set of its own, but most of its attributes have few values. Their codes are smaller than the
 //! compressed values, and faster to decode.

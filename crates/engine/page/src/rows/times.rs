@@ -1,4 +1,4 @@
-//! Times of rows (`docs/format/page.md`, "TIMES").
+//! Times of rows (`docs/internals/format/page.md`, "TIMES").
 //!
 //! A long run has a column of its own, and shorter neighbouring runs share one. A column stores the *rises* of its runs: the
 //! differences between neighbouring times, less the smallest difference of the run. So runs of steady but different rates can

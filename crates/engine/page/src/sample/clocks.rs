@@ -1,4 +1,4 @@
-//! Timestamps of samples (`docs/format/page.md`, "TIMES of a sample page").
+//! Timestamps of samples (`docs/internals/format/page.md`, "TIMES of a sample page").
 //!
 //! Series of one target are scraped together, so they have the same timestamps, or a part of them. A page stores each such
 //! sequence once, as a *clock*. The timestamps of a run are one or two *lanes* (floats, other rows), and each lane is a part

@@ -1,5 +1,5 @@
 //! Floats of a run: a scale, a column of integers, and the values that the scale cannot represent as *exceptions*
-//! (`docs/format/page.md`, "HEADS").
+//! (`docs/internals/format/page.md`, "HEADS").
 
 use super::integers::{ColumnHead, IntegerColumn};
 use super::scale::{self, Scale};

@@ -1,4 +1,4 @@
-//! Columns of integers, for timestamps and for scaled values of samples (`docs/format/page.md`, "Column of integers").
+//! Columns of integers, for timestamps and for scaled values of samples (`docs/internals/format/page.md`, "Column of integers").
 //!
 //! All differences within a column are multiples of its *step*. A column stores, in steps, either the distance of each
 //! value from the least value, or the *rise* of each value above the one before, less the least rise; whichever takes fewer

@@ -1,4 +1,4 @@
-//! Kinds of the rows of a page: floats or other bodies (`docs/format/page.md`, "KINDS").
+//! Kinds of the rows of a page: floats or other bodies (`docs/internals/format/page.md`, "KINDS").
 
 use base::{Error, Result};
 use model::varint;

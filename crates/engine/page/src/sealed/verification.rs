@@ -1,4 +1,4 @@
-//! Chooses the sealed pages that are read back and compared with their rows (`docs/design/pages.md`, "Reading back").
+//! Chooses the sealed pages that are read back and compared with their rows (`docs/internals/design/pages.md`, "Reading back").
 
 use crate::section::Section;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};

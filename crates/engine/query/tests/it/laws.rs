@@ -1,5 +1,5 @@
 //! Random queries of all three languages over random data in the real store. Their answers must keep laws, such as that the layout of
-//! storage does not matter (`docs/design/queries.md`).
+//! storage does not matter (`docs/internals/design/queries.md`).
 //!
 //! Each seed gives one data set and its queries. `TREFOIL_LAW_SEEDS=100..300` chooses the seeds.
 

@@ -1,4 +1,4 @@
-//! Run table of a block (`docs/format/block.md`): the stream, times and bytes of each run. The numbers of rows are in the page
+//! Run table of a block (`docs/internals/format/block.md`): the stream, times and bytes of each run. The numbers of rows are in the page
 //! directory, which has the runs in the same order.
 
 use super::Layout;

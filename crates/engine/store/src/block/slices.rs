@@ -1,4 +1,4 @@
-//! Time slices of blocks of spans (`docs/format/block.md`).
+//! Time slices of blocks of spans (`docs/internals/format/block.md`).
 //!
 //! The spans of a trace belong to many streams, but start at nearly the same time. So the rows of a block are first divided by
 //! time, and only the rows of one slice are sorted by stream. A trace then lies in one page.

@@ -1,4 +1,4 @@
-//! Tail of a block (`docs/format/block.md`): the tables that are needed to open it, and the footer with their
+//! Tail of a block (`docs/internals/format/block.md`): the tables that are needed to open it, and the footer with their
 //! lengths and checksums.
 //!
 //! ```text

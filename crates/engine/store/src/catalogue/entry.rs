@@ -1,4 +1,4 @@
-//! Objects of the catalogue (`docs/format/catalogue.md`): lines of JSON, of which the last one is a checksum.
+//! Objects of the catalogue (`docs/internals/format/catalogue.md`): lines of JSON, of which the last one is a checksum.
 
 use super::blocks::{ListedBlock, Position as BlockPosition};
 use crate::block::BlockMeta;

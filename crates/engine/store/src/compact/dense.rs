@@ -1,4 +1,4 @@
-//! Dense encoding: rewrites each old block once, with more CPU time than ingest has (`docs/design/storage.md`).
+//! Dense encoding: rewrites each old block once, with more CPU time than ingest has (`docs/internals/design/storage.md`).
 //!
 //! ```text
 //! blocks that are old enough ─▶ merge of one block, with dense pages ─▶ clearly smaller? ─▶ replace the old one

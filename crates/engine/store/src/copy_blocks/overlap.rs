@@ -1,4 +1,4 @@
-//! Rows that a restore leaves out, because the storage counts them already in another form (`docs/design/backup.md`).
+//! Rows that a restore leaves out, because the storage counts them already in another form (`docs/internals/design/backup.md`).
 //!
 //! Equal rows count once, so only rewrites that make other rows matter: label aggregation and the sampling of traces. Compaction,
 //! downsampling, retention and delete requests keep some of the rows as they are.

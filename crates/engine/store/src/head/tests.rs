@@ -181,7 +181,7 @@ fn metadata_may_begin_in_the_middle_of_a_run() {
     assert_eq!(run.stats.bytes, 3 + 6);
 }
 
-/// A stream with few rows takes little memory, as docs/design/storage.md promises.
+/// A stream with few rows takes little memory, as docs/internals/design/storage.md promises.
 #[test]
 fn a_hundred_thousand_streams_fit_into_a_hundred_megabytes() {
     let budget = HeadBudget::new(u64::MAX);

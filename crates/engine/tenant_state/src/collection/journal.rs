@@ -1,4 +1,4 @@
-//! The stored form of the snapshots and changes of a collection (`docs/format/document.md`): fields of the form `LENGTH:BYTES` and a
+//! The stored form of the snapshots and changes of a collection (`docs/internals/format/document.md`): fields of the form `LENGTH:BYTES` and a
 //! line feed.
 
 use super::records::{Frame, Record};

@@ -1,7 +1,7 @@
 //! The sum of one series: finds the deltas that its stored samples have, and adds the others.
 //!
 //! Each delta has one sample. Usually that is at the end of the delta's interval, and exceeds the sample before it by the delta. Every
-//! other sample names its delta in its metadata (`docs/format/batch.md`).
+//! other sample names its delta in its metadata (`docs/internals/format/batch.md`).
 
 use crate::delta::{Delta, DeltaId};
 use base::unit::{DAY_NS, MINUTE_NS, MS_NS};

@@ -1,4 +1,4 @@
-//! Keeps the metadata of metrics over restarts: one document for each tenant (`docs/format/document.md`). Sources repeat
+//! Keeps the metadata of metrics over restarts: one document for each tenant (`docs/internals/format/document.md`). Sources repeat
 //! metadata, but those of OTLP only with their samples, and some are gone when somebody looks at their metrics.
 
 use super::{CachedMetadata, MetadataByMetric};

@@ -1,5 +1,5 @@
 //! Metrics of this program under the names of Prometheus, Loki, Mimir and Tempo, for the alerts and dashboards that ship with them.
-//! docs/guide/monitoring.md lists what takes the place of the others.
+//! docs/guide/operate/monitoring.md lists what takes the place of the others.
 
 use base::metrics::Twin;
 

@@ -4,7 +4,7 @@ use crate::harness::{MINUTE, Server, TestClock, http_client, now_ns};
 use regex::Regex;
 use serde_json::{Value, json};
 
-const GUIDE: &str = include_str!("../../../../../docs/guide/grafana.md");
+const GUIDE: &str = include_str!("../../../../../docs/guide/query/grafana.md");
 const TRACE_ID: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
 
 /// The data sources of the guide's file, with `server` in their URLs.

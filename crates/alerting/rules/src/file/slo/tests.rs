@@ -235,7 +235,7 @@ async fn a_total_outage_fires_the_fast_alert_of_a_low_target() {
 
 #[test]
 fn the_alerts_of_the_guide_are_short() {
-    let guide = include_str!("../../../../../../docs/guide/slos.md");
+    let guide = include_str!("../../../../../../docs/guide/alert/slos.md");
     let example = guide.split("```").find_map(|block| block.strip_prefix("yaml")).unwrap();
     let group = parse_file(example).unwrap().groups.remove(0);
     for mut alert in group.rules.iter().filter(|rule| rule.is_alert()).cloned() {

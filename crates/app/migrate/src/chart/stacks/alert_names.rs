@@ -37,7 +37,7 @@ const PREFIXES: [&str; 7] =
 const NAME_MATCHER: &str = r#"\balertname"?\s*(?:=~|!~|!=|=)\s*(?:"([^"]*)"|([^,}]*))"#;
 
 const OTHER_ALERTS: &str = "The chart's alerts replace the stack's default alerts. They are fewer, and have other names, labels and \
-                            severities. Check silences and AlertmanagerConfigs against docs/guide/from-charts.md#default-alerts.";
+                            severities. Check silences and AlertmanagerConfigs against docs/guide/migrate/from-charts.md#default-alerts.";
 
 /// Adds notes on the default alerts, unless the values turn them off.
 pub fn add_notes(own: &mut TranslatedValues) {

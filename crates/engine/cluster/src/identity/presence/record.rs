@@ -1,4 +1,4 @@
-//! Content of a presence record. The format is described in `docs/format/cluster.md`.
+//! Content of a presence record. The format is described in `docs/internals/format/cluster.md`.
 
 use crate::checked_json;
 use crate::identity::Identity;

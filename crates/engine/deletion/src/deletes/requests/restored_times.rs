@@ -1,4 +1,4 @@
-//! The times that restores need beside the requests of a tenant (`docs/format/document.md`). They have a document of their own, because
+//! The times that restores need beside the requests of a tenant (`docs/internals/format/document.md`). They have a document of their own, because
 //! earlier releases reject requests with keys that they do not know.
 
 use super::{DeleteRequest, DeleteRequests, decode, encode};
