@@ -172,8 +172,12 @@ async fn results_equal_those_of_prometheus() {
         assert_eq!(prometheus.metric(&name).await, 0.0, "{lost}");
     }
     let sent = prometheus.metric("prometheus_remote_storage_samples_total").await;
-    let received = server.metric("cortex_distributor_received_samples_total", "fake").await;
-    assert!(sent > 1000.0 && received >= sent, "{received} of {sent}");
+    assert!(sent > 1000.0, "{sent}");
+    // Prometheus counts samples when it begins their request.
+    wait_for("the server receives the samples that were sent", async || {
+        server.metric("cortex_distributor_received_samples_total", "fake").await >= sent
+    })
+    .await;
     assert_eq!(server.metric("cortex_discarded_samples_total", "").await, 0.0);
 
     let offset_ms = prometheus.millisecond_without_scrape().await;
