@@ -104,9 +104,8 @@ pub fn run(args: &[String]) -> Result<(), String> {
         .env("TREFOIL_CHAOS_FAULTS", options.faults.as_deref().unwrap_or("all"))
         .env("TREFOIL_CHAOS_EVALUATION_SECONDS", EVALUATION_SECONDS.to_string())
         .env("TREFOIL_CHAOS_RECKLESS", u8::from(options.is_reckless).to_string());
-    if let Some(seed) = options.seed {
-        test.env("TREFOIL_CHAOS_SEED", seed.to_string());
-    }
+    let new_seed = || std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
+    test.env("TREFOIL_CHAOS_SEED", options.seed.unwrap_or_else(new_seed).to_string());
     if let Some(old_program) = old_program {
         test.env("TREFOIL_CHAOS_OLD_PROGRAM", old_program);
     }

@@ -30,7 +30,7 @@ fn setting(name: &str, default: u64) -> u64 {
 
 /// Seed of the random sequence.
 fn seed() -> u64 {
-    setting("TREFOIL_CHAOS_SEED", crate::harness::now_ns() as u64)
+    setting("TREFOIL_CHAOS_SEED", 1)
 }
 
 #[test]

@@ -28,10 +28,10 @@ fn rounds(full: u32) -> u32 {
         .unwrap_or(testkit::campaign(full.div_ceil(4), full))
 }
 
-/// Seed of the random kills. It is printed, so that a failed run can be repeated with `TREFOIL_CRASH_SEED`.
+/// Seed of the random kills. `TREFOIL_CRASH_SEED` chooses other ones.
 fn seed() -> u64 {
     let seed = std::env::var("TREFOIL_CRASH_SEED").ok().and_then(|text| text.parse().ok());
-    let seed = seed.unwrap_or_else(|| crate::harness::now_ns() as u64);
+    let seed = seed.unwrap_or(1);
     eprintln!("seed {seed}");
     seed
 }
