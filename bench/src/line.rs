@@ -73,7 +73,7 @@ pub fn generate_nested(random: &mut Random) -> String {
     let status = if random.below(50) == 0 { 500 + random.below(4) } else { 200 };
     let (level, message, path) = (random.choose(LEVELS), random.choose(MESSAGES), random.choose(PATHS));
     let (class, method) = (random.choose(CLASSES), random.choose(&["GET", "GET", "POST", "PUT"]));
-    let (trace, span, latency) = (random.next_u64(), random.next_u64() >> 16, duration_ms(random));
+    let (trace, span, latency) = (random.next_u64(), random.next_u64() >> 16, latency_ms(random));
     let (bytes, user, thread) = (random.below(90_000), random.below(50_000), random.below(16));
     let (plan, space) = (random.choose(&["free", "team", "enterprise"]), random.choose(SPACES));
     let http = format!(r#"{{"method":"{method}","path":"{path}","status":{status},"bytes":{bytes}}}"#);
@@ -90,6 +90,11 @@ fn status(random: &mut Random) -> u16 {
 fn duration_ms(random: &mut Random) -> u64 {
     let most = random.below(2000) + 1;
     random.below(most)
+}
+
+/// A duration with up to two decimals.
+fn latency_ms(random: &mut Random) -> f64 {
+    (100 * duration_ms(random) + random.below(100)) as f64 / 100.0
 }
 
 fn nginx(text: &mut String, random: &mut Random) -> std::fmt::Result {
@@ -113,7 +118,7 @@ fn json(text: &mut String, random: &mut Random) -> std::fmt::Result {
         random.next_u64(),
         random.next_u64() >> 16
     )?;
-    write!(text, "\"status\":{},\"latency_ms\":{},", status(random), duration_ms(random))?;
+    write!(text, "\"status\":{},\"latency_ms\":{},", status(random), latency_ms(random))?;
     write!(text, "\"http\":{{\"path\":\"{}\",\"bytes\":{}}}}}", random.choose(PATHS), random.below(90_000))
 }
 
@@ -125,7 +130,7 @@ fn logfmt(text: &mut String, random: &mut Random) -> std::fmt::Result {
         random.choose(MESSAGES),
         random.choose(PATHS)
     )?;
-    write!(text, "status={} duration={}ms ", status(random), duration_ms(random))?;
+    write!(text, "status={} duration={}ms ", status(random), latency_ms(random))?;
     write!(text, "request_id={:016x} shard={}", random.next_u64(), random.below(64))
 }
 

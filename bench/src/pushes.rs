@@ -7,13 +7,9 @@ use std::collections::BTreeMap;
 /// Size of the text in a push.
 const PUSH_BYTES: usize = 1 << 20;
 
-/// Bodies of pushes with all lines in the order of their timestamps. Each contains lines of many streams.
+/// Bodies of pushes with all lines in the order of their timestamps. Each contains lines of many streams, so pushes that overtake
+/// each other at a flush make these streams overlap in two blocks.
 pub fn bodies(corpus: &Corpus) -> impl Iterator<Item = Vec<u8>> {
-    bodies_of_senders(corpus, 1)
-}
-
-/// Like [`bodies`], for `senders` that take turns and have streams of their own. With as many pushes at once, each stream stays in order.
-pub fn bodies_of_senders(corpus: &Corpus, senders: usize) -> impl Iterator<Item = Vec<u8>> {
     let mut order: Vec<(i64, u32, u32)> = Vec::with_capacity(corpus.line_count());
     for (stream, lines) in (0..).zip(&corpus.streams) {
         order.extend((0..).zip(lines.lines()).map(|(at, line)| (line.ts_ns, stream, at)));
@@ -21,20 +17,18 @@ pub fn bodies_of_senders(corpus: &Corpus, senders: usize) -> impl Iterator<Item 
     order.sort_unstable();
     let line = |(_, stream, at): &(i64, u32, u32)| corpus.streams[*stream as usize].line(*at as usize);
     let mut from = 0;
-    let turns = std::iter::from_fn(move || {
+    std::iter::from_fn(move || {
         let mut bytes = 0;
         let next = order[from..].iter().take_while(|place| {
-            let fits = bytes < senders * PUSH_BYTES;
+            let fits = bytes < PUSH_BYTES;
             bytes += line(place).text.len();
             fits
         });
         let places = from..from + next.count();
         from = places.end;
         let lines = order[places.clone()].iter().map(|place| (place.1 as usize, line(place)));
-        let of_sender = |sender| body(corpus, lines.clone().filter(|(stream, _)| stream % senders == sender));
-        (!places.is_empty()).then(|| (0..senders).map(of_sender).collect::<Vec<_>>())
-    });
-    turns.flatten().filter(|body| !body.is_empty())
+        (!places.is_empty()).then(|| body(corpus, lines))
+    })
 }
 
 /// The body for `lines`, each with the index of its stream.

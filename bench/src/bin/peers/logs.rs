@@ -64,7 +64,7 @@ fn title(corpus: &Corpus) -> String {
 }
 
 pub fn bodies(corpus: &Corpus) -> Vec<Bytes> {
-    bench::pushes::bodies_of_senders(corpus, SENDERS).map(Bytes::from).collect()
+    bench::pushes::bodies(corpus).map(Bytes::from).collect()
 }
 
 /// Counts all lines that the server has in `range_ns`.
@@ -80,7 +80,7 @@ struct SlowFailures {
     /// Path of the status, with dots.
     status: &'static str,
     /// Their latencies in ascending order.
-    latencies: Vec<u64>,
+    latencies: Vec<f64>,
     range_ns: (i64, i64),
 }
 
@@ -90,9 +90,9 @@ impl SlowFailures {
         for (_, line) in corpus.lines().filter(|(labels, _)| labels.get("kind") == Some("json")) {
             let fields: Value = serde_json::from_slice(line.text)?;
             let has_failed = fields.pointer(&pointer).and_then(Value::as_u64) >= Some(500);
-            latencies.extend(fields["latency_ms"].as_u64().filter(|_| has_failed));
+            latencies.extend(fields["latency_ms"].as_f64().filter(|_| has_failed));
         }
-        latencies.sort_unstable();
+        latencies.sort_unstable_by(f64::total_cmp);
         Ok(Self { status, latencies, range_ns: corpus.range_ns })
     }
 
@@ -112,7 +112,8 @@ impl SlowFailures {
         Filter {
             logql: format!(r#"{{kind="json"}} | json | {label} >= 500 | latency_ms > {ms}"#),
             logsql: format!(r#"{{kind="json"}} {path}:>=500 latency_ms:>{ms}"#),
-            matches: (self.latencies.len() - self.latencies.partition_point(|latency| *latency <= ms)) as u64,
+            matches: (self.latencies.len() - self.latencies.partition_point(|latency| *latency <= ms as f64))
+                as u64,
         }
     }
 }
