@@ -20,6 +20,7 @@ mod version_1;
 
 pub use build::BatchBuilder;
 use compressed::COMPRESSED_VERSION;
+pub use compressed::Compression;
 use rows::StreamSummary;
 pub use rows::{BatchStream, RowHeader, RowHeaders, Rows};
 pub use split::BatchPart;
@@ -203,13 +204,14 @@ impl Batch {
     ///
     /// # Errors
     /// Errors of [`Pool::run`].
-    pub async fn compress(&self, pool: &Pool) -> Result<Bytes> {
+    pub async fn compress(&self, pool: &Pool, compression: Compression) -> Result<Bytes> {
         if let Some(compressed) = &self.compressed {
             return Ok(compressed.clone());
         }
         let (bytes, header_len) = (self.bytes.clone(), self.header_len);
-        let compress =
-            move || compressed::compress(&bytes[..header_len], &bytes[header_len..]).unwrap_or(bytes);
+        let compress = move || {
+            compressed::compress(&bytes[..header_len], &bytes[header_len..], compression).unwrap_or(bytes)
+        };
         pool.run_unless_short(self.bytes.len() <= INLINE_BYTES_MAX, compress).await
     }
 

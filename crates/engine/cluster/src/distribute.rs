@@ -27,6 +27,7 @@ use crate::view::{View, ViewReceiver};
 use base::{Error, ErrorKind, Pool, Result};
 use bucket::formats::StoredFormat;
 use futures_util::future::{Either, join_all, select};
+use model::batch::Compression;
 use model::{Ack, Append, Batch, BoxFuture, RejectedStream};
 use retry_budget::RetryBudget;
 use std::sync::Arc;
@@ -211,7 +212,7 @@ impl Inner {
                 let encoded = if push.view.allows(StoredFormat::CompressedBatches)
                     && push.view.reads_stored_formats(member)
                 {
-                    chunk.batch.compress(&self.pool).await?
+                    chunk.batch.compress(&self.pool, Compression::Small).await?
                 } else {
                     chunk.batch.bytes().clone()
                 };

@@ -25,6 +25,7 @@ use crate::tenant::TenantState;
 use base::{Error, ErrorKind, Result};
 use bucket::formats::StoredFormat;
 use bytes::Bytes;
+use model::batch::Compression;
 use model::{Ack, Batch, IngestionPolicies, LogCopy, LogName, RejectReason, Replicate};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -123,12 +124,12 @@ impl Engine {
             let record = if self.signal.has_floats() {
                 Record::Samples
             } else {
-                Record::Batch(self.encode(&batch).await?, None)
+                Record::Batch(self.encode(&batch, Compression::Fast).await?, None)
             };
             return self.log_and_insert(tenant, batch, record, reservation).await.map(drop);
         };
         // Copies on other nodes are complete batches, also of samples.
-        let encoded = self.encode(&batch).await?;
+        let encoded = self.encode(&batch, Compression::Small).await?;
         let (written, copied) = start_copying(replicate, log, encoded.clone());
         let (engine, owner) = (self.clone(), tenant.clone());
         let inserting = task::spawn_job("append", async move {
@@ -209,11 +210,11 @@ impl Engine {
     }
 
     /// The encoded `batch`, compressed if all nodes can read that.
-    async fn encode(&self, batch: &Batch) -> Result<Bytes> {
+    async fn encode(&self, batch: &Batch, compression: Compression) -> Result<Bytes> {
         if !self.bucket.may_write(StoredFormat::CompressedBatches) {
             return Ok(batch.bytes().clone());
         }
-        batch.compress(&self.pool).await
+        batch.compress(&self.pool, compression).await
     }
 
     /// Writes the `record` of `batch`, and returns its position.

@@ -19,7 +19,23 @@ const STREAMS_BYTES_MAX: usize = 256 << 20;
 /// A frame must save this fraction of the streams, or decompressing it would not be worth its time.
 const SAVED_SHARE_MIN: usize = 8;
 
-const ZSTD_LEVEL: i32 = 1;
+/// What the compression of a batch saves most.
+#[derive(Clone, Copy, Debug)]
+pub enum Compression {
+    /// CPU time, for a batch that only the local write-ahead log gets.
+    Fast,
+    /// Bytes, for a batch that is sent to other nodes.
+    Small,
+}
+
+impl Compression {
+    fn zstd_level(self) -> i32 {
+        match self {
+            Self::Fast => -10,
+            Self::Small => 1,
+        }
+    }
+}
 
 thread_local! {
     // Making a context costs more than compressing a small batch.
@@ -33,7 +49,7 @@ pub fn is_compressed(bytes: &[u8]) -> bool {
 }
 
 /// The batch of version 2 with `header` and `streams` in version 3; `None` if that is not much smaller.
-pub fn compress(header: &[u8], streams: &[u8]) -> Option<Bytes> {
+pub fn compress(header: &[u8], streams: &[u8], compression: Compression) -> Option<Bytes> {
     if !(STREAMS_BYTES_MIN..=STREAMS_BYTES_MAX).contains(&streams.len()) {
         return None;
     }
@@ -42,10 +58,8 @@ pub fn compress(header: &[u8], streams: &[u8]) -> Option<Bytes> {
     out.extend_from_slice(header);
     out[VERSION_AT] = COMPRESSED_VERSION;
     let written = COMPRESSOR.with_borrow_mut(|context| {
-        let context = match context {
-            Some(context) => context,
-            none => none.insert(Compressor::new(ZSTD_LEVEL)?),
-        };
+        let context = context.get_or_insert_default();
+        context.set_compression_level(compression.zstd_level())?;
         context.compress_to_buffer(streams, &mut at_end(&mut out))
     });
     written.ok()?;

@@ -70,7 +70,7 @@ fn compressible() -> Batch {
 }
 
 fn compress(batch: &Batch) -> Bytes {
-    batch.compress(&Pool::inline()).now_or_never().unwrap().unwrap()
+    batch.compress(&Pool::inline(), Compression::Small).now_or_never().unwrap().unwrap()
 }
 
 #[test]

@@ -39,7 +39,7 @@ async fn records_are_compressed_from_format_version_3_on_in_segments_that_earlie
 async fn compressed_copies_are_taken_over() {
     let (setup, text) = (TestSetup::new(), "GET /cart 200 ".repeat(50));
     let store = setup.open().await;
-    let batch = batch("a", &[(1, &text)]).compress(&POOL).await.unwrap();
+    let batch = batch("a", &[(1, &text)]).compress(&POOL, model::batch::Compression::Small).await.unwrap();
     store.add_copy(LogCopy { log: LogName(7), segment: 1, sequence: 0, batch }.encode()).await.unwrap();
     assert_eq!(versions(&setup, "copies/logs"), [3]);
     store.write_copies(LogName(7).to_string().into()).await.unwrap();
