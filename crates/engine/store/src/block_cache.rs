@@ -48,7 +48,7 @@ pub struct BlockCache {
     /// Filters and counts of all pages of a block, or only their filters of words.
     filters: Arc<Cache<FilterKey, SearchRegions, ByteWeighter>>,
     pages: Arc<Cache<PageKey, WeighedPage, ByteWeighter>>,
-    /// Directories, segments and label summaries of key indexes.
+    /// Directories, segments and label summaries of key indexes, and comparisons of the times of two blocks.
     keys: Arc<Cache<KeyRange, Bytes, ByteWeighter>>,
     /// Rows that deletions hide in each page of a block. The lock keeps searches of different pages from losing each other's results.
     verdicts: Arc<Mutex<VerdictCache>>,
@@ -357,6 +357,18 @@ impl BlockCache {
             LabelSummary::check(&bytes).map(|()| bytes)
         };
         self.keys.get_or_insert_async(&summary_key(name), read).await
+    }
+
+    /// Returns the comparison of the times of two blocks that has this `hash`. Runs `compare` if it is not cached.
+    ///
+    /// # Errors
+    /// Errors of `compare`.
+    pub async fn shared_times(
+        &self,
+        hash: u128,
+        compare: impl Future<Output = Result<Bytes>>,
+    ) -> Result<Bytes> {
+        self.keys.get_or_insert_async(&(hash, 0), compare).await
     }
 
     /// Removes a label summary that was written again.

@@ -31,6 +31,7 @@ mod row_hash;
 mod row_sources;
 mod run_merger;
 mod scan;
+mod shared_times;
 mod span_runs;
 mod stream_table;
 mod task;

@@ -307,11 +307,17 @@ impl BlockPlan {
         self.skipped_pages > 0 && self.pages.len() <= SELECTIVE_PAGES_MAX
     }
 
-    /// Divides the plan into tasks, and registers the runs that they will return with `merger`.
+    /// Divides the plan into tasks, and registers the runs that they will return with `merger`. Returns also the numbers of
+    /// their streams.
     ///
     /// # Errors
     /// [`base::ErrorKind::Bug`] when the plan is inconsistent.
-    pub fn into_tasks(self, merger: &mut RunMerger, source: u32, plan: &ReadPlan) -> Result<Vec<ScanTask>> {
+    pub fn into_tasks(
+        self,
+        merger: &mut RunMerger,
+        source: u32,
+        plan: &ReadPlan,
+    ) -> Result<(Vec<ScanTask>, Vec<u32>)> {
         let bytes_max = match (self.is_selective(), plan.is_limited) {
             (true, _) => SELECTIVE_TASK_BYTES,
             (false, true) if self.block.layout() == Layout::TimeSlices => LIMITED_TASK_BYTES,
@@ -322,10 +328,11 @@ impl BlockPlan {
         };
         let numbers = self.streams.iter().map(|(ordinal, stream)| (*ordinal, merger.add_stream(stream)));
         let streams: Vec<(u32, u32)> = numbers.collect();
+        let numbers = streams.iter().map(|(_, number)| *number).collect();
         if let Some(counted) = self.counted {
             let block =
                 OpenBlock { block: self.block, streams, far: i64::MAX, round_trips: self.round_trips };
-            return Ok(counted.into_task(block, merger, source, plan).into_iter().collect());
+            return Ok((counted.into_task(block, merger, source, plan).into_iter().collect(), numbers));
         }
         let keys_of =
             |page: &PagePlan| plan.order.key_range(page.min_ns(), page.max_ns()).intersection(plan.keys);
@@ -337,7 +344,7 @@ impl BlockPlan {
             let Some(keys) = keys_of(&page) else { continue };
             tasks.add(page, keys, merger, plan)?;
         }
-        Ok(tasks.finish())
+        Ok((tasks.finish(), numbers))
     }
 }
 

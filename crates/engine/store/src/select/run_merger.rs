@@ -5,9 +5,10 @@
 
 use super::read_order::{KeyRange, ReadOrder};
 use super::row_hash::hash_bodies;
+use super::shared_times::Overlap;
 use hashbrown::{HashSet, HashTable};
 use model::{Labels, ReducedRows, RowColumns, RunRows, Stream};
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -77,6 +78,8 @@ pub struct RunMerger {
     numbers: HashTable<u32>,
     /// Fingerprints of the streams of which rows were returned.
     returned: ReturnedStreams,
+    /// Streams that overlap in two sources, in ascending order, but have no duplicates there.
+    distinct: HashSet<(u32, [u32; 2]), foldhash::fast::RandomState>,
 }
 
 #[derive(Debug)]
@@ -126,7 +129,7 @@ impl PendingKeys {
 impl RunMerger {
     /// Creates a merger without streams. Rows of `returned` streams were returned before.
     pub fn new(order: ReadOrder, returned: ReturnedStreams) -> Self {
-        Self { order, streams: Vec::new(), numbers: HashTable::new(), returned }
+        Self { order, streams: Vec::new(), numbers: HashTable::new(), returned, distinct: HashSet::default() }
     }
 
     /// Streams of which rows were returned.
@@ -183,15 +186,51 @@ impl RunMerger {
         self.shared_keys(stream, source, within).next().is_some()
     }
 
-    /// Keys `within` at which `stream` has rows in `source` and in another source, once for each other source.
+    /// Keys `within` at which `stream` may have the same rows in `source` and in another source, once for each other source.
     pub fn shared_keys(&self, stream: u32, source: u32, within: KeyRange) -> impl Iterator<Item = KeyRange> {
+        self.shared_keys_by_sources(stream, source, within).map(|(_, keys)| keys)
+    }
+
+    /// The overlaps `within` these keys that `streams` have between `source` and each other source.
+    pub fn overlaps(&self, streams: &[u32], source: u32, within: KeyRange) -> Vec<Overlap> {
+        let mut overlaps = BTreeMap::new();
+        for stream in streams {
+            for (sources, keys) in self.shared_keys_by_sources(*stream, source, within) {
+                let range = self.order.times_of(keys);
+                let overlap =
+                    overlaps.entry(sources).or_insert(Overlap { sources, streams: Vec::new(), range });
+                overlap.range = overlap.range.hull(range);
+                overlap.streams.push((self.streams[*stream as usize].stream.fingerprint, *stream));
+            }
+        }
+        for overlap in overlaps.values_mut() {
+            overlap.streams.sort_unstable();
+            overlap.streams.dedup_by_key(|(fingerprint, _)| *fingerprint);
+        }
+        overlaps.into_values().collect()
+    }
+
+    /// Notes that the streams of `overlap` have no duplicates in its sources. Only for selections whose rows need no order.
+    pub fn mark_distinct(&mut self, overlap: &Overlap) {
+        self.distinct.extend(overlap.streams.iter().map(|(_, stream)| (*stream, overlap.sources)));
+    }
+
+    fn shared_keys_by_sources(
+        &self,
+        stream: u32,
+        source: u32,
+        within: KeyRange,
+    ) -> impl Iterator<Item = ([u32; 2], KeyRange)> {
         let sources = self.streams.get(stream as usize).map_or(&[][..], |state| &state.source_keys);
         let own = sources.iter().find(|(other, _)| *other == source);
         let own = own.and_then(|(_, own)| own.intersection(within));
         sources
             .iter()
             .filter(move |(other, _)| *other != source)
-            .filter_map(move |(_, keys)| keys.intersection(own?))
+            .filter_map(move |(other, keys)| {
+                Some(([source.min(*other), source.max(*other)], keys.intersection(own?)?))
+            })
+            .filter(move |(sources, _)| !self.distinct.contains(&(stream, *sources)))
     }
 
     /// Marks an expected run as finished, whether it had rows or not. `near` is the near key it was expected

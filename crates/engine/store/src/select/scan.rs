@@ -3,7 +3,8 @@
 use super::deletions::{ScanDeletions, SourceDeletions};
 use super::plan::{self, BlockPlan, ReadPlan};
 use super::read_order::KeyRange;
-use super::run_merger::{MergedRun, OverlapGroup, ReturnedStreams, RunMerger, keys_of};
+use super::run_merger::{EXPECTED_RUN_BYTES, MergedRun, OverlapGroup, ReturnedStreams, RunMerger, keys_of};
+use super::shared_times::Overlap;
 use super::span_runs;
 use super::task::{ExpectedRun, ScanTask, StartedTask, TaskInput, TaskOutput};
 use super::time_parts;
@@ -29,6 +30,8 @@ const TASKS_MAX: usize = 16;
 const LIMITED_TASKS: usize = 2;
 /// Maximum number of blocks that are opened in parallel.
 const OPENING_MAX: usize = 8;
+/// Most blocks with whose times those of a block are compared. With more, reading its rows once takes fewer requests.
+const COMPARED_BLOCKS_MAX: usize = 4;
 
 /// Number of parts per thread into which the prefilter of a head is divided.
 const PREFILTER_PARTS: usize = 4;
@@ -50,6 +53,11 @@ enum JobOutput {
     },
     BlockSkipped {
         source: u32,
+    },
+    TimesCompared {
+        source: u32,
+        /// Overlaps that have no duplicates.
+        distinct: Vec<Overlap>,
     },
     TaskFinished {
         number: u64,
@@ -73,6 +81,8 @@ pub struct Scan {
     source_keys: Vec<(u32, KeyRange)>,
     /// Deletions that remove rows from a source.
     deletions: HashMap<u32, SourceDeletions>,
+    /// All blocks, by source.
+    blocks: Vec<Arc<BlockMeta>>,
     /// Blocks that are not open yet. The nearest one is last.
     unopened: Vec<UnopenedBlock>,
     /// Near keys of the blocks that are being opened, by source.
@@ -134,6 +144,7 @@ impl Scan {
                 plan,
                 source_keys: Vec::new(),
                 deletions: HashMap::new(),
+                blocks: Vec::new(),
                 unopened: Vec::new(),
                 opening: BTreeMap::new(),
                 replanned: HashMap::new(),
@@ -192,6 +203,7 @@ impl Scan {
         for (source, head) in (first_head..).zip(heads) {
             self.plan_head(head, source).await?;
         }
+        self.blocks.clone_from(&metas);
         for (source, meta) in (0..).zip(metas) {
             let keys = self.plan.order.key_range(meta.min_ns, meta.max_ns).intersection(self.plan.keys);
             self.source_keys.extend(keys.map(|keys| (source, keys)));
@@ -308,6 +320,44 @@ impl Scan {
         });
     }
 
+    fn has_grid(&self) -> bool {
+        self.selection.reduction.as_ref().is_some_and(|reduction| reduction.grid.is_some())
+    }
+
+    /// Adds the tasks of a block. For a count, the block stays among the opening ones until its times are compared with those of
+    /// the blocks that it overlaps.
+    fn add_block(&mut self, source: u32, block: BlockPlan) -> Result<()> {
+        self.lease.grow(block.cost_bytes())?;
+        if block.is_selective() {
+            self.parallel_tasks = self.parallel_tasks_max;
+        }
+        let (tasks, streams) = block.into_tasks(&mut self.merger, source, &self.plan)?;
+        self.tasks.extend(tasks);
+        let may_compare = self.has_grid() && !self.replanned.contains_key(&source);
+        let overlaps =
+            if may_compare { self.merger.overlaps(&streams, source, self.plan.keys) } else { Vec::new() };
+        let with_blocks = |overlap: Overlap| {
+            let [one, other] = overlap.sources.map(|source| self.blocks.get(source as usize).cloned());
+            Some((overlap, [one?, other?]))
+        };
+        let overlaps: Vec<_> = overlaps.into_iter().filter_map(with_blocks).collect();
+        if !(1..=COMPARED_BLOCKS_MAX).contains(&overlaps.len()) {
+            self.opening.remove(&source);
+            return Ok(());
+        }
+        let (engine, plan) = (self.engine.clone(), self.plan.clone());
+        let budget = self.selection.budget.clone();
+        self.jobs.spawn_job("scan_plan", async move {
+            let mut distinct = Vec::new();
+            for (overlap, blocks) in overlaps {
+                // After an error the tasks compare whole rows, and report what they cannot read.
+                distinct.extend(overlap.without_shared_times(&engine, blocks, &plan, &budget).await.ok());
+            }
+            Ok(JobOutput::TimesCompared { source, distinct })
+        });
+        Ok(())
+    }
+
     /// Plans the block of a [`TaskInput::CountedBlock`] again, page by page, because some of its rows may
     /// have duplicates in another source.
     fn plan_by_page(&mut self, task: ScanTask) {
@@ -321,14 +371,14 @@ impl Scan {
         let Some(task) = self.tasks.peek() else { return Ok(false) };
         let lease = match self.selection.budget.lease(task.cost_bytes()) {
             Ok(lease) => lease,
-            Err(_) if !self.running.is_empty() => return Ok(false),
+            Err(_) if !self.running.is_empty() || !self.opening.is_empty() => return Ok(false),
             Err(exceeded) => return Err(exceeded),
         };
         let Some(task) = self.tasks.pop() else { return Ok(false) };
         let source = task.source;
         // Rows in a time grid need no order, so those of a block are merged only at the times that another source has, too.
         // Otherwise a run could be merged with its neighbour, and both need all columns.
-        let has_grid = self.selection.reduction.as_ref().is_some_and(|reduction| reduction.grid.is_some());
+        let has_grid = self.has_grid();
         let overlaps = |stream: u32, keys: KeyRange| {
             self.merger.overlaps_other_source(stream, source, if has_grid { keys } else { self.plan.keys })
         };
@@ -410,13 +460,16 @@ impl Scan {
     async fn handle(&mut self, job: JobOutput) -> Result<bool> {
         match job {
             JobOutput::BlockPlanned { source, block } => {
-                self.opening.remove(&source);
-                self.lease.grow(block.cost_bytes())?;
-                if block.is_selective() {
-                    self.parallel_tasks = self.parallel_tasks_max;
-                }
-                self.tasks.extend(block.into_tasks(&mut self.merger, source, &self.plan)?);
+                self.add_block(source, block)?;
                 self.end_planning(source).await
+            }
+            JobOutput::TimesCompared { source, distinct } => {
+                self.opening.remove(&source);
+                for overlap in &distinct {
+                    self.lease.grow(EXPECTED_RUN_BYTES * overlap.streams.len() as u64)?;
+                    self.merger.mark_distinct(overlap);
+                }
+                Ok(true)
             }
             JobOutput::BlockSkipped { source } => {
                 self.opening.remove(&source);

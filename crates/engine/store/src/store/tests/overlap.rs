@@ -83,6 +83,30 @@ async fn a_count_compares_only_the_times_of_a_page_that_overlap() {
     assert!(returned < 200, "{returned} of {} rows were returned one by one", rows.len());
 }
 
+#[tokio::test]
+async fn blocks_that_overlap_without_a_common_time_are_counted_apart() {
+    let setup = TestSetup::new();
+    let (store, mut rows) = (setup.open().await, BTreeSet::new());
+    for first in [0, 2] {
+        for app in APPS {
+            push_numbers(&store, app, (first..8_000).step_by(4)).await;
+            rows.extend((first..8_000).step_by(4).map(|number| (app, number)));
+        }
+        store.flush(None).await.unwrap();
+    }
+    let grid = TimeGrid { edge_ns: 0, width_ns: 3600 * SECOND_NS };
+    let selected = selection(Direction::Forward);
+    let expected = naive_count(&rows, selected.range, grid, false);
+    assert_eq!(count(&store, selected, grid, false).await.0, expected);
+    let reduction = Reduction { names: Some(Vec::new()), grid: Some(grid), ..Reduction::default() };
+    let (reduction, projection) = (Some(Arc::new(reduction)), Projection { body: false, metadata: false });
+    let again = Selection { reduction, projection, ..selection(Direction::Forward) };
+    let stats = again.stats.clone();
+    let returned: usize = runs(&store, again).await.iter().map(|run| run.rows.len()).sum();
+    assert!(returned < 20, "{returned} of {} rows were returned one by one", rows.len());
+    assert_eq!(ScanCounts::from(&*stats).fetched_bytes, 0);
+}
+
 /// Numbers of the rows of each application in one source, and the distance between them.
 type SourceRows = [(Range<i64>, usize); 3];
 
@@ -92,7 +116,8 @@ fn sources() -> impl Strategy<Value = Vec<SourceRows>> {
         (
             prop_oneof![4 => -30..30_i64, 1 => -400..0_i64],
             prop_oneof![4 => 170..230_i64, 1 => 1..20_i64],
-            1..3_usize,
+            // With a step of 4, two sources can overlap without a common time.
+            prop::sample::select(vec![1_usize, 2, 4, 4]),
         )
     };
     prop::collection::vec([stream(), stream(), stream()], 2..5).prop_map(|sources| {
