@@ -18,6 +18,47 @@ pub struct FieldProjection {
     pub tested: Vec<TestedField>,
     /// Needed field that is read as a number, and in no other way. Bodies may then be returned as [`crate::NumberBodies`].
     pub number: Option<String>,
+    /// Reader of the values of `number`, which may then be returned in another notation. Without one, only whole numbers are
+    /// returned as numbers, and their texts do not change.
+    pub number_reader: Option<NumberReader>,
+}
+
+/// Reads values of fields as numbers of one kind, such as durations.
+#[derive(Clone, Copy, Debug)]
+pub struct NumberReader {
+    /// Name of the kind. Equal names must mean equal readers, because pages cache numbers by them.
+    pub name: &'static str,
+    /// Unit of the numbers: `read` gives each of them for its decimal notation followed by this text.
+    pub unit: &'static str,
+    /// Gives the number for a value as it is written in the line. It is below [`EXACT_NUMBERS_END`]. `None`: the value must be
+    /// treated as text.
+    pub read: fn(&[u8]) -> Option<f64>,
+}
+
+/// Floats hold all whole numbers below this one exactly.
+pub const EXACT_NUMBERS_END: f64 = (1u64 << f64::MANTISSA_DIGITS) as f64;
+
+impl PartialEq for NumberReader {
+    fn eq(&self, other: &Self) -> bool {
+        self.name == other.name
+    }
+}
+
+impl Eq for NumberReader {}
+
+impl Hash for NumberReader {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.name.hash(state);
+    }
+}
+
+/// Tests that only compare the number of a value with constants.
+#[derive(Clone, Debug)]
+pub struct Comparisons {
+    /// Reader of the numbers.
+    pub reader: NumberReader,
+    /// Two numbers have the same outcome if they are at or above the same thresholds. There are fewer than 255.
+    pub thresholds: Vec<f64>,
 }
 
 /// Function that gives the outcome of all tests of a value, see [`TestedField::outcome`].
@@ -33,6 +74,8 @@ pub struct TestedField {
     /// Gives the outcome for a value as it is written in the line, without quotes around it. `None`: no other value may stand
     /// for this one.
     pub outcome: Arc<ValueTests>,
+    /// The same tests, if they can be made on numbers.
+    pub comparisons: Option<Comparisons>,
 }
 
 impl PartialEq for TestedField {
@@ -140,7 +183,7 @@ pub enum PatternPiece {
 impl FieldProjection {
     /// Projection of the fields `names`, whose values are needed as they are.
     pub fn new(format: LineFormat, names: Vec<String>) -> Self {
-        Self { format, names, tested: Vec::new(), number: None }
+        Self { format, names, tested: Vec::new(), number: None, number_reader: None }
     }
 
     /// Whether fields with this label name are needed.

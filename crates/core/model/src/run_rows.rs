@@ -63,14 +63,14 @@ pub enum ReducedBodies {
 }
 
 /// Bodies that are few templates, each with a number in it.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct NumberBodies {
     /// Texts around the numbers.
     pub templates: Arc<[NumberTemplate]>,
     /// Position of each body's template; empty if all have the first one.
     pub template_ids: Vec<u32>,
     /// Number of each body.
-    pub numbers: Vec<u64>,
+    pub numbers: Vec<f64>,
 }
 
 impl NumberBodies {
@@ -111,7 +111,7 @@ impl NumberBodies {
     }
 }
 
-/// Text with at most one place for a number, which is written in decimal digits without leading zeros.
+/// Text with at most one place for a number, which is written in its shortest decimal notation.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct NumberTemplate {
     /// Text in front of the number.
@@ -122,7 +122,7 @@ pub struct NumberTemplate {
 
 impl NumberTemplate {
     /// The text with `number` in its place.
-    pub fn with(&self, number: u64) -> Vec<u8> {
+    pub fn with(&self, number: f64) -> Vec<u8> {
         match &self.after {
             Some(after) => [&*self.before, number.to_string().as_bytes(), after].concat(),
             None => self.before.clone(),

@@ -52,6 +52,8 @@ pub enum CacheKey {
     Indexes(u32),
     /// Values of the column of a column page that has this stream of offsets from the times of rows.
     Ticks(u32),
+    /// Values of the column of lines at this position, as the reader with this name gives them.
+    Numbers(usize, &'static str),
     /// Times of all rows.
     Times,
     /// Sections of samples, with the place of each run in them.

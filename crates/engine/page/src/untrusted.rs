@@ -7,7 +7,7 @@ use crate::rows::RunSummary;
 use crate::scan_request::ScanRequest;
 use crate::section::PageBody;
 use bytes::Bytes;
-use model::fields::{LineFormat, PatternPiece, TestedField};
+use model::fields::{Comparisons, LineFormat, NumberReader, PatternPiece, TestedField};
 use model::go_regex::GoRegex;
 use model::{
     FieldProjection, LineFilter, Needle, Predicate, Projection, Reduction, RunStats, ScanStats, SpanFields,
@@ -112,9 +112,13 @@ fn field_requests() -> Vec<ScanRequest> {
     let request = |format| {
         let names = vec!["id".to_owned(), "status".to_owned()];
         let outcome = std::sync::Arc::new(|value: &str| value.bytes().next().filter(u8::is_ascii_digit));
-        let tested = vec![TestedField { name: "id".to_owned(), description: String::new(), outcome }];
-        let fields =
-            Some(FieldProjection { format, names: names.clone(), tested, number: Some("status".to_owned()) });
+        let read = |text: &[u8]| std::str::from_utf8(text).ok()?.parse::<u32>().ok().map(f64::from);
+        let reader = NumberReader { name: "whole number", unit: "", read };
+        let comparisons = Some(Comparisons { reader, thresholds: vec![100.0] });
+        let tested =
+            vec![TestedField { name: "id".to_owned(), description: String::new(), outcome, comparisons }];
+        let (number, number_reader) = (Some("status".to_owned()), Some(reader));
+        let fields = Some(FieldProjection { format, names: names.clone(), tested, number, number_reader });
         let reduction = Reduction { fields, names: Some(names), ..Reduction::default() };
         ScanRequest::all().with_reduction(Some(reduction.into()))
     };

@@ -83,6 +83,7 @@ proptest! {
         let text = |number: &u64| if *number < 100 { "ms=".into() } else { format!("ms={number} ").into_bytes() };
         let texts: Vec<Vec<u8>> = numbers.iter().map(text).collect();
         let contents = shared.then(|| (0..numbers.len() as u32).collect());
+        let numbers: Vec<f64> = numbers.iter().map(|number| *number as f64).collect();
         let rows = RunRows::Reduced(ReducedRows {
             ts_ns: (0..numbers.len() as i64).collect(),
             bodies: ReducedBodies::Numbers(Arc::new(NumberBodies { templates, template_ids, numbers })),

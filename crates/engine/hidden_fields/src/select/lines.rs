@@ -13,7 +13,7 @@ const SHORT_SEARCH_BYTES: u64 = 512 << 10;
 const TEMPLATES_MAX: usize = 16;
 
 /// Least number with as many digits as a card number.
-const CARD_NUMBER_MIN: u64 = 1_000_000_000_000;
+const CARD_NUMBER_MIN: f64 = 1e12;
 
 /// Parts of a run that certainly have nothing to hide.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -88,5 +88,5 @@ fn are_clean_numbers(rules: &Rules, bodies: &NumberBodies) -> bool {
     bodies.templates.len() <= TEMPLATES_MAX
         && rules.iter().all(|rule| rule.patterns.is_empty())
         && bodies.numbers.iter().all(|number| *number < CARD_NUMBER_MIN)
-        && bodies.templates.iter().all(|template| is_clean(&template.with(1)))
+        && bodies.templates.iter().all(|template| is_clean(&template.with(1.0)))
 }

@@ -163,5 +163,7 @@ fn stored_fields(masker: &Masker, wanted: &FieldProjection) -> Option<FieldProje
         names: wanted.names.clone(),
         tested: wanted.tested.iter().filter_map(|field| stored_tests(masker, field)).collect(),
         number: wanted.number.clone(),
+        // Masks apply to values as they were written.
+        number_reader: None,
     })
 }

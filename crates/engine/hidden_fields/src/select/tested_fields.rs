@@ -34,5 +34,6 @@ pub fn stored_tests(masker: &Masker, field: &TestedField) -> Option<TestedField>
             base::hex::encode(rules_hash.as_ref())
         ),
         outcome: Arc::new(outcome),
+        comparisons: None,
     })
 }

@@ -10,6 +10,7 @@
 mod field_uses;
 mod labels;
 mod name_list;
+mod numbers;
 mod parser_hints;
 mod requirements;
 mod row;
@@ -87,6 +88,12 @@ pub struct StreamPipeline {
     unchanged_series: Labels,
 }
 
+impl CompiledPipeline {
+    fn value_of(&self, number: f64) -> f64 {
+        self.extractor.as_ref().map_or(number, |extractor| extractor.value_of(number))
+    }
+}
+
 impl Pipeline {
     /// Compiles `stages`.
     ///
@@ -123,6 +130,11 @@ impl Pipeline {
     /// only its length.
     pub fn projection(&self) -> Projection {
         self.compiled.requirements.projection
+    }
+
+    /// Value of the sample for a number of [`model::NumberBodies`].
+    pub fn value_of(&self, number: f64) -> f64 {
+        self.compiled.value_of(number)
     }
 
     /// Reduced rows with which the samples are the same; `None` if there are none. The sample of a reduced
@@ -227,7 +239,7 @@ impl StreamPipeline {
             let row = RowRef { ts_ns: 0, body: &text, metadata: LabelsRef::EMPTY };
             match self.sample(scratch, row, text.len()) {
                 None => TemplateResult::Dropped,
-                Some(sample) if sample.has_error || sample.value != f64::from(number) => {
+                Some(sample) if sample.has_error || sample.value != self.compiled.value_of(number.into()) => {
                     TemplateResult::Unknown
                 }
                 Some(sample) => TemplateResult::Samples(sample.labels.to_owned()),

@@ -16,13 +16,13 @@ mod deduplicate;
 mod flat_template;
 mod json;
 mod logfmt;
+mod numbers;
 mod templates;
 mod tester;
 mod two_formats;
 
 pub use tester::FieldTester;
 
-use super::layout::table::{Column, ColumnEncoding};
 use super::read::{AssembledTexts, Assembler, Positions, Reader, corrupt, select, used_templates};
 use crate::cached_page::{CacheKey, HeapSize};
 use crate::value_ids::ValueIds;
@@ -30,6 +30,7 @@ use base::Result;
 use bytes::Bytes;
 use deduplicate::select_firsts;
 use flat_template::{FlatPart, FlatTemplate};
+use model::fields::NumberReader;
 use model::{FieldProjection, NumberBodies, NumberTemplate};
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -156,7 +157,8 @@ impl Reader<'_> {
         };
         let flat: Vec<Option<FlatTemplate>> = is_used.into_iter().enumerate().map(flatten).collect();
         let Some(templates) = templates::project(self, &flat, fields)? else { return Ok(None) };
-        let projector = Projector { reader: self, testers, templates, template_ids };
+        let number_reader = fields.number_reader.as_ref();
+        let projector = Projector { reader: self, testers, number_reader, templates, template_ids };
         let mut ids = projector.number_lines(rows, true)?;
         let distinct_rows: Vec<u32>;
         let distinct_rows = if ids.firsts.len() > ids.len() - ids.len() / ROWS_PER_REPETITION {
@@ -182,6 +184,7 @@ impl Reader<'_> {
 struct Projector<'p, 'b> {
     reader: &'p Reader<'b>,
     testers: &'p [FieldTester],
+    number_reader: Option<&'p NumberReader>,
     templates: Vec<ProjectedTemplate<'p>>,
     /// Template of each row of the page.
     template_ids: &'p [u32],
@@ -210,6 +213,8 @@ impl<'p> Projector<'p, '_> {
         if ids.firsts.len() > templates_max {
             return Ok(None);
         }
+        let Some(numbers) = self.read_numbers(rows)? else { return Ok(None) };
+        let unit = self.number_reader.map_or("", |reader| reader.unit).as_bytes();
         let firsts = select_firsts(&ids, rows);
         let before = self.assemble(Some(&firsts), |template| template.around_number().0)?;
         let after = self.assemble(Some(&firsts), |template| template.around_number().1)?;
@@ -217,12 +222,12 @@ impl<'p> Projector<'p, '_> {
             before: text_at(&before.0, &before.1, at).to_vec(),
             after: (self.template_ids.get(*row as usize))
                 .and_then(|template| self.number_column(*template))
-                .map(|_| text_at(&after.0, &after.1, at).to_vec()),
+                .map(|_| [unit, text_at(&after.0, &after.1, at)].concat()),
         };
         Ok(Some(NumberBodies {
             templates: firsts.iter().enumerate().map(template).collect(),
             template_ids: if firsts.len() > 1 { ids.ids } else { Vec::new() },
-            numbers: self.read_numbers(rows)?,
+            numbers,
         }))
     }
 
@@ -230,30 +235,31 @@ impl<'p> Projector<'p, '_> {
         self.templates.get(template as usize)?.number.map(|(_, column)| column as usize)
     }
 
-    /// The number of each of `rows`; 0 for those without one.
-    fn read_numbers(&self, rows: Positions<'_>) -> Result<Vec<u64>> {
+    /// The number of each of `rows`; 0 for those without the field. `None` if a value is no number.
+    fn read_numbers(&self, rows: Positions<'_>) -> Result<Option<Vec<f64>>> {
         let table = &self.reader.lines().table;
         let slots = slot_projection(table, &self.templates, |template| template.number_slot().into_iter());
         let mut columns = Vec::with_capacity(table.columns.len());
-        for (column, positions) in table.columns.iter().zip(slots.value_positions(self.template_ids, rows)) {
+        for (column, positions) in slots.value_positions(self.template_ids, rows).iter().enumerate() {
             let is_read = positions.as_deref().is_none_or(|positions| !positions.is_empty());
-            let numbers = match column {
-                Column { encoding: ColumnEncoding::Integer { layout, planes }, value_count } if is_read => {
-                    let planes = self.reader.streams.get(*planes)?.bytes;
-                    layout.decode_selected(planes, *value_count as usize, positions.as_deref())
-                }
-                _ => Vec::new(),
-            };
-            columns.push(numbers.into_iter());
+            let read = || self.reader.read_numbers(column, positions.as_deref(), self.number_reader);
+            columns.push(is_read.then(read).transpose()?);
         }
+        if columns.iter().flatten().any(|numbers| numbers.bounds.is_none()) {
+            return Ok(None);
+        }
+        let mut columns: Vec<_> = columns
+            .iter()
+            .map(|numbers| numbers.as_ref().map_or(&[][..], |numbers| &numbers.values).iter().copied())
+            .collect();
         let row_templates = select(Cow::Borrowed(self.template_ids), rows);
         let mut numbers = Vec::with_capacity(row_templates.len());
         for template in &*row_templates {
             let number =
-                self.number_column(*template).map_or(Some(0), |column| columns.get_mut(column)?.next());
+                self.number_column(*template).map_or(Some(0.0), |column| columns.get_mut(column)?.next());
             numbers.push(number.ok_or_else(|| corrupt("columns"))?);
         }
-        Ok(numbers)
+        Ok(Some(numbers))
     }
 
     /// The texts of `rows` that consist of `parts_of` their templates, without separators, and the end of each text.

@@ -178,7 +178,8 @@ fn only_needed_fields_are_read() {
         .collect();
     let longest = r#"max_over_time({app="x"} | logfmt | unwrap duration(took) [1s]) by (level)"#;
     let (reduced, complete) = bytes_read(&logfmt, longest);
-    assert_eq!(reduced, (0..200).map(|n| format!("level=info took={n}ms").len() as u64).sum::<u64>());
+    // The durations are returned as numbers.
+    assert_eq!(reduced, 0);
     assert!(reduced * 3 < complete);
     let outer = r#"max by (level) (max_over_time({app="x"} | logfmt | unwrap duration(took) [1s]))"#;
     assert_eq!(bytes_read(&logfmt, outer).0, reduced);
@@ -244,6 +245,7 @@ fn tested_and_unwrapped_values_and_other_formats_need_few_texts() {
         r#"sum(count_over_time({app="x"} | json s="size", id | s > 9000 or id =~ ".*a" | __error__="" [1s]))"#,
         r#"sum by (status) (sum_over_time({app="x"} | json | id =~ ".*0" | unwrap size | __error__="" [1s]))"#,
         r#"sum(count_over_time({app="x"} |= "took" | logfmt | took > 100ms | size < 2MB [1s]))"#,
+        r#"max_over_time({app="x"} |= "took" | logfmt | unwrap duration(took) [1s]) by ()"#,
         r#"avg_over_time({app="x"} |= "took" | logfmt took, size | took > 100ms | unwrap size [1s]) by ()"#,
     ] {
         let (reduced, complete) = bytes_read(&lines, query);
@@ -515,8 +517,69 @@ fn service_query() -> impl Strategy<Value = String> {
     })
 }
 
+/// A quantity as programs write it. The first three notations are floats, the next three durations, and the last two sizes.
+fn quantity(notation: usize, n: u32) -> String {
+    let hundredths = f64::from(n) / 100.0;
+    match notation {
+        0 => format!("{hundredths:.2}"),
+        1 => (hundredths / 3.0).to_string(),
+        2 => ((1u64 << 53) - 200 + u64::from(n)).to_string(),
+        3 => format!("{hundredths}ms"),
+        4 => format!("{:?}", std::time::Duration::from_nanos(u64::from(n).pow(4))),
+        5 => format!("{}m{hundredths}s", n % 3),
+        6 => format!("{hundredths}KiB"),
+        _ => format!("{}{}", n + 1, ["B", "kB", "MB"][n as usize % 3]),
+    }
+}
+
+/// Lines in which the field `v` is optional and has varying places, and a query that compares it with one of its values, or unwraps it.
+fn quantities_and_query() -> impl Strategy<Value = (Vec<Vec<Line>>, String)> {
+    const ODD: [&str; 6] = ["", "-", "0", "-1.5", "1e400", "NaN"];
+    let rows = prop::collection::vec((0u32..400, 0u8..5, 0usize..ODD.len() * 30), 60..400);
+    let op = prop::sample::select(vec![">", ">=", "<", "<=", "==", "!="]);
+    let options = (0usize..8, any::<bool>(), prop::bool::weighted(0.2), prop::sample::select(vec![80, 400]));
+    (rows, options, op, 0u8..5).prop_map(|(rows, (notation, is_json, has_odd_values, distinct), op, kind)| {
+        let mut lines = vec![Vec::new(); 2];
+        for (at, (n, shape, odd)) in rows.iter().enumerate() {
+            let odd = ODD.get(*odd).filter(|_| has_odd_values);
+            let v = odd.map_or_else(|| quantity(notation, n % distinct), |odd| (*odd).to_owned());
+            let v = if is_json && notation > 2 { format!("\"{v}\"") } else { v };
+            let line = match (is_json, shape) {
+                (true, 0) => format!(r#"{{"id":{at}}}"#),
+                (true, 1) => format!(r#"{{"v":{v},"id":{at}}}"#),
+                (true, _) => format!(r#"{{"id":{at},"g":{shape},"v":{v}}}"#),
+                (false, 0) => format!("id={at}"),
+                (false, 1) => format!("v={v} id={at}"),
+                (false, _) => format!("id={at} g={shape} v={v}"),
+            };
+            lines[usize::from(at % 10 == 0)].push((line, Labels::default()));
+        }
+        let [first, second] = [0, 1].map(|at| quantity(notation, rows[at].0 % distinct));
+        let pods = ["0", "1", ".+"][rows.len() % 3];
+        let log = format!(r#"{{pod=~"{pods}"}} | {}"#, if is_json { "json" } else { "logfmt" });
+        let unwrap = ["v", "duration(v)", "bytes(v)"][notation / 3];
+        let query = match kind {
+            0 | 1 => format!("sum by (g) (count_over_time({log} | v {op} {first} | __error__=`` [1s]))"),
+            2 => {
+                format!("sum(count_over_time({log} | v {op} {first} or v > {second} | drop __error__ [1s]))")
+            }
+            3 => format!("quantile_over_time(0.4, {log} | unwrap {unwrap} | __error__=`` [1s]) by (g)"),
+            _ => format!("max_over_time({log} | id > 9 | unwrap {unwrap} [1s]) by ()"),
+        };
+        (lines, query)
+    })
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(150))]
+    #[test]
+    fn numbers_give_the_results_of_their_texts((lines, query) in quantities_and_query()) {
+        let store = store(&lines);
+        let of_texts = evaluate(&store, &query, false).0;
+        prop_assert!(!of_texts.contains("parse error"), "{}: {}", query, of_texts);
+        prop_assert_eq!(evaluate(&store, &query, true).0, of_texts, "{}", query);
+    }
+
     #[test]
     fn filters_and_sums_of_numbers_have_the_same_answers(
         lines in service_lines(),

@@ -5,7 +5,7 @@ use super::stage::{CompiledStage, Condition, Operator};
 use super::unwrap::SampleExtractor;
 use crate::reserved_labels::EXTRACTED_SUFFIX;
 use model::FieldProjection;
-use model::fields::{LineFormat, TestedField};
+use model::fields::{Comparisons, LineFormat, TestedField};
 use std::sync::Arc;
 
 /// Most conditions on a tested field: each has a bit of the outcome.
@@ -18,7 +18,7 @@ struct LabelUses<'a> {
     conditions: Vec<&'a Condition>,
     /// Labels whose values are needed as they are.
     exact: Vec<&'a str>,
-    /// Label that `unwrap` reads as a plain number.
+    /// Label that `unwrap` reads as a number.
     number: Option<&'a str>,
     /// Label of each projected field, if the parser names its labels.
     labels: Option<Vec<&'a str>>,
@@ -28,7 +28,7 @@ struct LabelUses<'a> {
 enum FieldUse {
     /// Its value is needed as it is, or nothing reads it.
     Value,
-    /// Only `unwrap` reads it, as a plain number.
+    /// Only `unwrap` reads it, as a number.
     Number,
     /// Only these conditions read it.
     Tests(Vec<Condition>),
@@ -55,6 +55,9 @@ pub(super) fn with_uses(
         match uses.use_of(field, &fields.names) {
             FieldUse::Number if has_keys || is_parser_alone => {
                 fields.number.get_or_insert_with(|| field.clone());
+                // Where a capture ends depends on the bytes of its value, so these must not change.
+                fields.number_reader =
+                    extractor.and_then(SampleExtractor::number_reader).filter(|_| has_keys);
             }
             FieldUse::Tests(conditions) if has_keys && conditions.len() <= CONDITIONS_MAX => {
                 fields.tested.push(tested_field(field, conditions, may_be_logfmt));
@@ -88,7 +91,11 @@ impl<'a> LabelUses<'a> {
         if let Some(extractor) = extractor {
             extractor.filters.iter().for_each(|filter| filter.single_conditions(&mut uses.conditions));
             let label = extractor.label.get().text();
-            if extractor.reads_plain_numbers() { uses.number = Some(label) } else { uses.exact.push(label) }
+            if extractor.number_reader().is_some() {
+                uses.number = Some(label)
+            } else {
+                uses.exact.push(label)
+            }
         }
         Some(uses)
     }
@@ -125,6 +132,7 @@ impl<'a> LabelUses<'a> {
 
 fn tested_field(name: &str, conditions: Vec<Condition>, may_be_logfmt: bool) -> TestedField {
     let description = conditions.iter().map(Condition::describe_test).collect::<Vec<_>>().join(", ");
+    let comparisons = common_comparisons(&conditions);
     let outcome = move |value: &str| {
         // Parsers change or skip such values, so the label would be another text.
         let is_special =
@@ -138,5 +146,15 @@ fn tested_field(name: &str, conditions: Vec<Condition>, may_be_logfmt: bool) -> 
         }
         Some(outcome_bits)
     };
-    TestedField { name: name.to_owned(), description, outcome: Arc::new(outcome) }
+    TestedField { name: name.to_owned(), description, outcome: Arc::new(outcome), comparisons }
+}
+
+/// The comparisons of all `conditions`, if each compares numbers of the same kind.
+fn common_comparisons(conditions: &[Condition]) -> Option<Comparisons> {
+    let (first, others) = conditions.split_first()?;
+    let mut all = first.comparisons()?;
+    for condition in others {
+        all.thresholds.extend(condition.comparisons().filter(|other| other.reader == all.reader)?.thresholds);
+    }
+    Some(all)
 }

@@ -1,10 +1,12 @@
 //! `| unwrap duration(x)`: the value of a label becomes the number of a sample.
 
 use super::labels::OwnedName;
+use super::numbers::{DURATIONS, FLOATS, SIZES};
 use super::row::Row;
 use super::stage::Condition;
 use base::{Error, Result};
 use logql_syntax::ast::{Conversion, Unwrap};
+use model::fields::NumberReader;
 use query_shared::go;
 
 /// Value of `__error__` for labels that are not numbers.
@@ -35,9 +37,22 @@ impl SampleExtractor {
         })
     }
 
-    /// Whether the value of every plain number is that number.
-    pub(super) fn reads_plain_numbers(&self) -> bool {
-        self.conversion == Conversion::Number
+    /// Reader of the numbers from which [`SampleExtractor::value_of`] makes samples. `None` if samples depend on the text.
+    pub(super) fn number_reader(&self) -> Option<NumberReader> {
+        match self.conversion {
+            Conversion::Number => Some(FLOATS),
+            Conversion::Duration | Conversion::DurationSeconds => Some(DURATIONS),
+            Conversion::Bytes => Some(SIZES),
+            Conversion::Identity => None,
+        }
+    }
+
+    /// Value of the sample for a number of [`SampleExtractor::number_reader`].
+    pub(super) fn value_of(&self, number: f64) -> f64 {
+        match self.conversion {
+            Conversion::Duration | Conversion::DurationSeconds => go::seconds(number as i64),
+            Conversion::Number | Conversion::Bytes | Conversion::Identity => number,
+        }
     }
 
     /// Number of the sample. `None` if the label is missing or empty, or if a filter drops the line. A text

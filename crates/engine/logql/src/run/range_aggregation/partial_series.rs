@@ -288,7 +288,12 @@ impl PartialSeries {
                 aggregator,
                 series,
                 pane,
-                WeightedSample { ts_ns: *ts_ns, stream_rank: self.stream_rank, value: *number as f64, count },
+                WeightedSample {
+                    ts_ns: *ts_ns,
+                    stream_rank: self.stream_rank,
+                    value: aggregator.pipeline.value_of(*number),
+                    count,
+                },
             );
         }
         passed

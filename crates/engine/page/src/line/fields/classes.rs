@@ -1,7 +1,8 @@
 //! Divides the values of a tested column into a few classes, without finding its distinct values first.
 //!
-//! For `status >= 500`, a dictionary is tested once for each entry, and numbers are looked up in the tables of the
-//! [`FieldTester`]. Each value then is one byte, and the bytes of several columns are combined many at a time.
+//! For `status >= 500`, a dictionary is tested once for each entry, and small integers are looked up in the tables of the
+//! [`FieldTester`]. Other numbers are compared with the thresholds of the tests. Each value then is one byte, and the bytes of several
+//! columns are combined many at a time.
 
 use super::tester::{FieldTester, IRREPLACEABLE};
 use crate::line::layout::integers::IntegerLayout;
@@ -9,9 +10,13 @@ use crate::line::layout::table::{Column, ColumnEncoding};
 use crate::line::read::{NarrowPlanes, Positions, Reader, value_spans};
 use crate::value_ids::ValueIds;
 use base::Result;
+use model::fields::Comparisons;
 
 /// Most classes: each is a byte.
 const CLASSES_MAX: usize = 1 << u8::BITS;
+
+/// Most entries of a dictionary that each request parses for its comparisons. Larger ones are cached as numbers.
+const COMPARED_ENTRIES_MAX: u32 = 64;
 
 /// Classes of values that may stand for each other.
 #[derive(Debug)]
@@ -87,7 +92,8 @@ impl Reader<'_> {
                 Ok(classify_integers(layout, self.streams.get(*planes)?.bytes, count, positions, tester))
             }
             ColumnEncoding::Dictionary { entry_count, coding, indexes, lengths, words }
-                if *entry_count as usize <= selected_count =>
+                if *entry_count as usize <= selected_count
+                    && (*entry_count <= COMPARED_ENTRIES_MAX || tester.field.comparisons.is_none()) =>
             {
                 let (words, lengths) = (self.streams.get(*words)?, self.streams.get(*lengths)?.bytes);
                 let entries = value_spans(lengths, &words, *entry_count as usize)?;
@@ -112,6 +118,30 @@ impl Reader<'_> {
             }
             _ => Ok(None),
         }
+    }
+
+    /// Classes of the values at `positions` of the column of lines at `column_index`. `None` unless all are numbers.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`].
+    pub(super) fn compare_values(
+        &self,
+        column_index: usize,
+        positions: Positions<'_>,
+        comparisons: &Comparisons,
+    ) -> Result<Option<ValueClasses>> {
+        let numbers = self.read_numbers(column_index, positions, Some(&comparisons.reader))?;
+        let Some((min, max)) = numbers.bounds else { return Ok(None) };
+        let mut result = ValueClasses { classes: vec![0; numbers.values.len()], count: 1 };
+        for threshold in
+            comparisons.thresholds.iter().filter(|threshold| min < **threshold && **threshold <= max)
+        {
+            for (class, number) in result.classes.iter_mut().zip(&numbers.values) {
+                *class += u8::from(number >= threshold);
+            }
+            result.count += 1;
+        }
+        Ok(Some(result))
     }
 }
 

@@ -91,14 +91,19 @@ impl Reader<'_> {
         }
     }
 
-    /// Numbers the values of `column` at `positions` by the outcome of their tests.
+    /// Numbers the values at `positions` of a column of lines by the outcome of their tests.
     fn number_outcomes(
         &self,
-        column: &Column,
+        (column_index, column): (usize, &Column),
         positions: Positions<'_>,
         tester: &FieldTester,
     ) -> Result<NumberedValues> {
         if let Some(classes) = self.classify_values(column, positions, tester)? {
+            return Ok(NumberedValues::Classes(classes));
+        }
+        if let Some(comparisons) = &tester.field.comparisons
+            && let Some(classes) = self.compare_values(column_index, positions, comparisons)?
+        {
             return Ok(NumberedValues::Classes(classes));
         }
         if self.is_tested_without_numbering(column) {
@@ -165,7 +170,9 @@ impl Reader<'_> {
         let mut columns = Vec::with_capacity(table.columns.len());
         for (column, positions) in table.columns.iter().zip(slots.value_positions(template_ids, rows)) {
             columns.push(match tested.get(columns.len()) {
-                Some(Some(tester)) => self.number_outcomes(column, positions.as_deref(), tester)?,
+                Some(Some(tester)) => {
+                    self.number_outcomes((columns.len(), column), positions.as_deref(), tester)?
+                }
                 _ => NumberedValues::Ids(self.number_values(column, positions.as_deref())?),
             });
         }

@@ -5,7 +5,7 @@ use super::flat_template::{self, FlatPart, FlatTemplate, Segment};
 use super::tester::FieldTester;
 use super::two_formats::TwoFormatProjector;
 use super::{captures, json, logfmt};
-use crate::line::layout::table::{Column, ColumnEncoding, Table};
+use crate::line::layout::table::{ColumnEncoding, Table};
 use crate::line::read::{Reader, SlotProjection};
 use base::Result;
 use hashbrown::HashMap;
@@ -18,7 +18,7 @@ pub struct ProjectedTemplate<'f> {
     pub parts: Vec<FlatPart<'f>>,
     /// The first template with the same parts. `None` if lines of this one are not compared with others.
     pub equivalent: Option<u32>,
-    /// Position in `parts`, and column, of the value of [`FieldProjection::number`], if it is a number without leading zeros.
+    /// Position in `parts`, and column, of the value of [`FieldProjection::number`], if it may be read as a number.
     pub number: Option<(usize, u32)>,
     /// Slots that are the whole value of a field, with the name of the field.
     whole_values: Vec<(usize, &'f str)>,
@@ -51,12 +51,9 @@ impl<'f> ProjectedTemplate<'f> {
         let mut values =
             self.values().filter(|(_, slot, _)| !is_traced || self.whole_values.contains(&(*slot, name)));
         let ((at, _, column), None) = (values.next()?, values.next()) else { return None };
-        let Column { encoding: ColumnEncoding::Integer { layout, .. }, .. } =
-            table.columns.get(column as usize)?
-        else {
-            return None;
-        };
-        (layout.fixed_digits == 0).then_some((at, column))
+        let encoding = &table.columns.get(column as usize)?.encoding;
+        let is_whole = matches!(encoding, ColumnEncoding::Integer { layout, .. } if layout.fixed_digits == 0);
+        (is_whole || fields.number_reader.is_some()).then_some((at, column))
     }
 }
 

@@ -461,7 +461,7 @@ fn numbers_are_given_as_numbers() {
             let numbers = all.numbers?;
             assert!(numbers.numbers.len() == 2000 && all.ends.is_empty() && numbers.templates.len() == 1);
             Some((
-                all.ids.ids.iter().map(|number| numbers.numbers[*number as usize]).collect(),
+                all.ids.ids.iter().map(|number| numbers.numbers[*number as usize] as u64).collect(),
                 numbers.templates[0].clone(),
             ))
         })
@@ -469,7 +469,7 @@ fn numbers_are_given_as_numbers() {
     let (numbers, template): (Vec<u64>, _) =
         read_numbers(&|n| format!("{{\"id\":\"{:x}\",\"ms\":{n}}}", n * n)).unwrap();
     assert!(numbers.iter().copied().eq((0..3000).map(|n| n * 7919 % 2000)));
-    assert_eq!(template.with(12), b"{\"ms\":12}");
+    assert_eq!(template.with(12.0), b"{\"ms\":12}");
     assert_eq!(read_numbers(&|n| format!("{{\"id\":\"{:x}\",\"ms\":{n:04}}}", n * n)), None);
     assert_eq!(read_numbers(&|n| format!("{{\"id\":\"{:x}\",\"ms\":{}.{}}}", n * n, n, n % 3)), None);
 }

@@ -2,9 +2,11 @@
 
 use super::ip::IpMatcher;
 use crate::run::pipeline::labels::OwnedName;
+use crate::run::pipeline::numbers::{DURATIONS, FLOATS, SIZES, short_decimal};
 use crate::run::pipeline::row::Row;
 use base::Result;
 use logql_syntax::ast::{CompareOp, LabelFilter};
+use model::fields::Comparisons;
 use model::{MatchOp, Matcher};
 use query_shared::go;
 
@@ -84,6 +86,23 @@ impl Condition {
         }
     }
 
+    /// The numbers at which the result of [`Condition::holds_for`] changes, if the condition compares numbers.
+    pub fn comparisons(&self) -> Option<Comparisons> {
+        let Self::Quantity(_, op, quantity) = self else { return None };
+        // A constant that a float cannot hold lies beyond all numbers that the readers give, also when it is rounded.
+        let (reader, constant) = match *quantity {
+            Quantity::Number(number) => (FLOATS, number),
+            Quantity::DurationNs(ns) => (DURATIONS, ns as f64),
+            Quantity::Bytes(bytes) => (SIZES, bytes as f64),
+        };
+        let thresholds = match op {
+            CompareOp::GreaterEqual | CompareOp::Less => vec![constant],
+            CompareOp::Greater | CompareOp::LessEqual => vec![constant.next_up()],
+            CompareOp::Equal | CompareOp::NotEqual => vec![constant, constant.next_up()],
+        };
+        Some(Comparisons { reader, thresholds })
+    }
+
     /// A text that is equal only for conditions with the same results of [`Condition::holds_for`].
     pub fn describe_test(&self) -> String {
         match self {
@@ -141,33 +160,12 @@ fn compare(row: &mut Row<'_>, name: &OwnedName, op: CompareOp, quantity: Quantit
 fn compare_text(text: &str, op: CompareOp, quantity: Quantity) -> Result<bool> {
     match quantity {
         Quantity::Number(right) => {
-            let left = short_decimal(text).map_or_else(|| go::parse_float(text), Ok)?;
+            let left = short_decimal(text.as_bytes()).map_or_else(|| go::parse_float(text), Ok)?;
             Ok(compare_values(op, left, right))
         }
         Quantity::DurationNs(right) => go::parse_duration(text).map(|left| compare_values(op, left, right)),
         Quantity::Bytes(right) => go::parse_size(text).map(|left| compare_values(op, left, right)),
     }
-}
-
-/// Value of a text that has only digits and at most one point between them. The digits and the power of ten are exact floats, so
-/// their quotient is the nearest float, as for any parser.
-fn short_decimal(text: &str) -> Option<f64> {
-    const BYTES_MAX: usize = 15;
-    if !(1..=BYTES_MAX).contains(&text.len()) {
-        return None;
-    }
-    let (mut digits, mut divisor) = (0i64, None);
-    for (at, byte) in text.bytes().enumerate() {
-        match (byte, divisor) {
-            (b'0'..=b'9', _) => {
-                digits = digits * 10 + i64::from(byte - b'0');
-                divisor = divisor.map(|divisor: i64| divisor * 10);
-            }
-            (b'.', None) if at > 0 => divisor = Some(1),
-            _ => return None,
-        }
-    }
-    Some(digits as f64 / divisor.unwrap_or(1) as f64)
 }
 
 fn compare_values<T: PartialOrd>(op: CompareOp, left: T, right: T) -> bool {
@@ -180,6 +178,3 @@ fn compare_values<T: PartialOrd>(op: CompareOp, left: T, right: T) -> bool {
         CompareOp::LessEqual => left <= right,
     }
 }
-
-#[cfg(test)]
-mod tests;

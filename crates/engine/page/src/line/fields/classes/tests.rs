@@ -21,6 +21,7 @@ fn projection(outcome: impl Fn(&str) -> Option<u8> + Send + Sync + 'static) -> F
         name: name.to_owned(),
         description: String::new(),
         outcome: outcome.clone(),
+        comparisons: None,
     };
     let fields = FieldProjection::new(LineFormat::Logfmt, NAMES.map(str::to_owned).into());
     FieldProjection { tested: NAMES.map(tested).into(), ..fields }

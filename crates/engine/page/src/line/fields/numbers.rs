@@ -1,0 +1,106 @@
+//! Columns as numbers. Decimals, durations and sizes are parsed once for a page, and then serve all filters and aggregations.
+
+use crate::cached_page::{CacheKey, HeapSize};
+use crate::line::layout::table::{Column, ColumnEncoding};
+use crate::line::read::{Positions, Reader, corrupt, select, value_spans};
+use base::Result;
+use model::fields::{EXACT_NUMBERS_END, NumberReader};
+use std::borrow::Cow;
+use std::sync::Arc;
+
+/// If fewer than one value in this many is needed, only those are parsed, and they are not cached.
+const SPARSE_ONE_IN: usize = 8;
+
+/// Values of a column as numbers.
+#[derive(Debug)]
+pub struct Numbers {
+    /// NaN stands for a value that must be treated as text.
+    pub values: Vec<f64>,
+    /// A lower and an upper bound of the values. `None` if one of them is NaN.
+    pub bounds: Option<(f64, f64)>,
+}
+
+impl HeapSize for Numbers {
+    fn heap_bytes(&self) -> usize {
+        self.values.heap_bytes()
+    }
+}
+
+impl Numbers {
+    fn new(values: Vec<f64>) -> Self {
+        let widen = |(min, max): (f64, f64), value: &f64| {
+            (!value.is_nan()).then(|| (min.min(*value), max.max(*value)))
+        };
+        Self { bounds: values.iter().try_fold((f64::INFINITY, f64::NEG_INFINITY), widen), values }
+    }
+
+    fn select(&self, positions: &[u32]) -> Self {
+        let values = select(Cow::Borrowed(self.values.as_slice()), Some(positions)).into_owned();
+        if self.bounds.is_some() { Self { values, bounds: self.bounds } } else { Self::new(values) }
+    }
+}
+
+impl Reader<'_> {
+    /// The values at `positions` of the column of lines at `column_index`. Without a `reader`, only whole numbers are read.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`].
+    pub(super) fn read_numbers(
+        &self,
+        column_index: usize,
+        positions: Positions<'_>,
+        reader: Option<&NumberReader>,
+    ) -> Result<Arc<Numbers>> {
+        let column = self.lines().table.columns.get(column_index).ok_or_else(|| corrupt("columns"))?;
+        let count = column.value_count as usize;
+        if let ColumnEncoding::Integer { layout, planes } = &column.encoding
+            && layout.fixed_digits == 0
+            && reader.is_none_or(|reader| reader.unit.is_empty())
+        {
+            let integers = layout.decode_selected(self.streams.get(*planes)?.bytes, count, positions);
+            let floats = integers.into_iter().map(|integer| integer as f64);
+            let exact = floats.map(|number| if number < EXACT_NUMBERS_END { number } else { f64::NAN });
+            return Ok(Arc::new(Numbers::new(exact.collect())));
+        }
+        let reader = reader.ok_or_else(|| corrupt("columns"))?;
+        let is_sparse = positions.is_some_and(|positions| positions.len() * SPARSE_ONE_IN < count);
+        if is_sparse {
+            return self.parse_values(column, positions, reader).map(Arc::new);
+        }
+        let key = CacheKey::Numbers(column_index, reader.name);
+        let all = self.streams.get_or_decode(key, || self.parse_values(column, None, reader))?;
+        Ok(match positions {
+            Some(positions) => Arc::new(all.select(positions)),
+            None => all,
+        })
+    }
+
+    fn parse_values(
+        &self,
+        column: &Column,
+        positions: Positions<'_>,
+        reader: &NumberReader,
+    ) -> Result<Numbers> {
+        let parse = |text: &[u8]| (reader.read)(text).unwrap_or(f64::NAN);
+        Ok(Numbers::new(match &column.encoding {
+            ColumnEncoding::Dictionary { entry_count, coding, indexes, lengths, words }
+                if positions.is_none() =>
+            {
+                let (words, lengths) = (self.streams.get(*words)?, self.streams.get(*lengths)?.bytes);
+                let entries = value_spans(lengths, &words, *entry_count as usize)?;
+                let entries: Vec<f64> =
+                    entries.iter().map(|entry| parse(entry.bytes_in(words.section))).collect();
+                let indexes =
+                    self.read_indexes((*coding, *indexes), column.value_count as usize, entries.len())?;
+                indexes
+                    .iter()
+                    .map(|index| entries.get(*index as usize).copied().unwrap_or(f64::NAN))
+                    .collect()
+            }
+            _ => {
+                let texts = self.read_column(column, positions)?;
+                texts.spans.iter().map(|span| parse(span.bytes_in(&texts.bytes))).collect()
+            }
+        }))
+    }
+}
