@@ -8,6 +8,7 @@ nor hide one.
 from __future__ import annotations
 
 import contextlib
+import itertools
 import json
 import random
 import re
@@ -395,9 +396,16 @@ def kafka_metric(running: Target, name: str) -> float:
 
 
 def test_kafka_is_away(tmp_path: Path) -> None:
-    """The readings are so slow that each ten of them see an attempt."""
+    """Every eighth reading waits for an attempt, so that each window of ten has one."""
+    numbers = itertools.count()
+
+    def wait_for_attempt(running: Target) -> None:
+        if next(numbers) % 8 == 0:
+            before = kafka_metric(running, "errors_total")
+            wait_for("an attempt", lambda: kafka_metric(running, "errors_total") > before)
+
     with Target(tmp_path / "data", consumers(f"127.0.0.1:{free_port()}", "raw")) as running:
-        readings = running.observe(lambda _: time.sleep(0.4))
+        readings = running.observe(wait_for_attempt)
     assert firing(readings, tmp_path) == {"TrefoilKafkaFailing"}
 
 
