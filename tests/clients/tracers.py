@@ -58,9 +58,10 @@ def run_jaeger_client(address, service):
         with tracer.start_span("pay", child_of=root, tags={"currency": "EUR", "error": True}) as child:
             child.log_kv({"event": "retry", "attempt": 2})
         print(f"{root.trace_id:032x}")
-    # Its queue is emptied once a second.
-    time.sleep(1.5)
-    tracer.close()
+    # A daemon thread sends the spans, and would end with the program.
+    closing = tracer.close()
+    while not closing.done():
+        time.sleep(0.01)
 
 
 def main():

@@ -1,11 +1,11 @@
 //! Revoked tokens end open connections, and the audit log is complete and cannot be forged.
 
-use crate::harness::{Client, Server, now_ns};
-use base::unit::SECOND_NS;
+use crate::harness::{Client, Server, TestClock, now_ns, wait_for};
+use base::unit::MINUTE_NS;
 use futures_util::StreamExt as _;
 use reqwest::Method;
 use serde_json::json;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::io::AsyncWriteExt as _;
 use tokio::net::TcpStream;
 use tokio_tungstenite::tungstenite::Message;
@@ -44,13 +44,15 @@ async fn tail(client: &Client) -> impl Future<Output = String> + use<> {
 
 #[tokio::test]
 async fn a_tail_ends_with_its_token_and_no_other() {
-    let server = start("").await;
-    let expires = model::time::rfc3339(now_ns() + 5 * SECOND_NS);
+    let _clock = TestClock::start();
+    let mut server = start("").await;
+    let expires = model::time::rfc3339(now_ns() + 5 * MINUTE_NS);
     let guest = json!({"name": "guest", "tenants": ["shop"], "permissions": ["read"], "expires": expires});
     let guest = tail(&server.token(guest).await).await;
     let (leaver, stayer) =
         (tail(&server.member_of("shop").await).await, tail(&server.member_of("till").await).await);
     revoke(&server, "shop").await;
+    server.step_clock(5 * MINUTE_NS);
     tokio::select! {
         (revoked, expired) = async { (leaver.await, guest.await) } => {
             assert!(revoked.contains("revoked") && expired.contains("has expired"), "{revoked}; {expired}");
@@ -104,8 +106,12 @@ async fn the_audit_log_has_every_change() {
         let entry = format!(r#"{AUDIT} |= `"by":"{name}"` |= `"request":"{method} {path}"`"#);
         assert_eq!(auditor.lines(&entry).await.len(), 1, "{path}");
     }
+    let views = async || {
+        let list = shop.send(Method::GET, "/trefoil/api/v1/documents/view", String::new()).await.1;
+        list.matches(r#""name""#).count()
+    };
     // Clients that hang up at different moments of their change.
-    for index in 0..40 {
+    for index in 0..=40 {
         let mut client = TcpStream::connect(("127.0.0.1", server.http_port)).await.unwrap();
         let request = format!(
             "PUT /trefoil/api/v1/documents/view/v{index} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {}\r\n\
@@ -114,20 +120,16 @@ async fn the_audit_log_has_every_change() {
         );
         client.write_all(request.as_bytes()).await.unwrap();
         std::thread::sleep(Duration::from_micros(index * 250));
-    }
-    let started = Instant::now();
-    loop {
-        let views = shop.send(Method::GET, "/trefoil/api/v1/documents/view", String::new()).await.1;
-        let counts = (
-            views.matches(r#""name""#).count(),
-            auditor.lines(&format!(r#"{AUDIT} |= "/view/""#)).await.len(),
-        );
-        if counts.0 > 0 && counts.0 == counts.1 {
-            break;
+        if index == 40 {
+            // A server that has stalled begins no change for the clients that are gone, so the last one stays.
+            wait_for("a view", async || views().await > 0).await;
         }
-        assert!(started.elapsed() < END_TIME, "views and their entries: {counts:?}");
-        tokio::time::sleep(Duration::from_millis(100)).await;
     }
+    wait_for("as many entries as views", async || {
+        let counts = (views().await, auditor.lines(&format!(r#"{AUDIT} |= "/view/""#)).await.len());
+        if counts.0 > 0 && counts.0 == counts.1 { Ok(()) } else { Err(format!("{counts:?}")) }
+    })
+    .await;
 }
 
 #[tokio::test]

@@ -15,7 +15,10 @@ fn write_rules(directory: &Path, alerts: &[&str]) {
             alerts.iter().map(|name| json!({"alert": name, "expr": "vector(1)", "labels": {"team": tenant}}));
         let file = json!({"groups": [{"name": "g", "interval": "1s", "rules": rules.collect::<Value>()}]});
         std::fs::create_dir_all(directory.join(tenant)).unwrap();
-        std::fs::write(directory.join(tenant).join("rules.yaml"), file.to_string()).unwrap();
+        // A node that read the file while it is empty would resolve its alerts.
+        let draft = directory.with_extension("new");
+        std::fs::write(&draft, file.to_string()).unwrap();
+        std::fs::rename(draft, directory.join(tenant).join("rules.yaml")).unwrap();
     }
 }
 

@@ -72,7 +72,9 @@ async fn rates_stay_right_when_a_node_is_killed() {
     };
     tokio::join!(a.flush(), b.flush(), c.flush());
     c.kill();
+    // A node rejects late samples only after it has read of their aggregation in the catalogue.
     check(&a).await;
+    check(&b).await;
     // An import that is repeated after the failure reaches other nodes than before.
     let (status, text) = push(&b, "requests_total", "pod", midnight_s).await;
     assert!(status == 400 && text.contains("already downsampled or aggregated"), "{status} {text}");

@@ -1,10 +1,9 @@
 //! Loads log files into a server and reads their lines back.
 
-use crate::harness::{Server, run, run_on, trefoil};
+use crate::harness::{Server, run, run_on, trefoil, wait_for_value};
 use serde_json::Value;
 use std::io::Write as _;
 use std::process::Stdio;
-use std::time::{Duration, Instant};
 
 /// A line of each of many programs, with its time in UTC.
 const LINES: &[(&str, &str, &str)] = &[
@@ -106,12 +105,8 @@ async fn a_pipe_is_sent_as_it_comes() {
         .spawn()
         .unwrap();
     push.stdin.as_mut().unwrap().write_all(b"one\ntwo\n").unwrap();
-    let started = Instant::now();
     let lines = || run_on(&server, &["query", "{app=\"live\"}", "-o", "raw", "-q", "--forward"]);
-    while lines() != "one\ntwo\n" {
-        assert!(started.elapsed() < Duration::from_secs(10), "the lines do not arrive: {:?}", lines());
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
+    wait_for_value("the lines", "one\ntwo\n".to_owned(), async || lines()).await;
     push.kill().unwrap();
     push.wait().unwrap();
 }
@@ -122,12 +117,11 @@ fn a_missing_server_is_told_at_once() {
     let file = dir.path().join("a.log");
     std::fs::write(&file, "x\n").unwrap();
     for command in ["push", "load"] {
-        let started = Instant::now();
         let done = trefoil(&[command, "--addr", "http://127.0.0.1:9"]).arg(&file).output().unwrap();
         let err = String::from_utf8(done.stderr).unwrap();
         assert_eq!(done.status.code(), Some(1), "{err}");
         assert!(err.contains("no response from http://127.0.0.1:9; start a server with `trefoil`"), "{err}");
-        assert!(started.elapsed() < Duration::from_secs(3));
+        assert!(!err.contains("trying again"), "{err}");
     }
 }
 

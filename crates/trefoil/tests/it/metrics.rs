@@ -68,15 +68,6 @@ impl Prometheus {
         rows.map(|row| row.rsplit(' ').next().unwrap().parse::<f64>().unwrap()).fold(0.0, f64::max)
     }
 
-    /// A millisecond of the second at which no sample lies. Prometheus 2 includes a sample at the start of a window, while
-    /// Prometheus 3 and Trefoil exclude it.
-    async fn millisecond_without_scrape(&self) -> i64 {
-        let scrapes = get(&self.url, "/api/v1/query", &[("query", "up[1h]".to_owned())]).await;
-        let times_ms = points(&scrapes["result"]).into_values().flatten().map(|(ts_ms, _)| ts_ms % 1000);
-        let used: Vec<_> = times_ms.collect();
-        (0..1000).find(|ms| !used.contains(ms)).unwrap()
-    }
-
     /// Waits until all samples up to `unix_seconds` are sent.
     async fn wait_until_sent(&self, unix_seconds: u64) {
         let newest_sent = "prometheus_remote_storage_queue_highest_sent_timestamp_seconds";
@@ -85,6 +76,15 @@ impl Prometheus {
         })
         .await;
     }
+}
+
+/// A millisecond of the second at which no sample lies. Prometheus 2 includes a sample at the start of a window, while
+/// Prometheus 3 and Trefoil exclude it.
+pub async fn millisecond_without_scrape(prometheus_url: &str) -> i64 {
+    let scrapes = get(prometheus_url, "/api/v1/query", &[("query", "up[1h]".to_owned())]).await;
+    let times_ms = points(&scrapes["result"]).into_values().flatten().map(|(ts_ms, _)| ts_ms % 1000);
+    let used: Vec<_> = times_ms.collect();
+    (0..1000).find(|ms| !used.contains(ms)).unwrap()
 }
 
 fn program() -> Option<std::path::PathBuf> {
@@ -180,7 +180,7 @@ async fn results_equal_those_of_prometheus() {
     .await;
     assert_eq!(server.metric("cortex_discarded_samples_total", "").await, 0.0);
 
-    let offset_ms = prometheus.millisecond_without_scrape().await;
+    let offset_ms = millisecond_without_scrape(&prometheus.url).await;
     let [start, end] = [start, end].map(|seconds| format!("{seconds}.{offset_ms:03}"));
     for flushed in [false, true] {
         if flushed {

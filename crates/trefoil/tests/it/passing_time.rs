@@ -157,7 +157,10 @@ async fn a_firing_rule_that_changes_its_place_pages_nobody_again() {
     server.start().await;
     let mut statuses = Vec::new();
     for file in files.iter().map(String::as_str).chain(["groups: []"]) {
-        std::fs::write(server.dir().join("rules.yaml"), file).unwrap();
+        // A server that read the file while it is empty would resolve the alert.
+        let draft = server.dir().join("rules.new");
+        std::fs::write(&draft, file).unwrap();
+        std::fs::rename(draft, server.dir().join("rules.yaml")).unwrap();
         clock.advance_in_steps(13 * MINUTE, Duration::from_secs(5)).await;
         statuses.push(Vec::from_iter(std::iter::from_fn(|| {
             Some(notifications.try_recv().ok()?["status"].take())

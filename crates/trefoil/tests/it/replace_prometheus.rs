@@ -2,6 +2,7 @@
 //! its history.
 
 use crate::harness::{Process, Server, http_client, run, trefoil, wait_for};
+use crate::metrics::millisecond_without_scrape;
 use serde_json::Value;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -56,11 +57,10 @@ async fn wait_for_result(url: &str, query: &str, is_done: impl Fn(&Value) -> boo
 }
 
 /// Results of all queries from `start` to `end`, with their series in one order.
-async fn results(url: &str, start: u64, end: u64) -> Vec<Value> {
-    let (start, end) = (start.to_string(), end.to_string());
+async fn results(url: &str, start: &str, end: &str) -> Vec<Value> {
     let mut results = Vec::new();
     for query in QUERIES {
-        let params = [("query", query), ("start", &start), ("end", &end), ("step", "1")];
+        let params = [("query", query), ("start", start), ("end", end), ("step", "1")];
         let mut data = get(url, "/api/v1/query_range", &params).await.unwrap();
         let series = data["result"].as_array_mut().unwrap();
         assert!(!series.is_empty(), "{query} has no result at {url}");
@@ -106,7 +106,13 @@ async fn a_prometheus_is_replaced_in_place() {
     wait_for_result(&url, count, |result| is_value(result, |count| count >= 16.0)).await;
     // By now all windows of rates are full. At the start of a counter, versions of Prometheus estimate differently.
     let end = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs() - 1;
-    let before = results(&url, end - 5, end).await;
+    // A scrape or an evaluation has the time of its start, and is stored when it ends.
+    for query in ["min(timestamp(up))", "min(timestamp(job:up:sum))"] {
+        wait_for_result(&url, query, |result| is_value(result, |time| time >= (end + 1) as f64)).await;
+    }
+    let offset_ms = millisecond_without_scrape(&url).await;
+    let [start, end] = [end - 5, end].map(|seconds| format!("{seconds}.{offset_ms:03}"));
+    let before = results(&url, &start, &end).await;
     child.terminate().await;
 
     let data = server.dir().join("metrics2");
@@ -121,7 +127,7 @@ async fn a_prometheus_is_replaced_in_place() {
     let import = || run(trefoil(&["import", "--addr", &url]).env("XDG_STATE_HOME", server.dir()).arg(&data));
     let printed = import();
     assert!(printed.err.contains("samples imported in "), "{}", printed.err);
-    let after = results(&url, end - 5, end).await;
+    let after = results(&url, &start, &end).await;
     assert!(after.iter().zip(&before).all(|(after, before)| is_same(after, before)), "{after:?}\n{before:?}");
 
     // A new target is scraped after a reload, and an invalid file changes nothing.

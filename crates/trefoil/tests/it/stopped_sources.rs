@@ -124,6 +124,7 @@ async fn rules_wait_for_span_metrics() {
         json!({"resourceSpans": [{"scopeSpans": [{"spans": [span]}]}]})
     })
     .await;
+    wait_for_evaluations(&ruler).await;
     door.kill();
     check_frozen(&ruler, promql(calls), "span_metrics", "the generator of span metrics on door").await;
 }

@@ -1,6 +1,6 @@
 //! A background task panics in a real process. `TREFOIL_TEST_PANIC` names the task, which only debug builds honour.
 
-use crate::harness::{Server, free_ports, http_client, program, wait_for};
+use crate::harness::{Server, free_ports, http_client, program, wait_for, wait_for_text};
 use serde_json::json;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
@@ -18,7 +18,7 @@ async fn flushes_go_on_after_a_panic_of_their_loop() {
     server.environment.push(("TREFOIL_TEST_PANIC", "flush".to_owned()));
     server.start().await;
     wait_for_metric(&server, "trefoil_task_panics_total", "task=\"flush\"").await;
-    assert!(server.log_tail().contains("a task panicked and will start again"), "{}", server.log_tail());
+    wait_for_text("a task panicked and will start again", async || server.log_tail()).await;
 
     let now_ns = crate::harness::now_ns().to_string();
     server.push(&json!({"streams": [{"stream": {"app": "shop"}, "values": [[now_ns, "paid"]]}]})).await;

@@ -1,10 +1,9 @@
 //! Spans of clients of Jaeger and Zipkin (`tests/clients/tracers.py`) and of OpenTelemetry's SDK for Node, queried in Jaeger's and
 //! Tempo's API, in the terminal and in the metrics that are made of them.
 
-use crate::harness::{Agent, Server, free_ports, http_client, wait_for};
+use crate::harness::{Agent, Server, free_ports, http_client, wait_for, wait_for_value};
 use serde_json::{Value, json};
 use std::process::Command;
-use std::time::Duration;
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/clients/tracers.py");
 
@@ -36,17 +35,20 @@ async fn get(server: &Server, path: &str) -> Value {
     serde_json::from_str(&text).unwrap_or_else(|_| panic!("{path}: {text}"))
 }
 
-/// The values of a metric, once it has some.
+/// Returns the answer of Jaeger's API for the trace `id`. A client that sends by UDP ends before its spans are stored.
+async fn wait_for_both_spans(server: &Server, id: &str) -> Value {
+    wait_for("both spans", async || {
+        let answer = get(server, &format!("/jaeger/api/traces/{id}")).await;
+        let is_complete = answer["data"][0]["spans"].as_array().is_some_and(|spans| spans.len() == 2);
+        if is_complete { Ok(answer) } else { Err(answer.to_string()) }
+    })
+    .await
+}
+
+/// The values of a metric.
 async fn metric(server: &Server, query: &str) -> Vec<Value> {
-    for _ in 0..50 {
-        let data = server.get("/prometheus/api/v1/query", &[("query", query)]).await;
-        let series = data["result"].as_array().unwrap();
-        if !series.is_empty() {
-            return series.iter().map(|series| series["value"][1].clone()).collect();
-        }
-        tokio::time::sleep(Duration::from_millis(100)).await;
-    }
-    panic!("there is no {query}");
+    let data = server.get("/prometheus/api/v1/query", &[("query", query)]).await;
+    data["result"].as_array().unwrap().iter().map(|series| series["value"][1].clone()).collect()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -64,7 +66,7 @@ async fn spans_of_other_clients_are_stored_and_counted() {
         [("zipkin-json", zipkin, "by-zipkin"), ("jaeger-client", format!("127.0.0.1:{jaeger}"), "by-jaeger")]
     {
         let id = send(protocol, &address, service);
-        let answer = get(&server, &format!("/jaeger/api/traces/{id}")).await;
+        let answer = wait_for_both_spans(&server, &id).await;
         let trace = &answer["data"][0];
         assert_eq!(trace["processes"]["p1"]["serviceName"], service, "{answer}");
         let spans = trace["spans"].as_array().unwrap();
@@ -80,7 +82,7 @@ async fn spans_of_other_clients_are_stored_and_counted() {
         assert_eq!(listed["data"].as_array().unwrap().len(), 1, "{listed}");
         let calls =
             format!("traces_spanmetrics_calls_total{{service=\"{service}\",span_name=\"POST /order\"}}");
-        assert_eq!(metric(&server, &calls).await, ["1"]);
+        wait_for_value(&calls, vec![json!("1")], async || metric(&server, &calls).await).await;
         let drawn = Command::new(env!("CARGO_BIN_EXE_trefoil"))
             .args(["trace", &id, "--addr", &server.url()])
             .output()
@@ -144,12 +146,7 @@ async fn an_agent_passes_on_spans_of_other_clients() {
         [("zipkin-json", zipkin, "by-zipkin"), ("jaeger-client", format!("127.0.0.1:{jaeger}"), "by-jaeger")]
     {
         let id = send(protocol, &address, service);
-        let answer = wait_for("both spans", async || {
-            let answer = get(&server, &format!("/jaeger/api/traces/{id}")).await;
-            let is_complete = answer["data"][0]["spans"].as_array().is_some_and(|spans| spans.len() == 2);
-            if is_complete { Ok(answer) } else { Err(answer.to_string()) }
-        })
-        .await;
+        let answer = wait_for_both_spans(&server, &id).await;
         assert_eq!(answer["data"][0]["processes"]["p1"]["serviceName"], service, "{answer}");
     }
 }
