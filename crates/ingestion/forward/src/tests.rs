@@ -67,7 +67,7 @@ impl Receiver {
 
     /// The samples, as soon as there are `count` series.
     async fn wait_for(&self, count: usize) -> Vec<(String, Vec<(i64, f64)>)> {
-        for _ in 0..500 {
+        for _ in 0..6000 {
             if self.received.lock().len() >= count {
                 break;
             }
@@ -225,10 +225,13 @@ async fn samples_wait_for_a_server_that_is_busy_or_has_another_token() {
         receiver.away.store(status, Ordering::Relaxed);
         receiver.requests.store(0, Ordering::Relaxed);
         forwarder.append(&batch(i64::from(status), &["up"])).await.unwrap();
+        while receiver.requests.load(Ordering::Relaxed) == 0 {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
         tokio::time::sleep(Duration::from_millis(400)).await;
         // The server names a pause of 0, which stands for the usual one.
         let requests = receiver.requests.load(Ordering::Relaxed);
-        assert!((1..=30).contains(&requests), "{requests} requests");
+        assert!(requests <= 30, "{requests} requests");
         receiver.away.store(0, Ordering::Relaxed);
         assert_eq!(times(&receiver, 1).await, [i64::from(status)]);
     }

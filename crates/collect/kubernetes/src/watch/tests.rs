@@ -47,7 +47,16 @@ async fn a_server_in_trouble_is_not_asked_for_lists() {
         KubernetesDiscoveryConfig { api_server: url.clone(), ..KubernetesDiscoveryConfig::default() };
     let watching =
         Arc::new(Objects::default()).watch(Arc::new(Api::new(&config).unwrap()), format!("{url}/pods"), None);
-    let _ = tokio::time::timeout(Duration::from_secs(1), watching).await;
+    let observation = async {
+        while requests.len() < 2 {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    };
+    tokio::select! {
+        () = watching => panic!("the watch has ended"),
+        () = observation => {}
+    }
     requests.close();
     let mut asked = Vec::new();
     while let Some(line) = requests.recv().await {

@@ -183,11 +183,18 @@ async fn the_last_segment_goes_when_the_disk_is_full_and_all_have_it() {
     let mut a = feed(&queue, "a");
     assert_eq!(a.next(NOW).await, ["1", "2", "3"]);
     a.confirm();
-    // It waits for more, and notices meanwhile that the segment is closed.
-    let _ = tokio::time::timeout(Duration::from_millis(200), a.next(NOW)).await;
-    queue.remove_confirmed().await.unwrap();
-    let empty = queue.segment_sizes().len() == 1 && queue.bytes() < full / 3;
-    assert!(empty, "{:?} stay", queue.segment_sizes());
+    let removal = async {
+        while queue.segment_sizes().len() != 1 || queue.bytes() >= full / 3 {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+            queue.remove_confirmed().await.unwrap();
+        }
+    };
+    // The feed waits for more, and notices meanwhile that the segment is closed.
+    tokio::select! {
+        records = a.next(NOW) => panic!("there are further records: {records:?}"),
+        () = removal => {}
+        () = tokio::time::sleep(Duration::from_secs(60)) => panic!("{:?} stay", queue.segment_sizes()),
+    }
     append(&queue, &["4"]).await;
     assert_eq!(a.next(NOW).await, ["4"]);
 }

@@ -19,6 +19,7 @@ const SECRET: &str = "correct horse battery staple";
 /// Returns the body; or an error, or nothing at all, when the body asks for it.
 #[derive(Default)]
 struct Echo {
+    hangs: Notify,
     cancelled: Arc<Notify>,
 }
 
@@ -39,6 +40,7 @@ impl Service for Echo {
                 b"cancel" => Err(Error::new(ErrorKind::Cancelled, "too late")),
                 b"hang" => {
                     let _notify = notify;
+                    self.hangs.notify_one();
                     std::future::pending().await
                 }
                 _ => Ok(body),
@@ -47,18 +49,17 @@ impl Service for Echo {
     }
 }
 
-/// Starts a node and returns its address and a sign of cancelled requests.
-async fn node(security: Security) -> (String, Arc<Notify>) {
+/// Starts a node and returns its address and its service.
+async fn node(security: Security) -> (String, Arc<Echo>) {
     let server = Server::bind(&["127.0.0.1:0".to_owned()], security).await.unwrap();
     let address = server.addresses()[0].to_string();
-    let (echo, services) = (Echo::default(), Services::default());
-    let cancelled = echo.cancelled.clone();
-    services.add("echo", Arc::new(echo));
+    let (echo, services) = (Arc::new(Echo::default()), Services::default());
+    services.add("echo", echo.clone());
     let echo_headers = get(|headers: HeaderMap| async move { format!("{headers:?}") });
     services.set_http(Router::new().route("/path", echo_headers));
     services.complete();
     tokio::spawn(server.run(services, std::future::pending()));
-    (address, cancelled)
+    (address, echo)
 }
 
 fn request(body: impl Into<Bytes>) -> Request {
@@ -95,16 +96,18 @@ async fn work_that_the_other_node_has_given_up_can_be_tried_again() {
 
 #[tokio::test]
 async fn work_ends_when_the_sender_leaves_or_gives_up() {
-    let (address, cancelled) = node(Security::plain()).await;
+    let (address, echo) = node(Security::plain()).await;
     let client = Client::new(Security::plain());
-    let waiting = tokio::time::timeout(Duration::from_millis(200), client.send(&address, request("hang")));
-    assert!(waiting.await.is_err());
-    cancelled.notified().await;
+    tokio::select! {
+        answer = client.send(&address, request("hang")) => panic!("the request has ended: {answer:?}"),
+        () = echo.hangs.notified() => {}
+    }
+    echo.cancelled.notified().await;
     let short = Request { timeout: Duration::from_millis(200), ..request("hang") };
     let error = client.send(&address, short).await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::Unavailable);
     assert!(!is_refused(&error));
-    cancelled.notified().await;
+    echo.cancelled.notified().await;
 }
 
 /// Passes connections on to `target`, and nothing more of their bytes once `is_cut` is set. Counts them.

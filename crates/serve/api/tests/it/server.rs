@@ -78,8 +78,10 @@ impl Running {
 }
 
 /// A store whose requests for streams never end, or panic.
+#[derive(Default)]
 struct BrokenStore {
     panics: bool,
+    started: Arc<Notify>,
     cancelled: Arc<Notify>,
 }
 
@@ -99,6 +101,7 @@ impl Select for BrokenStore {
         let notify = NotifyOnDrop(self.cancelled.clone());
         Box::pin(async move {
             let _notify = notify;
+            self.started.notify_one();
             std::future::pending().await
         })
     }
@@ -376,11 +379,12 @@ async fn http2_works_without_tls() {
 
 #[tokio::test]
 async fn a_query_is_cancelled_when_its_client_disconnects() {
-    let cancelled = Arc::new(Notify::new());
-    let store = Arc::new(BrokenStore { panics: false, cancelled: cancelled.clone() });
+    let store = Arc::new(BrokenStore::default());
+    let (started, cancelled) = (store.started.clone(), store.cancelled.clone());
     let running = Running::start_with(|parts| parts.core.stores.logs.select = store).await;
     let mut client = TcpStream::connect(running.address).await.unwrap();
     client.write_all(b"GET /loki/api/v1/labels HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
+    started.notified().await;
     assert!(tokio::time::timeout(Duration::from_millis(200), cancelled.notified()).await.is_err());
     drop(client);
     tokio::time::timeout(Duration::from_secs(10), cancelled.notified()).await.unwrap();
@@ -391,11 +395,12 @@ async fn a_query_is_cancelled_when_its_client_disconnects() {
 
 #[tokio::test]
 async fn shutdown_ends_running_queries() {
-    let cancelled = Arc::new(Notify::new());
-    let store = Arc::new(BrokenStore { panics: false, cancelled: cancelled.clone() });
+    let store = Arc::new(BrokenStore::default());
+    let (started, cancelled) = (store.started.clone(), store.cancelled.clone());
     let running = Running::start_with(|parts| parts.core.stores.logs.select = store).await;
     let mut client = TcpStream::connect(running.address).await.unwrap();
     client.write_all(b"GET /loki/api/v1/labels HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
+    started.notified().await;
     assert!(tokio::time::timeout(Duration::from_millis(200), cancelled.notified()).await.is_err());
     running.stop.send(()).unwrap();
     tokio::time::timeout(Duration::from_secs(10), running.ended).await.unwrap().unwrap();
@@ -406,7 +411,7 @@ async fn shutdown_ends_running_queries() {
 
 #[tokio::test]
 async fn a_panic_answers_500_and_is_counted() {
-    let store = Arc::new(BrokenStore { panics: true, cancelled: Arc::default() });
+    let store = Arc::new(BrokenStore { panics: true, ..BrokenStore::default() });
     let running = Running::start_with(|parts| parts.core.stores.logs.select = store).await;
     let get = |path: &str| format!("GET {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
     let answer = running.raw(&get("/loki/api/v1/labels")).await;
