@@ -10,8 +10,8 @@ from harness import wait_for
 from lib import guide
 from lib.host import Host
 
-LOAD, RUN = guide.commands("guide/install", "Docker")
-PUSH, QUERY = guide.commands("guide/quick-start", "Send and query a log line")
+LOAD, RUN = guide.commands("guide/operate/packages", "Docker")
+PUSH, QUERY, _ = guide.commands("guide/start/send-data", "Send and query a log line")
 IMAGE = RUN.split()[-1]
 BUSYBOX = "localhost/busybox:1 /busybox"
 VOLATILE = "container's own layer"
@@ -58,8 +58,8 @@ def test_data_outlasts_a_kill_and_new_settings(host: Host) -> None:
     assert "<title>Trefoil" in host.curl("/")
     assert VOLATILE not in host.run("docker logs trefoil", "docker kill trefoil")
 
-    host.write("trefoil.yaml", guide.configuration("guide/install", "Change settings"))
-    *recreate, create_token = guide.commands("guide/install", "Change settings")
+    host.write("trefoil.yaml", guide.configuration("guide/operate/packages", "Change settings"))
+    *recreate, create_token = guide.commands("guide/operate/packages", "Change settings")
     host.run(*recreate)
     host.wait_until_ready()
     with pytest.raises(OSError, match="error: 401"):
@@ -71,7 +71,7 @@ def test_data_outlasts_a_kill_and_new_settings(host: Host) -> None:
 
 
 def test_directory_of_the_host(host: Host) -> None:
-    *prepare, run = guide.commands("guide/install", "Keep the data in a directory")
+    *prepare, run = guide.commands("guide/operate/packages", "Keep the data in a directory")
     # Docker creates the missing directory as root.
     assert host.run(f"{run} >/dev/null", "docker wait trefoil") == "1"
     message = host.run("docker logs trefoil", "docker rm trefoil")
@@ -103,7 +103,7 @@ def test_stop_during_the_start(host: Host) -> None:
 
 
 def test_compose(host: Host) -> None:
-    (up,) = guide.commands("guide/install", "Docker Compose")
+    (up,) = guide.commands("guide/operate/packages", "Docker Compose")
     for commands in ([PUSH, QUERY], [QUERY]):
         host.run(up)
         assert inspect(host, "trefoil-trefoil-1", ".State.Health.Status") == "healthy"
@@ -114,7 +114,7 @@ def test_compose(host: Host) -> None:
 
 def test_first_alert(host: Host) -> None:
     slack = listen(host, r"/busybox timeout 2 /busybox cat >/proc/1/fd/1; echo >/proc/1/fd/1; printf 'HTTP/1.0 200 OK\r\n\r\nok'")
-    host.run(*guide.commands("guide/install", "Create alerts in the UI"))
+    host.run(*guide.commands("guide/operate/packages", "Create alerts in the UI"))
     host.wait_until_ready()
     receivers = [{"name": "slack", "slack_configs": [{"api_url": slack}]}]
     text = json.dumps({"route": {"receiver": "slack", "group_wait": "1s"}, "receivers": receivers})
@@ -148,7 +148,7 @@ def test_agent_reads_each_log_driver(host: Host) -> None:
 
 def test_agent_measures_containers(host: Host) -> None:
     host.run(RUN.replace(IMAGE, f"--memory 512m {IMAGE}"))
-    host.write("agent.yaml", guide.configuration("guide/hosts-and-containers", "Run the agent in a container"))
+    host.write("agent.yaml", guide.configuration("guide/collect/hosts-and-containers", "Run the agent in a container"))
     mounts = "-v /:/host:ro,rslave -v $PWD/agent.yaml:/agent.yaml:ro"
     host.run(f"docker run --detach --user 0 --cap-drop ALL --link trefoil {mounts} {IMAGE} agent -config.file=/agent.yaml")
     query = f'container_spec_memory_limit_bytes{{name="trefoil", image="{IMAGE}"}} == {512 << 20} and on () node_load1'

@@ -16,7 +16,7 @@ from lib.load import Incomplete, get
 from lib.namespace import Namespace, Service
 from lib.pods import VOLUME_MODE
 
-INSTALL, TEST, FORWARD = guide.commands("guide/kubernetes", "Run Trefoil on Kubernetes with Helm")
+INSTALL, TEST, FORWARD = guide.commands("guide/operate/kubernetes", "Run Trefoil on Kubernetes with Helm")
 ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
 # The first run crashes. The second writes a line that the runtime splits, and then idles, so that its counters stand still.
 SHOP = """[ -e /dev/shm/ran ] || { : >/dev/shm/ran; echo crash; /busybox sleep 10; exit 1; }

@@ -19,7 +19,7 @@ from lib.host import Host
 from lib.load import Load, get, send
 from lib.namespace import Namespace, Service
 
-PRODUCTION = ("guide/kubernetes", "Production: three replicas on S3")
+PRODUCTION = ("guide/operate/kubernetes", "Production: three replicas on S3")
 UPGRADE, WAIT_UNTIL_HEALTHY, _ = guide.commands(*PRODUCTION)
 UPGRADE += " --timeout 15m"
 LIMITS_MIB = {"gateway": 128, "ingester": 512} | dict.fromkeys(

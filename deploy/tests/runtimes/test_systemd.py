@@ -8,8 +8,8 @@ from harness import wait_for
 from lib import guide
 from lib.host import URL, Host
 
-INSTALL, ENABLE, SHOW_LOG = guide.commands("guide/install", "As a service")
-PUSH, QUERY = guide.commands("guide/quick-start", "Send and query a log line")
+INSTALL, ENABLE, SHOW_LOG = guide.commands("guide/operate/packages", "As a service")
+PUSH, QUERY, _ = guide.commands("guide/start/send-data", "Send and query a log line")
 
 
 @pytest.fixture(autouse=True)
