@@ -67,7 +67,7 @@ impl Summary {
         print!("{}", clear_line());
         if !self.skipped.is_empty() {
             println!(
-                "Skipped; CONTRIBUTING.md says how to run them:\n{}",
+                "Skipped; tests/README.md says how to run them:\n{}",
                 needs::count(self.skipped.iter().filter_map(|test| test.need))
             );
         }

@@ -1,8 +1,10 @@
-//! Checks imports between crates. A new import changes the architecture, so the table in ARCHITECTURE.md is the one list of them.
+//! Checks imports between crates. A new import changes the architecture, so [`CRATES_PAGE`] has the one list of them.
 
 use crate::source;
 use std::fs;
 use std::path::Path;
+
+const CRATES_PAGE: &str = "docs/internals/crates.md";
 
 /// Folders of `crates`, from bottom to top. The last one is the crate of the program itself.
 const LAYERS: [&str; 11] = [
@@ -52,16 +54,15 @@ fn entries(folder: &Path) -> Vec<String> {
     names
 }
 
-/// Reports imports from a higher layer or that ARCHITECTURE.md does not allow, and folders that are no layer.
+/// Reports imports from a higher layer or that [`CRATES_PAGE`] does not allow, and folders that are no layer.
 pub fn check(root: &Path) -> Vec<String> {
     let strangers = entries(&root.join("crates")).into_iter().filter(|name| !LAYERS.contains(&name.as_str()));
     let mut findings: Vec<String> =
         strangers.map(|name| format!("crates/{name}: move it into the folder of a layer")).collect();
-    let (crates, architecture) =
-        (crates(), fs::read_to_string(root.join("ARCHITECTURE.md")).unwrap_or_default());
+    let (crates, page) = (crates(), fs::read_to_string(root.join(CRATES_PAGE)).unwrap_or_default());
     for Crate { name, folder, layer } in &crates {
-        let Some(allowed) = allowed_imports(&architecture, name) else {
-            findings.push(format!("ARCHITECTURE.md: add a row for the crate `{name}`"));
+        let Some(allowed) = allowed_imports(&page, name) else {
+            findings.push(format!("{CRATES_PAGE}: add a row for the crate `{name}`"));
             continue;
         };
         let imports = imports(&fs::read_to_string(root.join(folder).join("Cargo.toml")).unwrap_or_default());
@@ -70,7 +71,7 @@ pub fn check(root: &Path) -> Vec<String> {
                 findings
                     .push(format!("{folder}: must not import {}, which is in a higher layer", other.name));
             } else if allowed != ["all"] && !allowed.contains(&other.name.as_str()) {
-                findings.push(format!("{folder}: must not import {}; see ARCHITECTURE.md", other.name));
+                findings.push(format!("{folder}: must not import {}; see {CRATES_PAGE}", other.name));
             }
         }
     }
@@ -78,9 +79,9 @@ pub fn check(root: &Path) -> Vec<String> {
 }
 
 /// The last cell in the first row of a table that begins with the crate `name`.
-fn allowed_imports<'a>(architecture: &'a str, name: &str) -> Option<Vec<&'a str>> {
+fn allowed_imports<'a>(page: &'a str, name: &str) -> Option<Vec<&'a str>> {
     let start = format!("| `{name}` |");
-    let row = architecture.lines().find(|line| line.starts_with(&start))?;
+    let row = page.lines().find(|line| line.starts_with(&start))?;
     Some(row.trim_end_matches('|').rsplit('|').next()?.split(',').map(str::trim).collect())
 }
 

@@ -1,24 +1,24 @@
-//! Checks that the index of the manual lists every page, and that guides stay short.
+//! Checks that an index lists every page of the manual, and that guides stay short.
 
 use super::links;
 use crate::source::Source;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-const INDEX: &str = "docs/README.md";
+/// Folders with an index, innermost first. A page belongs to the first index that is above it and is not the page itself.
+const INDEXED_FOLDERS: [&str; 2] = ["docs/internals", "docs"];
 const MAX_GUIDE_WORDS: usize = 1500;
 
 pub fn check(pages: &[Source]) -> Vec<String> {
-    let index = pages.iter().find(|page| page.path == Path::new(INDEX));
-    let listed = index.map(|index| links::links(&index.text)).unwrap_or_default();
     let mut findings = Vec::new();
-    for page in pages.iter().filter(|page| page.path != Path::new(INDEX)) {
-        let Ok(name) = page.path.strip_prefix("docs") else { continue };
+    for page in pages {
+        let Some((index, name)) = find_index(&page.path) else { continue };
         let path = page.path.display();
-        if !listed.iter().any(|link| Path::new(link) == name) {
-            findings.push(format!("{path}: the index lacks this page; link it from {INDEX}"));
+        let listed = pages.iter().find(|page| page.path == index).map(|index| links::links(&index.text));
+        if !listed.unwrap_or_default().iter().any(|link| Path::new(link) == name) {
+            findings.push(format!("{path}: the index lacks this page; link it from {}", index.display()));
         }
         let words = count_words(&page.text);
-        if name.starts_with("guide") && words > MAX_GUIDE_WORDS {
+        if page.path.starts_with("docs/guide") && words > MAX_GUIDE_WORDS {
             findings.push(format!(
                 "{path}: {words} words, but a guide has at most {MAX_GUIDE_WORDS}; \
                  split it, or move details to docs/reference"
@@ -26,6 +26,14 @@ pub fn check(pages: &[Source]) -> Vec<String> {
         }
     }
     findings
+}
+
+/// Returns the index that must list `page`, and the link with which it does.
+fn find_index(page: &Path) -> Option<(PathBuf, &Path)> {
+    INDEXED_FOLDERS.into_iter().find_map(|folder| {
+        let (index, name) = (Path::new(folder).join("README.md"), page.strip_prefix(folder).ok()?);
+        (index != page).then_some((index, name))
+    })
 }
 
 /// Counts the words of prose and examples, without markup such as the bars of tables.
@@ -37,16 +45,31 @@ fn count_words(text: &str) -> usize {
 mod tests {
     use super::*;
 
+    fn page(path: &str, text: &str) -> Source {
+        Source { path: path.into(), text: text.to_owned() }
+    }
+
     fn findings(path: &str, text: &str) -> Vec<String> {
-        let index = Source { path: INDEX.into(), text: "[a](guide/a.md), [b](reference/b.md)".to_owned() };
-        check(&[index, Source { path: path.into(), text: text.to_owned() }])
+        check(&[
+            page("docs/README.md", "[a](guide/a.md), [b](reference/b.md), [c](internals/README.md)"),
+            page("docs/internals/README.md", "[a](design/a.md)"),
+            page(path, text),
+        ])
     }
 
     #[test]
     fn pages_below_docs_must_be_in_the_index() {
         assert!(findings("docs/guide/a.md", "").is_empty());
         assert!(findings("CONTRIBUTING.md", "").is_empty());
-        assert!(findings("docs/internals/design/a.md", "")[0].contains("the index lacks"));
+        assert!(findings("docs/guide/b.md", "")[0].ends_with("from docs/README.md"));
+    }
+
+    #[test]
+    fn internals_have_their_own_index_which_the_manual_lists() {
+        assert!(findings("docs/internals/design/a.md", "").is_empty());
+        assert!(findings("docs/internals/design/b.md", "")[0].ends_with("from docs/internals/README.md"));
+        let unlisted = check(&[page("docs/README.md", ""), page("docs/internals/README.md", "")]);
+        assert!(unlisted[0].ends_with("from docs/README.md"));
     }
 
     #[test]
