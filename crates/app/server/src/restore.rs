@@ -1,4 +1,4 @@
-//! Restores one state of a backup to a storage that may be in use (`docs/internals/design/tenant-state.md`).
+//! Restores one state of a backup to a storage that may be in use (`docs/internals/design/backup.md`).
 //!
 //! ```text
 //! delete requests, ingest rules, pins ─▶ wait for the servers ─▶ blocks ─▶ delete requests again ─▶ other documents ─▶ rule groups

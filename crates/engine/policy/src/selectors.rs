@@ -1,4 +1,7 @@
 //! Sets of selectors, of which a stream must match one, and their translation into disjoint selections.
+//!
+//! A store accepts only a list of matchers that must all match. The lists are made disjoint so that no stream is read or
+//! counted twice.
 
 use crate::conjunction::{self, Conjunction};
 use crate::spelling;

@@ -1,4 +1,4 @@
-//! Reads while the bucket is unavailable (`docs/internals/design/queries.md`): they use the catalogue and the blocks
+//! Reads while the bucket is unavailable (`docs/internals/design/outages.md`): they use the catalogue and the blocks
 //! that this node and the others have, and report what is left out.
 //!
 //! A catalogue from another node serves reads alone. The own one stays as it is, because a commit that waits for the bucket holds its

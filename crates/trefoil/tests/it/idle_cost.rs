@@ -1,4 +1,4 @@
-//! The requests that idle servers make to their object store. `docs/internals/design/idle-cost.md` has the figures.
+//! The requests that idle servers make to their object store. `docs/internals/design/measurements.md` has the figures.
 
 mod object_store;
 

@@ -1,4 +1,4 @@
-//! Replays the requests of senders for Elasticsearch, Splunk HEC and JSON lines. docs/internals/design/log-protocols.md describes the recordings.
+//! Replays the requests of senders for Elasticsearch, Splunk HEC and JSON lines. docs/internals/design/testing.md describes the recordings.
 
 use crate::harness::{Server, http_client, now_ns};
 use base::unit::{DAY_NS, MS_NS, SECOND_NS};

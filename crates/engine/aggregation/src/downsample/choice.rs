@@ -4,6 +4,9 @@
 //! - both sides of each fall, unless the series is known to be a gauge, since a counter was reset there;
 //! - both sides of each step, up or down; of too many steps, those whose loss would matter most;
 //! - the least and the greatest sample, and those with which the average stays right, unless it is known to be a counter.
+//!
+//! The steps are limited, or slow counters would hardly shrink. Counters get no samples for their average, because the
+//! buckets of a classic histogram would then bend at different times.
 
 use super::Resolution;
 use super::points::Point;

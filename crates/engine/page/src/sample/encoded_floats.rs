@@ -1,6 +1,9 @@
 //! Copies the floats of a run out of their page without decoding them, as [`EncodedFloats`].
 //!
 //! A copy exists only in memory. It has the length of its heads, the heads of its times and values, and then their byte planes.
+//!
+//! A reference into the cached page would save the copy, but one short series would then keep a whole page in memory,
+//! outside of all budgets.
 
 use super::clocks::LaneColumn;
 use super::floats::FloatColumn;

@@ -1,5 +1,8 @@
 //! Cache of log streams whose labels passed the checks. Agents push the same streams again and again; parsing and
 //! checking the labels of a stream takes as long as admitting two lines.
+//!
+//! The key has the whole text of the labels. With only a hash, a sender who finds a collision could write into another
+//! stream.
 
 use crate::lines::labels::StreamLabels;
 use model::{LabelsRef, Limits, Tenant};
