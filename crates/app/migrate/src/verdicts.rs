@@ -14,8 +14,14 @@ const REASON: &str =
     "other keys override it or leave it off, so neither changing nor removing it changes a setting";
 
 /// Keys that choose among fixed names. An invented name acts like their default, which would then seem to be without effect.
-const CHOICES: [&str; 5] =
-    [".backend", ".bucket_lookup_type", ".environment", ".gatherMethod", ".translation_strategy"];
+const CHOICES: [&str; 6] = [
+    ".backend",
+    ".bucket_lookup_type",
+    ".discoveryMethod",
+    ".environment",
+    ".gatherMethod",
+    ".translation_strategy",
+];
 
 /// Corrects the `effects` of the values in `file` that count as used, but change nothing. `file` is that of `sources`.
 pub fn verify(sources: &Sources<'_>, file: &Value, effects: &mut Effects) {

@@ -111,3 +111,16 @@ fn names_of_groups_and_of_template_variables_stay() {
         assert_eq!(stage["template"]["template"], expected, "{written}");
     }
 }
+
+#[test]
+fn a_key_that_changes_no_setting_does_not_stay_used() {
+    let file = json!({"server": {"http_listen_port": 9080, "grpc_listen_port": 9095}});
+    let mut claimed = ["server.http_listen_port", "server.grpc_listen_port"]
+        .map(|key| (key.to_owned(), crate::KeyEffect::Used))
+        .to_vec();
+    crate::verdicts::verify_agent(&file, &mut claimed);
+    assert!(
+        matches!(claimed[..], [(_, crate::KeyEffect::Used), (_, crate::KeyEffect::Ignored(_))]),
+        "{claimed:?}"
+    );
+}

@@ -4,6 +4,7 @@ use super::{stacks, tables};
 use crate::effect::KeyEffect;
 use crate::product::{self, Product};
 use crate::protective::is_protective;
+use crate::tree;
 use std::collections::BTreeSet;
 
 /// Parts of the names of such keys, beside the protective ones.
@@ -95,6 +96,41 @@ fn each_sensitive_key_that_is_not_needed_has_a_test() {
     );
     for (_, file, test) in PROOFS {
         let text = std::fs::read_to_string(format!("../../{file}")).unwrap();
-        assert!(text.contains(&format!("fn {test}(")), "{file} has no test {test}");
+        let (before, _) = text.split_once(&format!("fn {test}(")).unwrap_or_default();
+        let attributes = before.rsplit("\n\n").next().unwrap();
+        let is_test = attributes.contains("#[test]") || attributes.contains("#[tokio::test");
+        assert!(
+            is_test && !attributes.contains("#[ignore") && !attributes.contains("#[cfg"),
+            "{file} has no test {test} that always runs"
+        );
+    }
+}
+
+/// The tests above show what Trefoil does with its own settings, so a key that is not needed must leave those as they are.
+#[test]
+fn a_key_that_is_not_needed_leaves_retention_and_storage_as_they_are() {
+    let loki = "{compactor: {retention_enabled: true}, limits_config: {retention_period: 9d}, common: {storage: {s3: {bucketnames: kept}}}}";
+    let mimir = "{limits: {compactor_blocks_retention_period: 9d}, blocks_storage: {backend: s3, s3: {bucket_name: kept}}}";
+    let tempo = "{compactor: {compaction: {block_retention: 9d}}, storage: {trace: {backend: s3, s3: {bucket: kept}}}}";
+    let is_sensitive =
+        |name: &&str| PROOFS.iter().any(|(names, ..)| names.split_whitespace().any(|own| own == *name));
+    for (product, text) in [(Product::Loki, loki), (Product::Mimir, mimir), (Product::Tempo, tempo)] {
+        let mut file = config::yaml::parse(text).unwrap();
+        let expected = product::translate(product, &file);
+        assert!(["9d", "kept"].iter().all(|value| expected.file.to_string().contains(value)), "{product}");
+        let rows =
+            if product == Product::Loki { product::other_keys().to_vec() } else { product.table().to_vec() };
+        for (entry, _) in rows.iter().filter(|(_, effect)| matches!(effect, KeyEffect::NotNeeded(_))) {
+            let (section, names) = entry.rsplit_once('.').unwrap_or(("", entry));
+            for name in names.split('|').filter(is_sensitive) {
+                tree::set_default(&mut file, &tree::joined(section, name), "1h".into());
+            }
+        }
+        let found = product::translate(product, &file);
+        assert!(found.effects.len() > expected.effects.len(), "{product}");
+        let is_value = |path: &String| tree::at(&expected.file, path).is_some_and(|value| !value.is_object());
+        for path in tree::paths(&expected.file).into_iter().filter(is_value) {
+            assert_eq!(tree::at(&found.file, &path), tree::at(&expected.file, &path), "{product}: {path}");
+        }
     }
 }

@@ -297,6 +297,7 @@ pub(super) const K8S_MONITORING: &Table<'_> = &[
     ("clusterMetrics.kube-state-metrics.enabled", used_as("agent.state.enabled")),
     ("clusterMetrics.node-exporter.enabled", used_as("agent.hostMetrics.enabled")),
     ("hostMetrics.enabled", used_as("agent.hostMetrics.enabled")),
+    ("hostMetrics.linuxHosts.enabled", KeyEffect::Used),
     ("clusterEvents.enabled", used_as("agent.events.enabled")),
     ("clusterEvents.namespaces", used_as("agent.events.namespaces")),
     ("clusterEvents.excludeNamespaces|extraProcessingStages|extraLogProcessingStages", OWN_RULES),
@@ -307,7 +308,7 @@ pub(super) const K8S_MONITORING: &Table<'_> = &[
     ("podLogs.annotations", used_as("agent.fromPods.annotations")),
     ("podLogs.labels.job", ignored("the label job is NAMESPACE/SERVICE")),
     ("podLogs.annotations.job", ignored("the label job is NAMESPACE/SERVICE")),
-    ("podLogs.gatherMethod", KeyEffect::Used),
+    ("podLogs.gatherMethod|discoveryMethod|annotationSelector", KeyEffect::Used),
     ("podLogs.extraDiscoveryRules|extraLogProcessingStages|labelSelectors|nodeSelectors", OWN_RULES),
     ("podLogs.secretFilter.enabled", OWN_RULES),
     ("applicationObservability.enabled", used_as("agent.otlp.enabled")),
@@ -587,22 +588,61 @@ pub fn k8s_monitoring(file: &Value) -> TranslatedValues {
             *path = format!("{section}.{rest}");
         }
     }
-    let values = &mut translated.values;
     if section == POD_LOGS[3] || tree::text(&file, "podLogs.gatherMethod") == Some("kubernetesApi") {
-        tree::set(values, "agent.hostAccess", false.into());
+        tree::set(&mut translated.values, "agent.hostAccess", false.into());
     }
-    let has_metrics = is_on(&file, "clusterMetrics");
-    for part in ["kubelet", "containers", "state"] {
-        let path = format!("agent.{part}.enabled");
-        tree::set(values, &path, (has_metrics && !at(values, &path).is_some_and(tree::is_off)).into());
+    if is_on(&file, "podLogs") {
+        select_annotated_pods(&file, &mut translated);
     }
-    // From version 4 on, which names its collectors, metrics of hosts are a feature of their own.
-    tree::set_default(
-        values,
-        "agent.hostMetrics.enabled",
-        (has_metrics && file.get("collectors").is_none()).into(),
-    );
+    select_cluster_metrics(&file, &mut translated);
     translated
+}
+
+/// Adds the rules by which a pod's annotation turns its logs off or on in k8s-monitoring.
+fn select_annotated_pods(file: &Value, translated: &mut TranslatedValues) {
+    let name = tree::text(file, "podLogs.annotationSelector").unwrap_or("logs.grafana.com/pods.enabled");
+    let label = format!(
+        "__meta_kubernetes_pod_annotation_{}",
+        name.replace(|c: char| !c.is_ascii_alphanumeric(), "_")
+    );
+    let is_required = tree::text(file, "podLogs.discoveryMethod") == Some("annotation");
+    let regex = if is_required { "false|no|skip|" } else { "false|no|skip" };
+    translated.append(
+        "agent.logs.relabelConfigs",
+        json!({"source_labels": [label], "regex": regex, "action": "drop"}),
+    );
+}
+
+/// Turns on the metrics that k8s-monitoring collects, and names those that the agents lack.
+fn select_cluster_metrics(file: &Value, translated: &mut TranslatedValues) {
+    let TranslatedValues { values, notes, .. } = translated;
+    let has_metrics = tree::is_true(file, "clusterMetrics.enabled");
+    let is_on = |part: &str, default: bool| {
+        has_metrics
+            && at(file, &format!("clusterMetrics.{part}.enabled"))
+                .map_or(default, |switch| !tree::is_off(switch))
+    };
+    let has_control_plane = is_on("controlPlane", false);
+    // From version 4 on, which names its collectors, metrics of hosts are a feature of their own.
+    let has_hosts = match file.get("hostMetrics") {
+        Some(hosts) => tree::is_true(hosts, "enabled") && tree::is_true(hosts, "linuxHosts.enabled"),
+        None => is_on("node-exporter", file.get("collectors").is_none()),
+    };
+    for (feature, is_on) in [
+        ("kubelet", is_on("kubelet", true)),
+        ("containers", is_on("cadvisor", true)),
+        ("state", is_on("kube-state-metrics", true)),
+        ("apiServer", is_on("apiServer", has_control_plane)),
+        ("hostMetrics", has_hosts),
+    ] {
+        tree::set(values, &format!("agent.{feature}.enabled"), is_on.into());
+    }
+    let mut lacking = vec!["kubeControllerManager", "kubeDNS", "kubeProxy", "kubeScheduler"];
+    lacking.retain(|part| is_on(part, has_control_plane));
+    lacking.extend(is_on("kubeletResource", true).then_some("kubeletResource"));
+    if !lacking.is_empty() {
+        notes.push(format!("The agents do not scrape these parts of clusterMetrics: {}. Add jobs to agent.scrapeConfigs if you need them.", lacking.join(", ")));
+    }
 }
 
 #[cfg(test)]

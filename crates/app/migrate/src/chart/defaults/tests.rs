@@ -36,6 +36,9 @@ fn the_agent_has_only_the_features_of_the_original() {
         (Chart::PrometheusStack, reduced, "hostMetrics state operator"),
         (Chart::LokiStack, "{}", "logs"),
         (Chart::K8sMonitoring, "{}", ""),
+        (Chart::K8sMonitoring, "hostMetrics: {enabled: true, windowsHosts: {enabled: true}}", ""),
+        (Chart::K8sMonitoring, "hostMetrics: {enabled: true, linuxHosts: {enabled: true}}", "hostMetrics"),
+        (Chart::K8sMonitoring, "clusterMetrics: {controlPlane: {enabled: true}}", ""),
     ] {
         let agent = translate(chart, &parse(file)).values["agent"].take();
         let on = FEATURES.split_whitespace().filter(|path| tree::at(&agent, path) != Some(&false.into()));
@@ -146,6 +149,13 @@ fn differences_are_named_where_they_apply() {
             RETENTION,
             "no effect without",
         ),
+        (Chart::K8sMonitoring, "clusterMetrics: {enabled: true}", "{}", "kubeletResource"),
+        (
+            Chart::K8sMonitoring,
+            "clusterMetrics: {enabled: true, controlPlane: {enabled: true}}",
+            "clusterMetrics: {enabled: true}",
+            "kubeScheduler",
+        ),
         (Chart::LokiStack, tables, "{}", "table_manager deletes"),
         (
             Chart::Tempo,
@@ -187,6 +197,24 @@ fn a_value_that_changes_nothing_is_not_used() {
             String::from_iter(translated.effects.into_iter().map(|(path, _)| path)),
             expected,
             "{text}"
+        );
+    }
+}
+
+#[test]
+fn an_annotation_still_keeps_the_logs_of_a_pod_out() {
+    for (keys, name, regex) in [
+        ("", "logs_grafana_com_pods_enabled", "false|no|skip"),
+        (", discoveryMethod: annotation, annotationSelector: a/b", "a_b", "false|no|skip|"),
+    ] {
+        let rules = format!(
+            "[{{source_labels: [__meta_kubernetes_pod_annotation_{name}], regex: '{regex}', action: drop}}]"
+        );
+        assert_value(
+            Chart::K8sMonitoring,
+            &format!("podLogsViaLoki: {{enabled: true{keys}}}"),
+            "agent.logs.relabelConfigs",
+            &rules,
         );
     }
 }
