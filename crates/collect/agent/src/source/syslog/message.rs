@@ -186,14 +186,26 @@ fn old_format<'m>(rest: &'m str, message: &mut Message<'m>) {
     if let Some(tag) = word.strip_suffix(':').or(is_cut_tag(word).then_some(word)) {
         let (name, id) = tag.split_once('[').unwrap_or((tag, ""));
         (message.app_name, message.proc_id, message.text) = (name, id.trim_end_matches(']'), text);
+    } else if is_cut_name(word) {
+        // The word stays in the text, which it may as well begin.
+        message.app_name = word;
     }
 }
 
-/// Whether `word` is a tag that has lost its colon: RFC 3164 allows 32 characters, at which rsyslog cuts. Without the start of a
-/// process id, the word may as well begin the text.
+/// Whether `word` looks like the name of a program that fills a whole tag. Hexadecimal ids have the same length.
+fn is_cut_name(word: &str) -> bool {
+    word.len() == TAG_BYTES_MAX
+        && word.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./@".contains(&byte))
+        && word.bytes().any(|byte| byte.is_ascii_alphabetic() && !byte.is_ascii_hexdigit())
+}
+
+/// RFC 3164 allows this length, at which rsyslog cuts.
+const TAG_BYTES_MAX: usize = 32;
+
+/// Whether `word` is a tag that was cut in its process id, and has lost its colon.
 fn is_cut_tag(word: &str) -> bool {
     let is_id = |id: &str| id.trim_end_matches(']').bytes().all(|byte| byte.is_ascii_digit());
-    word.len() == 32 && word.split_once('[').is_some_and(|(_, id)| is_id(id))
+    word.len() == TAG_BYTES_MAX && word.split_once('[').is_some_and(|(_, id)| is_id(id))
 }
 
 #[cfg(test)]
@@ -205,6 +217,19 @@ mod tests {
         for name in (20..32).map(|length| "a".repeat(length)) {
             let line = format!("<13>Oct 11 22:14:15 host {:.32} some: text", format!("{name}[12345]:"));
             assert_eq!((parse(&line).app_name, parse(&line).text), (name.as_str(), "some: text"));
+        }
+    }
+
+    #[test]
+    fn a_name_that_fills_the_tag_names_the_program_and_stays_in_the_text() {
+        for (word, is_name) in [
+            ("org.freedesktop.thumbnails.Thumb", true),
+            ("4bf92f3577b34da6a3ce929d0e0e4736", false),
+            ("short", false),
+        ] {
+            let line = format!("<13>Oct 11 22:14:15 host {word} text");
+            assert_eq!(parse(&line).app_name, if is_name { word } else { "" });
+            assert_eq!(parse(&line).text, format!("{word} text"));
         }
     }
 
