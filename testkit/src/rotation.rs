@@ -23,15 +23,18 @@ enum Naming {
     DateAndCounter,
     /// Log4j 2
     DateAndCounterInStem,
+    /// Logback without `file`, Tomcat, `rotatelogs`: each file has its date from the start, and is a log of its own.
+    DatedLog,
 }
 
-const NAMINGS: [Naming; 6] = [
+const NAMINGS: [Naming; 7] = [
     Naming::FallingCounter,
     Naming::FallingCounterInStem,
     Naming::RisingCounter,
     Naming::Date,
     Naming::DateAndCounter,
     Naming::DateAndCounterInStem,
+    Naming::DatedLog,
 ];
 
 impl Naming {
@@ -44,7 +47,7 @@ impl Naming {
             Self::RisingCounter => format!("a.log.{}", index + 1),
             Self::Date => format!("a.log.202612{day}-{counter:02}0000"),
             Self::DateAndCounter => format!("a.log.2026-12-{day}.{counter}"),
-            Self::DateAndCounterInStem => format!("a-2026-12-{day}-{counter}.log"),
+            Self::DateAndCounterInStem | Self::DatedLog => format!("a-2026-12-{day}-{counter}.log"),
         }
     }
 }
@@ -63,6 +66,8 @@ pub struct Logger {
     keeps_times: bool,
     /// Whether the log is copied and truncated instead of renamed.
     copies: bool,
+    /// Whether a rotation creates the next file. Otherwise the next line does, as with logrotate's `nocreate`.
+    creates: bool,
     rotation_count: usize,
     line_count: usize,
 }
@@ -82,14 +87,17 @@ impl Logger {
         let (naming, old_count) = (NAMINGS[scheme % NAMINGS.len()], pick(4));
         // Log4j 2 cannot delay the compression.
         let delay = usize::from(!matches!(naming, Naming::RisingCounter));
+        let is_dated = matches!(naming, Naming::DatedLog);
         let mut logger = Self {
             folder: folder.to_owned(),
             naming,
             gzip,
-            plain_count: [0, delay, usize::MAX][pick(3)],
-            old_plain_count: old_count * pick(2),
+            // Old plain files would match the pattern of dated logs.
+            plain_count: if is_dated { 0 } else { [0, delay, usize::MAX][pick(3)] },
+            old_plain_count: if is_dated { 0 } else { old_count * pick(2) },
             keeps_times: pick(2) == 0,
-            copies: pick(4) == 0,
+            copies: pick(4) == 0 && !is_dated,
+            creates: pick(2) == 0,
             rotation_count: 0,
             line_count: 0,
         };
@@ -105,9 +113,43 @@ impl Logger {
         Ok(logger)
     }
 
-    /// Path of the log.
-    pub fn path(&self) -> PathBuf {
-        self.folder.join(LOG)
+    /// The pattern by which a job finds the log.
+    pub fn pattern(&self) -> PathBuf {
+        self.folder.join(if matches!(self.naming, Naming::DatedLog) { "a-*.log" } else { LOG })
+    }
+
+    fn path(&self) -> PathBuf {
+        match self.naming {
+            Naming::DatedLog => self.folder.join(self.naming.name(self.rotation_count, 0)),
+            _ => self.folder.join(LOG),
+        }
+    }
+
+    /// Returns the first pair of lines that differ. Dated logs are read side by side, so their order does not count.
+    pub fn first_difference(&self, found: &[String], expected: &[String]) -> Option<[Option<String>; 2]> {
+        let mut lists = [found.to_vec(), expected.to_vec()];
+        if matches!(self.naming, Naming::DatedLog) {
+            lists.iter_mut().for_each(|lines| lines.sort());
+        }
+        let mut pairs = (0..=found.len()).map(|at| lists.each_ref().map(|lines| lines.get(at).cloned()));
+        pairs.find(|[found, expected]| found != expected)
+    }
+
+    /// Gives all rotated files new inodes and times, as `cp -r` does.
+    ///
+    /// # Errors
+    /// Errors of the file system.
+    pub fn copy_rotated(&self) -> io::Result<()> {
+        let copy = self.folder.join("copy");
+        for index in 0..self.rotation_count {
+            let name = self.naming.name(index, self.rotation_count);
+            let extension = if self.folder.join(&name).exists() { "" } else { ".gz" };
+            let path = self.folder.join(name + extension);
+            fs::copy(&path, &copy)?;
+            fs::rename(&copy, &path)?;
+            std::thread::sleep(TICK);
+        }
+        Ok(())
     }
 
     /// Appends `count` lines that no other folder has, and returns them.
@@ -148,11 +190,13 @@ impl Logger {
         } else {
             fs::rename(self.path(), path(count, count + 1, ending))?;
         }
-        File::create(self.path())?;
+        self.rotation_count += 1;
+        if self.copies || self.creates {
+            File::create(self.path())?;
+        }
         if let Some(index) = compressed {
             self.compress(&path(index, count + 1, ending), &path(index, count + 1, ".gz"))?;
         }
-        self.rotation_count += 1;
         Ok(())
     }
 

@@ -66,7 +66,7 @@ impl ConfigSource {
     pub fn check_paths(&self) -> Result<()> {
         for path in self.paths.iter().filter(|path| *path != "-") {
             let files = agent::dry_run::files_at(&absolute(path))?;
-            if let Some(file) = files.iter().find(|file| migrate::agent::is_configuration(file)) {
+            if let Some(file) = files.iter().find(|file| agent::source::file::is_configuration(file)) {
                 anyhow::bail!(
                     "the argument {path:?} would send the configuration {file} as a log, with its credentials; \
                      run it with --config.file={file}, or name only logs, as in 'DIRECTORY/*.log'",

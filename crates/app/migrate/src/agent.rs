@@ -86,28 +86,6 @@ impl Collector {
     }
 }
 
-/// Whether the file at `path` is the configuration of a collector rather than a log. [`Collector::of`] cannot tell: a log line may
-/// have the key `client`, and Promtail keeps a file with the key `positions` in `/var/log`.
-pub fn is_configuration(path: &Path) -> bool {
-    const BYTES_MAX: u64 = 1 << 20;
-    /// A word that makes a text worth parsing, and the key that decides.
-    const MARKS: [(&str, &str); 3] = [
-        ("clients", "/clients/0/url"),
-        ("scrape_configs", "/scrape_configs/0"),
-        ("pipelines", "/service/pipelines"),
-    ];
-    let has_mark = |text: String| {
-        MARKS.iter().any(|&(word, key)| {
-            // A configuration with a syntax error or with variables still has its credentials.
-            text.contains(word)
-                && config::yaml::parse(&text).map_or(is_yaml(path), |keys| keys.pointer(key).is_some())
-        })
-    };
-    // Files of the kernel have no length, and reading one may block.
-    let is_small = path.metadata().is_ok_and(|file| (1..=BYTES_MAX).contains(&file.len()));
-    alloy::is_file(path) || (is_small && base::text_file::read(path).is_ok_and(has_mark))
-}
-
 fn is_yaml(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "yaml" || extension == "yml")
 }

@@ -3,11 +3,15 @@
 //! Files are looked at in turns, which works on every file system. Of a rotated log the old file is read before the new one, so lines
 //! stay in order. Positions are stored together with the lines; after a restart, text that was rotated away meanwhile is found again.
 
+mod configuration;
 mod containers;
 mod decoder;
+mod descriptors;
 mod folders;
+mod history;
 mod known;
 mod listings;
+mod missing;
 mod names;
 mod old;
 mod pods;
@@ -21,6 +25,7 @@ mod start;
 mod take_over;
 mod targets;
 
+pub use configuration::is_configuration;
 pub use containers::FileLabels;
 pub use old::{OldPosition, OldPositions};
 pub use position::{FilePosition, unix_ns};
@@ -42,7 +47,7 @@ use logfile::content::{Content, detect};
 use position::FileId;
 use reader::{Chunk, FileReader, ReadBuffer};
 use records::FileRecords;
-use rotation::{Horizon, LogState};
+use rotation::Horizon;
 use spacing::LogSpacer;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fs::File;
@@ -65,14 +70,6 @@ const START_BYTES: usize = 512;
 const TURN_CHUNKS: usize = 16;
 /// Text before the position from which stages learn after a restart.
 const LEARNED_BYTES: u64 = 256 << 10;
-/// Positions of files that are gone are kept for this long.
-const POSITION_NS_MAX: i64 = 30 * base::unit::DAY_NS;
-/// Kind of the position that says since when a job looks for its files.
-const SEARCH_KIND: &str = "search";
-/// Kind of the positions with the [`Horizon`] of a log.
-const HORIZON_KIND: &str = "horizon";
-/// Logs that were rotated this short a time before the first search count as new. On a busy host it begins long after the start.
-const START_NS_MAX: i64 = 30 * base::unit::SECOND_NS;
 
 /// Distance between the source numbers of the copies of one file. Stages must not join lines of different copies.
 const COPY_STEP: SourceId = 1 << 40;
@@ -95,6 +92,9 @@ pub struct FileFollower {
     folders: FolderWatch,
     /// Time at which the job first searched for these files, possibly in an earlier process, in Unix nanoseconds.
     since_ns: i64,
+    /// The same time for the patterns that the job already had before it was edited.
+    earlier_patterns: Vec<(targets::PathPattern, i64)>,
+    descriptors: descriptors::DescriptorLimit,
     times: FileTimes,
     encoding: Option<Encoding>,
     /// Files that were created until then are read from their end if they are there at the first search, Unix nanoseconds.
@@ -128,6 +128,10 @@ struct Log {
     damaged: Vec<FileId>,
     /// Reason why the file at the path cannot be read, which is logged once.
     failure: String,
+    /// The hash of its rotated files, if the last search found no file at the path and these have to be checked.
+    unchecked: Option<u64>,
+    /// Whether its last file was open when it left the path, so that none of its lines can be missing.
+    is_followed: bool,
     next_look: Instant,
     pause: Duration,
 }
@@ -151,6 +155,8 @@ struct OpenFile {
     changed: Instant,
     /// Whether no line of the file's current content has been read yet.
     is_new: bool,
+    /// Time of its last change before the last search for rotated files, Unix nanoseconds.
+    searched_ns: Option<i64>,
     /// The highest number of additional targets that have received copies of its lines.
     copies: u64,
     records: Option<FileRecords>,
@@ -161,13 +167,6 @@ impl OpenFile {
     fn sources(&self) -> impl Iterator<Item = SourceId> {
         (0..=self.copies).map(|copy| self.source + copy * COPY_STEP)
     }
-}
-
-/// The result of a search for the rotated files of a log.
-#[derive(Default)]
-struct RotationSummary {
-    has_unread: bool,
-    has_known_text: bool,
 }
 
 /// The result of passing a piece of a file through the stages.
@@ -203,14 +202,13 @@ impl FileFollower {
         }
         // The Collector, too, ignores `start_at` once it has stored positions: a file without one is new.
         let skips_old_text = config.start_at_end && !job.imported().has_storage_of(&job.name);
-        let horizons = job.positions(HORIZON_KIND).into_iter();
         Ok(Self {
-            horizons: horizons
-                .filter_map(|(path, text)| Some((path.into(), serde_json::from_str(&text).ok()?)))
-                .collect(),
+            horizons: history::stored_horizons(&job),
             legacy,
             folders: FolderWatch::default(),
             since_ns: job.clock.now_ns(),
+            earlier_patterns: Vec::new(),
+            descriptors: descriptors::DescriptorLimit::of_process(),
             job,
             times,
             encoding,
@@ -231,6 +229,7 @@ impl FileFollower {
     /// Follows files until `stop` is set. Runs on a thread of its own, because reading blocks.
     pub async fn run(mut self, mut stop: Stop) {
         self.note_first_search().await;
+        self.note_patterns().await;
         self.forget_old_files().await;
         self.targets.watch_pods().await;
         let mut last_search = None;
@@ -238,6 +237,11 @@ impl FileFollower {
             let age = last_search.as_ref().map_or(Duration::MAX, Instant::elapsed);
             if age >= self.times.search || (age >= SEARCH_PAUSE && self.needs_search()) {
                 self.search();
+                // Only the logs that were found tell which archives are their predecessors.
+                if last_search.is_none() && self.missing_logs().keys().any(|log| !self.logs.contains_key(log))
+                {
+                    self.search();
+                }
                 last_search = Some(Instant::now());
             }
             let has_more = self.look_at_all().await;
@@ -249,51 +253,6 @@ impl FileFollower {
             }
         }
         self.job.sources.remove_job(&self.job.name);
-    }
-
-    /// Determines when the job first searched for its files. The time is stored before any file is read, so that after a crash
-    /// the next process knows which rotated files are new.
-    async fn note_first_search(&mut self) {
-        let id = format!("{:016x}", self.targets.fingerprint());
-        let mut known = self.job.positions(SEARCH_KIND);
-        if let Some(since_ns) = known.remove(&id).and_then(|text| text.parse().ok()) {
-            self.since_ns = since_ns;
-            self.skipped_until_ns = None;
-            return;
-        }
-        self.since_ns = self.since_ns.saturating_sub(START_NS_MAX);
-        // If the job has run with other settings, `start_at_end` skips only the files that existed then. Newer files are read in full.
-        let searched_ns = known.values().filter_map(|text| text.parse().ok());
-        let last_ns = searched_ns.chain(self.known.all().map(|(_, position)| position.read_ns)).max();
-        self.skipped_until_ns = self.skipped_until_ns.map(|until_ns| last_ns.unwrap_or(until_ns));
-        // Positions of other settings have no meaning.
-        let mut positions: Vec<_> =
-            known.into_keys().map(|id| (self.job.key(SEARCH_KIND, &id), String::new())).collect();
-        positions.push((self.job.key(SEARCH_KIND, &id), self.since_ns.to_string()));
-        self.job.store(Delivery { positions, ..Delivery::default() }).await;
-    }
-
-    /// Removes the positions of files that were not read for long.
-    async fn forget_old_files(&mut self) {
-        let oldest_ns = self.forgotten_ns();
-        let old =
-            self.known.all().filter(|(_, position)| position.read_ns < oldest_ns && !position.path.exists());
-        let old: Vec<_> = old.map(|(id, position)| (id, position.path.clone())).collect();
-        let mut positions: Vec<_> =
-            old.iter().filter_map(|(id, path)| self.forget_position(*id, path)).collect();
-        for (path, _) in
-            self.horizons.extract_if(|path, horizon| horizon.since_ns < oldest_ns && !path.exists())
-        {
-            positions.push((self.job.key(HORIZON_KIND, &path.to_string_lossy()), String::new()));
-        }
-        if !positions.is_empty() {
-            self.job.deliver(Delivery { positions, ..Delivery::default() }).await;
-        }
-    }
-
-    /// Time before which positions are forgotten, Unix nanoseconds.
-    fn forgotten_ns(&self) -> i64 {
-        self.job.clock.confirmed_ns().saturating_sub(POSITION_NS_MAX)
     }
 
     /// Reads new lines of all logs whose turn it is. Returns whether there may be more.
@@ -310,9 +269,10 @@ impl FileFollower {
                 self.job.note_start(&path.to_string_lossy());
                 log.failure.clear();
             }
+            let poll_max = self.close_if_needed(&mut log);
             let (has_read, pause) = match looked {
                 Ok(true) => (true, self.times.poll_min),
-                Ok(false) => (false, (log.pause * 2).min(self.times.poll_max)),
+                Ok(false) => (false, (log.pause * 2).min(poll_max)),
                 Err(error) => {
                     let failure = error.to_string();
                     if log.failure != failure {
@@ -334,6 +294,9 @@ impl FileFollower {
 
     /// Reads new lines of one log. Returns whether there were any.
     async fn look_at(&mut self, path: &Path, log: &mut Log) -> io::Result<bool> {
+        if !self.reopen_if_changed(path, log).await {
+            return Ok(false);
+        }
         if log.current.is_none() {
             self.open_log(path, log).await?;
         }
@@ -357,13 +320,21 @@ impl FileFollower {
             log.current = None;
             return Ok(false);
         }
+        if is_new(log) {
+            configuration::check(&self.targets, path, &text)?;
+        }
         // The text of the current file has been read above, so all older lines are in the rotated files by now. They are sent
         // first.
         if self.read_rotated(log).await? {
             return Ok(true);
         }
-        // The log may have been rotated again between the search for older files and the first look at this one.
-        if is_new(log) && !text.is_empty() && self.open_unread(path, log).await.has_unread {
+        // The log may have been rotated again between the search for older files and the first look at this one. An empty
+        // file may have been written, copied and cut between two looks.
+        let has_changed = |file: &OpenFile| file.reader.file().map(position::modified_ns) != file.searched_ns;
+        if is_new(log)
+            && (!text.is_empty() || log.current.as_ref().is_some_and(has_changed))
+            && self.open_unread(path, log).await.has_unread
+        {
             return Ok(true);
         }
         let Some(current) = &mut log.current else { return Ok(false) };
@@ -384,6 +355,7 @@ impl FileFollower {
         // The writer may go on until it notices the rotation.
         current.changed = Instant::now();
         log.rotated.extend(log.current.take());
+        log.is_followed = true;
         self.open_log(path, log).await?;
         Ok(true)
     }
@@ -418,6 +390,7 @@ impl FileFollower {
                 && file.reader.is_linked();
             let may_grow = is_last
                 && !has_failed
+                && !self.descriptors.is_exceeded_by(&file.reader)
                 && !file.reader.is_compressed()
                 && (is_awaited || file.changed.elapsed() < ROTATED_WAIT);
             if may_grow {
@@ -434,9 +407,13 @@ impl FileFollower {
     async fn open_log(&mut self, path: &Path, log: &mut Log) -> io::Result<()> {
         let file = match File::open(path) {
             Ok(file) => file,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return self.check_link(path, log),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                self.check_missing(path, log).await;
+                return self.check_link(path, log);
+            }
             Err(error) => return Err(error),
         };
+        log.unchecked = None;
         let id = FileId::of(&file.metadata()?);
         if self.is_open(id) || log.rotated.iter().any(|rotated| rotated.id == id) {
             // It was renamed, and is read under its old name.
@@ -466,19 +443,9 @@ impl FileFollower {
             let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
             self.job.pipeline.lock().learn(file.source, &lines, true);
         }
-        log.current = Some(file);
-        if offset == 0 {
-            let is_replaced = self.known.last_of_log(path).is_some_and(|(_, last)| last.offset > 0);
-            let has_known_text = self.open_unread(path, log).await.has_known_text;
-            if is_replaced && !has_known_text && log.rotated.is_empty() {
-                tracing::warn!(
-                    file = %path.display(),
-                    "a log file was replaced, and its previous file is neither beside it nor in a subfolder; any lines that were \
-                     written to that file after the last read are missing"
-                );
-            }
-        } else {
-            self.open_unread(path, log).await;
+        (log.current, log.is_followed) = (Some(file), false);
+        if self.open_unread(path, log).await.lacks_known_text && offset == 0 {
+            history::warn_of_lost_file(path);
         }
         if (self.skipped_until_ns.is_some() || (offset > 0 && self.known.get(id, path).is_none()))
             && let Some(file) = &mut log.current
@@ -488,65 +455,6 @@ impl FileFollower {
             self.job.deliver(Delivery { positions, ..Delivery::default() }).await;
         }
         Ok(())
-    }
-
-    /// Opens rotated files of a log with text that was not read.
-    async fn open_unread(&mut self, path: &Path, log: &mut Log) -> RotationSummary {
-        let Some(current) = &log.current else { return RotationSummary::default() };
-        let Some(file) = current.reader.file() else { return RotationSummary::default() };
-        let own = log.rotated.iter().map(|file| (file.id, file.reader.file()));
-        let damaged = log.damaged.iter().map(|id| (*id, None));
-        let mut known: Vec<_> = self.known.of_log(path).chain(self.known.of_rotations(path)).collect();
-        known.sort_by_key(|(_, position)| (position.order, position.read_ns));
-        // Without a position, all content since the job's first search is unread, including the files into which the log was
-        // rotated.
-        let since_ns = self.known.last_of_log(path).map(|(_, position)| position.read_ns);
-        let since_ns = since_ns.unwrap_or_else(|| self.since_ns.max(self.forgotten_ns()));
-        // Where reading begins inside the current file, all rotated ones are older.
-        let since_ns = if current.is_new { since_ns } else { self.job.clock.now_ns() };
-        let origin = self.listings.origin(path);
-        let state = LogState {
-            path: &origin,
-            current: (current.id, file),
-            open: own.chain(damaged).collect(),
-            is_open_elsewhere: &|id| self.is_open(id),
-            listings: &self.listings,
-            known,
-            horizon: self.horizons.get(path).cloned().unwrap_or(Horizon { since_ns, skipped: Vec::new() }),
-            encoding: self.encoding,
-        };
-        let mut found = state.rotated_files();
-        // One of several writers may have gone on in a rotated file.
-        found
-            .unread
-            .retain(|file| current.is_new || file.reader.offset() > 0 && !file.reader.is_compressed());
-        let current = current.id;
-        let mut positions = Vec::new();
-        if let Some(horizon) = found.horizon.filter(|new| self.horizons.get(path) != Some(new)) {
-            let key = self.job.key(HORIZON_KIND, &path.to_string_lossy());
-            positions.extend(serde_json::to_string(&horizon).map(|text| (key, text)));
-            self.horizons.insert(path.to_owned(), horizon);
-        }
-        // Old positions are removed first, because a new file can reuse the inode of a removed one.
-        for from in found.moved.iter().map(|moved| moved.from).filter(|from| *from != current) {
-            positions.extend(self.forget_position(from, path));
-        }
-        for moved in found.moved {
-            positions.extend(
-                self.note_position(moved.to, FilePosition { path: path.to_owned(), ..moved.position }),
-            );
-        }
-        if !positions.is_empty() {
-            // These positions must be stored before a position in the new content of the current file replaces the previous one.
-            self.job.deliver(Delivery { positions, ..Delivery::default() }).await;
-        }
-        let has_unread = !found.unread.is_empty();
-        for unread in found.unread {
-            tracing::info!(file = %unread.path.display(), offset = unread.reader.offset(), "reading the rest of a rotated log file");
-            // The position is stored under the path of the log, so that a restart resumes in this file.
-            log.rotated.push(self.open_file(path, unread.id, unread.reader));
-        }
-        RotationSummary { has_unread, has_known_text: found.has_known_text }
     }
 
     /// Reads a file from its start again, because it was cut. Text that was not read before is in its copy.
@@ -584,6 +492,7 @@ impl FileFollower {
             lag_bytes,
             changed,
             is_new,
+            searched_ns: None,
             copies: 0,
             records: None,
         }
@@ -608,7 +517,9 @@ impl FileFollower {
     /// Whether a log has the file open, apart from the one whose turn it is.
     fn is_open(&self, id: FileId) -> bool {
         let log = self.opened_by.get(&id).and_then(|path| self.logs.get(path));
-        log.is_some_and(|log| log.files().any(|file| file.id == id))
+        // The inode of a closed file is free for another one as soon as it is removed.
+        let is_held = |file: &OpenFile| !file.reader.is_closed() || is_at_path(id, &file.path);
+        log.is_some_and(|log| log.files().any(|file| file.id == id && is_held(file)))
     }
 
     /// Passes the complete lines of `text` through the stages and to the outbox. Returns whether there were any.

@@ -1,5 +1,5 @@
-//! Each line reaches its own tenant once and in order, while its log is rotated, the agent is killed and reloaded, its clients are
-//! edited, and a proxy rejects requests. `TREFOIL_DELIVERY_SEEDS=FIRST..END` chooses other histories.
+//! Each line reaches its own tenant once and in order, while its log is rotated, the agent is killed and reloaded, its clients and
+//! labels are edited, and a proxy rejects requests. `TREFOIL_DELIVERY_SEEDS=FIRST..END` chooses other histories.
 
 use super::Random;
 use crate::harness::{Agent, wait_for};
@@ -76,7 +76,7 @@ impl History {
                 "name": name, "url": self.url, tenant_key: tenant.name,
                 "batchwait": "10ms", "backoff_config": {"min_period": "50ms", "max_period": "100ms"},
             }));
-            let labels = json!({"__path__": tenant.logger.path()});
+            let labels = json!({"__path__": tenant.logger.pattern(), "client": name});
             jobs.push(
                 json!({"job_name": tenant.name, "static_configs": [{"labels": labels}], "send_to": [name]}),
             );
@@ -118,6 +118,9 @@ impl History {
             if self.random.below(5) < 3 {
                 tenant.logger.rotate().unwrap();
             }
+            if !self.is_running && self.random.below(4) == 0 {
+                tenant.logger.copy_rotated().unwrap();
+            }
             // Some files are shorter than the text by which a position recognises them.
             tenant.expected.extend(tenant.logger.write([1, 3, 40][self.random.below(3) as usize]).unwrap());
         }
@@ -143,18 +146,20 @@ impl History {
         self.proxy.lock().status = StatusCode::NO_CONTENT;
         for tenant in &mut self.tenants {
             tenant.is_configured = true;
+            if self.random.below(2) == 0 {
+                tenant.logger.rotate().unwrap();
+            }
         }
         self.apply().await;
         for Tenant { name, logger, expected, .. } in &mut self.tenants {
             let what = format!("seed {}: {logger:?}", self.seed);
-            expected.extend(logger.write(1).unwrap());
             let lines =
                 || Vec::from_iter(self.proxy.lock().accepted[name].iter().map(|(_, line)| line.clone()));
+            // No further line may be needed to get the earlier ones. Repeated lines would come before a further one.
+            wait_for(&what, async || lines().len() >= expected.len()).await;
+            expected.extend(logger.write(1).unwrap());
             wait_for(&what, async || lines().contains(expected.last().unwrap())).await;
-            let found = lines();
-            let equal_count =
-                found.iter().zip(&*expected).take_while(|(found, expected)| found == expected).count();
-            assert_eq!(found.get(equal_count), expected.get(equal_count), "{what}");
+            assert_eq!(logger.first_difference(&lines(), expected), None, "{what}");
         }
     }
 }

@@ -45,6 +45,10 @@ impl KnownPositions {
         self.by_log.values().flatten().map(|(id, position)| (*id, position))
     }
 
+    pub fn logs(&self) -> impl Iterator<Item = &PathBuf> {
+        self.by_log.keys()
+    }
+
     pub fn of_log(&self, path: &Path) -> impl Iterator<Item = (FileId, &FilePosition)> + use<'_> {
         self.by_log.get(path).into_iter().flatten().map(|(id, position)| (*id, position))
     }

@@ -38,6 +38,7 @@ pub fn logs_before(other: &Path) -> Vec<PathBuf> {
     let stems = name.match_indices(SEPARATORS).map(|(at, _)| &name[..at]);
     let mut logs: Vec<String> =
         stems.flat_map(|stem| [stem.to_owned(), format!("{stem}{extension}")]).collect();
+    logs.push(name.to_owned());
     logs.retain(|log| is_rotated_name(log, &full_name));
     logs.sort();
     logs.dedup();
@@ -68,13 +69,16 @@ pub fn is_original_of(temporary: &Path, archive: &Path) -> bool {
 }
 
 /// Whether a log called `name` may have become `other`: `app.log.1`, `app.log-20261220.gz`, `app-2026-12-20.log`, `app.1.log`,
-/// `app.log.old`.
+/// `app.log.old`, `app.log.gz`.
 fn is_rotated_name(name: &str, other: &str) -> bool {
     mark_of(name, other).is_some()
 }
 
 /// The number, date or `old` that a rotation has added to `name` to make `other`.
 fn mark_of<'a>(name: &str, other: &'a str) -> Option<&'a str> {
+    if other.strip_prefix(name).is_some_and(|added| PACKED.contains(&added)) {
+        return Some("");
+    }
     let other = unpacked(other);
     let added = other.strip_prefix(name).or_else(|| {
         let (stem, extension) = name.rsplit_once('.')?;

@@ -1,10 +1,10 @@
 //! Reads new lines of a file that may be written, cut or compressed meanwhile.
 
 use super::decoder::LineDecoder;
-use super::position::{FilePosition, HEAD_BYTES, TAIL_BYTES, modified_ns};
+use super::position::{FileId, FilePosition, HEAD_BYTES, TAIL_BYTES, modified_ns, unix_ns};
 use logfile::Encoding;
 use logfile::encoding;
-use std::fs::File;
+use std::fs::{File, Metadata};
 use std::io::{self, Read};
 use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
@@ -44,6 +44,8 @@ pub struct FileReader {
 
 enum Input {
     Plain(File),
+    /// A plain file that has given up its descriptor, as it was then.
+    Closed(Box<Metadata>),
     Compressed {
         path: PathBuf,
         text: Box<dyn Read>,
@@ -121,16 +123,48 @@ impl FileReader {
     pub fn lag_bytes(&self) -> Option<u64> {
         match &self.input {
             Input::Plain(file) => Some(file.metadata().ok()?.len().saturating_sub(self.offset)),
-            Input::Compressed { .. } => None,
+            _ => None,
         }
     }
 
-    /// The file, unless it is compressed.
+    /// The file, unless it is compressed or closed.
     pub fn file(&self) -> Option<&File> {
         match &self.input {
             Input::Plain(file) => Some(file),
-            Input::Compressed { .. } => None,
+            _ => None,
         }
+    }
+
+    /// Closes a plain file until [`Self::resume`].
+    pub fn close(&mut self) {
+        if let Some(Ok(metadata)) = self.file().map(File::metadata) {
+            self.input = Input::Closed(Box::new(metadata));
+        }
+    }
+
+    pub fn is_closed(&self) -> bool {
+        matches!(self.input, Input::Closed(_))
+    }
+
+    /// Whether `now` describes the closed file, and that has nothing to read.
+    pub fn is_unchanged(&self, now: &Metadata) -> bool {
+        // The time is that of the last read, because the file may have been overwritten just before it was closed.
+        self.is_closed_file(now)
+            && now.len() == self.offset
+            && now.modified().is_ok_and(|time| unix_ns(time) <= self.modified_ns)
+    }
+
+    /// Continues in `file`. Returns `false` if that is not the closed file.
+    pub fn resume(&mut self, file: File) -> bool {
+        let is_same = file.metadata().is_ok_and(|now| self.is_closed_file(&now));
+        if is_same {
+            self.input = Input::Plain(file);
+        }
+        is_same
+    }
+
+    fn is_closed_file(&self, now: &Metadata) -> bool {
+        matches!(&self.input, Input::Closed(then) if FileId::of(then) == FileId::of(now) && then.created().ok() == now.created().ok())
     }
 
     /// Whether the file is not compressed and has not been removed.
@@ -155,6 +189,7 @@ impl FileReader {
     pub fn reopen(&self) -> io::Result<Self> {
         match &self.input {
             Input::Plain(file) => Self::plain(file.try_clone()?, 0, self.encoding()),
+            Input::Closed(_) => Err(io::ErrorKind::NotFound.into()),
             Input::Compressed { path, .. } => Self::compressed(path, File::open(path)?, 0, self.encoding()),
         }
     }
@@ -167,7 +202,7 @@ impl FileReader {
     /// Whether the file may already continue behind `text`, which was just read.
     pub fn has_more(&self, text: &[u8]) -> bool {
         match &self.input {
-            Input::Plain(_) => text.len() >= self.window_bytes,
+            Input::Plain(_) | Input::Closed(_) => text.len() >= self.window_bytes,
             Input::Compressed { is_at_end, .. } => !is_at_end,
         }
     }
@@ -182,7 +217,7 @@ impl FileReader {
     pub fn restart(&mut self) {
         self.offset = match &self.input {
             Input::Plain(file) => rustix::fs::seek(file, rustix::fs::SeekFrom::Data(0)).unwrap_or(0),
-            Input::Compressed { .. } => 0,
+            _ => 0,
         };
         self.tail.clear();
         self.head = self.start_of_text(self.offset).unwrap_or_default();
@@ -209,6 +244,7 @@ impl FileReader {
                 }
                 Ok(Chunk::Text(buffer.0[known..length].to_vec()))
             }
+            Input::Closed(_) => Ok(Chunk::Text(Vec::new())),
             Input::Compressed { text, rest, is_at_end, .. } => {
                 if !*is_at_end && rest.len() < self.window_bytes {
                     let length = text.by_ref().take(READ_BYTES as u64).read_to_end(rest)?;

@@ -2,7 +2,7 @@
 
 use super::listings::Listings;
 use super::names::{customary_order, doubtful_scheme, is_original_of, is_packed, is_rotated_name_of};
-use super::position::{FileId, FilePosition, HEAD_BYTES, modified_ns, unix_ns};
+use super::position::{FileId, FilePosition, HEAD_BYTES, TAIL_BYTES, created_ns, modified_ns, unix_ns};
 use super::reader::FileReader;
 use logfile::Encoding;
 use serde::{Deserialize, Serialize};
@@ -17,23 +17,26 @@ use std::time::{Duration, SystemTime};
 /// Maximum number of listings of a folder. It is listed until two results agree, because logrotate renames files one at a time.
 const LOOKS_MAX: usize = 50;
 const LOOK_PAUSE: Duration = Duration::from_millis(10);
-/// Most files whose text a [`Horizon`] describes. Loggers delay the compression by one or two rotations.
-const SKIPPED_MAX: usize = 4;
+/// Text by which a [`Horizon`] recognises a longer archive. Finding its end would mean decompressing all of it.
+const MARK_BYTES: usize = 16 << 10;
 
 /// Tells the rotated files of a log that are older than the job, or done, from unread ones. It is stored before they are read.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Horizon {
     /// Files without a position that were last written before this time are not read. In Unix nanoseconds.
     pub since_ns: i64,
-    /// The ends of the newest of these texts, which get a later time when they are compressed.
+    /// The marks of these texts, which get a later time when they are compressed or copied.
     pub skipped: Vec<FilePosition>,
+    /// The hash of the rotated files, if all of them are done and there is no file at the path.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub checked: Option<u64>,
 }
 
 /// Facts about a log when its rotated files are looked at.
 pub struct LogState<'a> {
     pub path: &'a Path,
     /// The file at the path. It may have been rotated by now; it and newer files are read later.
-    pub current: (FileId, &'a File),
+    pub current: Option<(FileId, &'a File)>,
     /// Rotated files that are read now. Compressed ones have no file here.
     pub open: Vec<(FileId, Option<&'a File>)>,
     /// Whether another log reads a file now.
@@ -55,7 +58,7 @@ pub struct RotatedFiles {
     pub moved: Vec<MovedPosition>,
     /// Whether any of the files has text that was read.
     pub has_known_text: bool,
-    /// The horizon for the next search; `None` without rotated files.
+    /// The horizon for the next search; `None` if the position in the current file will be enough.
     pub horizon: Option<Horizon>,
 }
 
@@ -110,14 +113,15 @@ impl LogState<'_> {
     /// unread unless they lie behind the [`Horizon`]. Names only help to put them in order.
     pub fn rotated_files(&self) -> RotatedFiles {
         // This comes before the listing: no file that is rotated later is older, unless this time lies in the future.
-        let modified = self.current.1.metadata().and_then(|file| file.modified()).ok();
+        let metadata = self.current.and_then(|(_, file)| file.metadata().ok());
+        let modified = metadata.as_ref().and_then(|file| file.modified().ok());
         let mut pending_ns = modified.filter(|time| time.elapsed().is_ok()).map_or(0, unix_ns);
-        let (mut siblings, mut horizon) = self.own_siblings();
+        let (mut siblings, mut others) = self.own_siblings();
         // The file at the path may have been rotated and compressed since it was opened. Its archive is no older text.
-        let current = siblings
-            .iter()
-            .rposition(|sibling| sibling.id == self.current.0 || sibling.is_compressed_from(self.current.1));
-        siblings.truncate(current.unwrap_or(siblings.len()));
+        let current = siblings.iter().rposition(|sibling| {
+            self.current.is_some_and(|(id, file)| sibling.id == id || sibling.is_compressed_from(file))
+        });
+        others.extend(siblings.drain(current.unwrap_or(siblings.len())..));
         let elsewhere = self.assign_positions(&mut siblings);
         let mut found = RotatedFiles::default();
         // The newest position is assigned first, because an older position can point into the same content.
@@ -126,23 +130,16 @@ impl LogState<'_> {
             found.moved.extend(moved.map(|(to, position)| MovedPosition { from: id, to, position }));
         }
         found.has_known_text = siblings.iter().any(|sibling| sibling.read.is_some());
-        for end in &self.horizon.skipped {
-            let has_text = |sibling: &&mut Sibling| {
-                sibling.read.is_none()
-                    && !(is_packed(&sibling.path) && self.is_old(sibling))
-                    && sibling.find(end).is_some_and(|found| found.is_complete || self.is_old(sibling))
-            };
-            if let Some(sibling) = siblings.iter_mut().find(has_text) {
-                sibling.read = Some(ReadPart::Whole);
-                horizon.skipped.extend(is_packed(&sibling.path).then(|| end.clone()));
-            }
-        }
-        let has_files = !siblings.is_empty() || horizon != Horizon::default();
+        let is_needed = !siblings.is_empty()
+            || !others.is_empty()
+            || self.horizon.checked.is_some()
+            || metadata.is_none_or(|file| file.len() == 0);
+        // Doubtful files may be proven later.
+        let mut horizon = self.skip_old(siblings.iter_mut().chain(&mut others).collect());
         for sibling in siblings {
             let offset = match sibling.read {
                 Some(ReadPart::Whole) => continue,
                 Some(ReadPart::Until(offset)) => offset,
-                None if self.is_old(&sibling) => continue,
                 None | Some(ReadPart::Open) => 0,
             };
             if is_packed(&sibling.path) || offset < sibling.length {
@@ -156,31 +153,51 @@ impl LogState<'_> {
             }
         }
         horizon.since_ns = horizon.since_ns.max(pending_ns);
-        RotatedFiles { horizon: has_files.then_some(horizon), ..found }
+        RotatedFiles { horizon: is_needed.then_some(horizon), ..found }
     }
 
     fn is_old(&self, sibling: &Sibling) -> bool {
         unix_ns(sibling.modified) < self.horizon.since_ns
     }
 
-    /// The earliest horizon behind which the old files without a position stay.
-    fn horizon_of(&self, siblings: &[Sibling]) -> Horizon {
-        let has_position = |sibling: &Sibling| {
-            self.known.iter().any(|(id, position)| *id == sibling.id && sibling.has_read(position))
-        };
-        let mut old =
-            Vec::from_iter(siblings.iter().filter(|sibling| self.is_old(sibling) && !has_position(sibling)));
-        old.sort_by_key(|sibling| sibling.modified);
-        let since_ns = old.last().map_or(0, |newest| unix_ns(newest.modified) + 1);
-        let plain = old.iter().rev().take(SKIPPED_MAX).filter(|old| !is_packed(&old.path));
-        let ends = plain.flat_map(|old| FilePosition::in_file(Path::new(""), &old.file, old.length));
-        Horizon { since_ns, skipped: ends.collect() }
+    /// Marks the files behind the horizon as done, and returns the earliest horizon behind which they stay.
+    fn skip_old(&self, mut siblings: Vec<&mut Sibling>) -> Horizon {
+        siblings.retain(|sibling| {
+            sibling.read.is_none()
+                && !self.known.iter().any(|(id, position)| *id == sibling.id && sibling.has_read(position))
+        });
+        // A new file can have the same short text as an old one, so each mark counts once, and first for the old files.
+        siblings.sort_by_key(|sibling| sibling.modified);
+        let (mut marks, mut horizon) = (self.horizon.skipped.clone(), Horizon::default());
+        for sibling in siblings {
+            let (is_old, read_ns) = (self.is_old(sibling), unix_ns(sibling.modified));
+            let unchanged = marks.iter().position(|mark| is_old && mark.read_ns == read_ns);
+            let mark = unchanged
+                .or_else(|| marks.iter().position(|mark| sibling.has_mark(mark)))
+                .map(|at| marks.remove(at));
+            if is_old {
+                horizon.since_ns = read_ns + 1;
+            }
+            if is_old || mark.is_some() {
+                sibling.read = Some(ReadPart::Whole);
+                horizon
+                    .skipped
+                    .extend(mark.or_else(|| sibling.mark()).map(|mark| FilePosition { read_ns, ..mark }));
+            } else if let Some(at) =
+                marks.iter().position(|mark| mark.is_unique() && sibling.find(mark).is_some())
+            {
+                // A writer has gone on in an old file.
+                sibling.read = Some(ReadPart::Until(marks[at].offset));
+                horizon.skipped.push(marks.remove(at));
+            }
+        }
+        horizon
     }
 
     /// Returns the rotated files of this log, oldest first. A file whose name could also belong to another log is included only
     /// in two cases: a file with the same naming scheme has content of this log, or no file has such content and this one was
-    /// last written just before the current file was created. The horizon covers the doubtful files too, which may be proven later.
-    fn own_siblings(&self) -> (Vec<Sibling>, Horizon) {
+    /// last written just before the current file was created. The other files are returned second.
+    fn own_siblings(&self) -> (Vec<Sibling>, Vec<Sibling>) {
         let is_own = |(id, position): &&(FileId, &FilePosition)| {
             !is_rotated_name_of(self.path, &position.path) && !self.is_unmoved(*id, position)
         };
@@ -189,10 +206,10 @@ impl LogState<'_> {
             let is_in = |(id, position): &&(FileId, &FilePosition)| {
                 (sibling.id == *id && sibling.has_read(position)) || sibling.find(position).is_some()
             };
-            sibling.id == self.current.0 || own.iter().any(is_in)
+            self.current.is_some_and(|(id, _)| sibling.id == id) || own.iter().any(is_in)
         };
         let mut siblings = without_copies(siblings(self.listings, self.path, !own.is_empty()));
-        let horizon = self.horizon_of(&siblings);
+        siblings.retain(|sibling| !self.is_archive_of_current(sibling));
         let mut proven = HashSet::new();
         for sibling in &siblings {
             let scheme = doubtful_scheme(self.path, &sibling.path);
@@ -203,9 +220,17 @@ impl LogState<'_> {
             doubtful_scheme(self.path, &sibling.path).is_some_and(|scheme| !proven.contains(&scheme))
         };
         let lacks_own_text = siblings.iter().any(is_doubtful) && !siblings.iter().any(has_own_text);
-        siblings
-            .retain(|sibling| !is_doubtful(sibling) || (lacks_own_text && self.has_ended_unseen(sibling)));
-        (oldest_first(self.path, siblings), horizon)
+        let (siblings, others) = siblings
+            .into_iter()
+            .partition(|sibling| !is_doubtful(sibling) || (lacks_own_text && self.has_ended_unseen(sibling)));
+        (oldest_first(self.path, siblings), others)
+    }
+
+    /// Whether `sibling` is `a.log.gz`, and is made from the `a.log` that is still there.
+    fn is_archive_of_current(&self, sibling: &Sibling) -> bool {
+        is_packed(&sibling.path)
+            && sibling.path.with_extension("") == self.path
+            && self.current.is_some_and(|(_, file)| created_ns(file) <= unix_ns(sibling.modified))
     }
 
     fn is_open(&self, id: FileId) -> bool {
@@ -215,12 +240,11 @@ impl LogState<'_> {
     /// Whether `sibling` lies beside the log, is not followed under its own name, and was last written between the last read and the
     /// creation of the current file. Then the known text was probably rotated away, or the log was empty.
     fn has_ended_unseen(&self, sibling: &Sibling) -> bool {
-        let created = self.current.1.metadata().and_then(|metadata| metadata.created());
         sibling.path.parent() == self.path.parent()
             && !self.known.iter().any(|(_, position)| position.path == sibling.path)
             && unix_ns(sibling.modified)
                 > self.known.last().map_or(self.horizon.since_ns, |(_, last)| last.read_ns)
-            && created.is_ok_and(|created| sibling.modified < created)
+            && self.current.is_some_and(|(_, file)| unix_ns(sibling.modified) < created_ns(file))
     }
 
     /// Assigns positions to the files in which they are, and returns the others, whose texts have moved.
@@ -252,24 +276,20 @@ impl LogState<'_> {
 
     /// Whether the text before `position`, which is that of the file `id`, is still in the file at the path.
     fn is_unmoved(&self, id: FileId, position: &FilePosition) -> bool {
-        self.is_current(id, position) && position.matches(self.current.1)
+        self.is_current(id, position) && self.current.is_some_and(|(_, file)| position.matches(file))
     }
 
     /// Whether `position`, which is that of the file `id`, was in the file at the path.
     fn is_current(&self, id: FileId, position: &FilePosition) -> bool {
-        id == self.current.0 && !position.is_older_than(self.current.1)
+        self.current.is_some_and(|(current, file)| id == current && !position.is_older_than(file))
     }
 
     /// Whether `sibling` is a copy of the current file that `copytruncate` is making. Until the original is truncated, the
     /// content is read from the original. Short content is not enough evidence, because an older file can have the same.
     fn is_copy_of_current(&self, sibling: &Sibling) -> bool {
-        if is_packed(&sibling.path) {
-            return false;
-        }
+        let Some((_, current)) = self.current.filter(|_| !is_packed(&sibling.path)) else { return false };
         let end = FilePosition::in_file(self.path, &sibling.file, sibling.length);
-        end.is_ok_and(|end| {
-            end.matches(self.current.1) && (end.is_unique() || end.read_ns > modified_ns(self.current.1))
-        })
+        end.is_ok_and(|end| end.matches(current) && (end.is_unique() || end.read_ns > modified_ns(current)))
     }
 }
 
@@ -354,17 +374,37 @@ impl Sibling {
 
     /// The first bytes of the text.
     fn head(&self) -> &[u8] {
-        self.head.get_or_init(|| {
-            let mut head = vec![0; HEAD_BYTES];
-            let length = if is_packed(&self.path) {
-                let file = self.file.try_clone().ok();
-                let text = file.and_then(|file| logfile::open_compressed(&self.path, file).ok().flatten());
-                text.map_or(0, |mut text| read_start(&mut text, &mut head))
-            } else {
-                self.file.read_at(&mut head, 0).unwrap_or(0)
-            };
-            head.truncate(length);
-            head
+        self.head.get_or_init(|| self.start(HEAD_BYTES))
+    }
+
+    fn start(&self, bytes: usize) -> Vec<u8> {
+        let mut start = vec![0; bytes];
+        let length = if is_packed(&self.path) {
+            let file = self.file.try_clone().ok();
+            let text = file.and_then(|file| logfile::open_compressed(&self.path, file).ok().flatten());
+            text.map_or(0, |mut text| read_start(&mut text, &mut start))
+        } else {
+            self.file.read_at(&mut start, 0).unwrap_or(0)
+        };
+        start.truncate(length);
+        start
+    }
+
+    /// The position by which the text is recognised: its end, or [`MARK_BYTES`] in a longer archive.
+    fn mark(&self) -> Option<FilePosition> {
+        if !is_packed(&self.path) {
+            return FilePosition::in_file(Path::new(""), &self.file, self.length).ok();
+        }
+        let text = self.start(MARK_BYTES);
+        let (head, tail) =
+            (&text[..text.len().min(HEAD_BYTES)], &text[text.len().saturating_sub(TAIL_BYTES)..]);
+        Some(FilePosition::new(Path::new(""), text.len() as u64, head, tail, 0))
+    }
+
+    fn has_mark(&self, mark: &FilePosition) -> bool {
+        self.find(mark).is_some_and(|found| {
+            let is_end = if is_packed(&self.path) { found.is_complete } else { self.length == mark.offset };
+            is_end || mark.offset == MARK_BYTES as u64
         })
     }
 
@@ -467,7 +507,7 @@ mod tests {
         fs::write(dir.path().join("a.log.1.zst"), zstd::encode_all(&b"1\n2\n"[..], 1).unwrap()).unwrap();
         let state = LogState {
             path: &path,
-            current: (FileId::of(&file.metadata().unwrap()), &file),
+            current: Some((FileId::of(&file.metadata().unwrap()), &file)),
             open: Vec::new(),
             known: vec![(reused, &position)],
             is_open_elsewhere: &|id| id == reused,
@@ -485,7 +525,7 @@ mod tests {
         let text = b"a line that is long enough\n";
         fs::write(&path, text).unwrap();
         let file = File::open(&path).unwrap();
-        let current = (FileId::of(&file.metadata().unwrap()), &file);
+        let current = Some((FileId::of(&file.metadata().unwrap()), &file));
         let unread = || {
             let (open, known) = (Vec::new(), Vec::new());
             let state = LogState {

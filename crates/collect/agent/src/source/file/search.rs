@@ -22,7 +22,8 @@ impl FileFollower {
     /// Adds logs that are new, and forgets logs whose files are gone.
     pub(super) fn search(&mut self) {
         self.folders.note_search();
-        let (found, unmatched) = self.targets.search();
+        let missing = self.missing_logs();
+        let (found, unmatched) = self.targets.search(&missing);
         self.targets.warn_of_unmatched(&self.job.sources.set_unmatched(&self.job.name, unmatched));
         self.folders.watch(self.targets.folders(&found));
         let now = Instant::now();
@@ -33,9 +34,12 @@ impl FileFollower {
                 rotated: Vec::new(),
                 damaged: Vec::new(),
                 failure: String::new(),
+                unchecked: None,
+                is_followed: false,
                 next_look: now,
                 pause: self.times.poll_min,
             });
+            log.unchecked = missing.get(path).copied();
             if !labels.are_pending {
                 log.labels = labels.clone();
             }

@@ -2,6 +2,7 @@
 
 use super::containers::{Containers, FileLabels, streams_of};
 use super::folders::folder_of;
+use super::missing::MissingLogs;
 use super::names::{has_rotated_ending, is_packed};
 use super::pods::Pods;
 use super::position;
@@ -169,25 +170,34 @@ impl Targets {
         position::hash(&serde_json::to_vec(&settings).unwrap_or_default())
     }
 
-    /// The files that are there now.
-    pub fn find(&self) -> FoundFiles {
-        self.search().0
+    /// The values of `__path__` in `static_configs`.
+    pub(super) fn static_patterns(&self) -> impl Iterator<Item = &str> {
+        self.config.static_configs.iter().filter_map(|group| Some(group.labels.0.get(PATH)?.as_str()))
     }
 
-    /// Returns the files, and the patterns of `static_configs` and `file_sd_configs` that match none.
-    pub(super) fn search(&self) -> (FoundFiles, BTreeSet<String>) {
+    pub(super) fn has_pattern_for(&self, path: &Path) -> bool {
+        self.static_patterns().any(|pattern| PathPattern::new(pattern).matches(path))
+    }
+
+    /// The files that are there now.
+    pub fn find(&self) -> FoundFiles {
+        self.search(&MissingLogs::new()).0
+    }
+
+    /// Returns the files with the matching logs among `missing`, and the patterns of `static_configs` and `file_sd_configs` that match none.
+    pub(super) fn search(&self, missing: &MissingLogs) -> (FoundFiles, BTreeSet<String>) {
         let mut unmatched = BTreeSet::new();
-        let mut found = self.matching_files(&mut unmatched);
+        let mut found = self.matching_files(missing, &mut unmatched);
         if let Some(ordering) = self.filelog().and_then(|filelog| filelog.ordering.as_ref()) {
-            let selected = ordering.select(found.keys());
-            found.retain(|path, _| selected.contains(path));
+            let selected = ordering.select(found.keys().filter(|path| !missing.contains_key(*path)));
+            found.retain(|path, _| selected.contains(path) || missing.contains_key(path));
         }
         (found, unmatched)
     }
 
     /// Like [`Self::find`] for a single search, which warns of each pattern without a match.
     pub(crate) fn find_and_warn(&self) -> FoundFiles {
-        let (found, unmatched) = self.search();
+        let (found, unmatched) = self.search(&MissingLogs::new());
         self.warn_of_unmatched(&unmatched);
         found
     }
@@ -198,7 +208,7 @@ impl Targets {
         }
     }
 
-    fn matching_files(&self, unmatched: &mut BTreeSet<String>) -> FoundFiles {
+    fn matching_files(&self, missing: &MissingLogs, unmatched: &mut BTreeSet<String>) -> FoundFiles {
         let mut found = FoundFiles::new();
         // Containers without a log file are usual.
         let expects_files = self.pods.is_empty() && self.containers.is_empty();
@@ -216,8 +226,9 @@ impl Targets {
                 }
             };
             let paths = self.files_of(&pattern);
+            let own = (!missing.is_empty()).then(|| PathPattern::new(&pattern).select(missing));
             unmatched.extend((expects_files && paths.is_empty()).then_some(pattern));
-            for path in paths {
+            for path in paths.into_iter().chain(own.unwrap_or_default()) {
                 if found.len() >= FILES_MAX {
                     tracing::warn!(job = %self.config.job_name, "there are more than {FILES_MAX} files; the others are left out");
                     return found;
@@ -271,8 +282,7 @@ impl Targets {
     /// Folders in which new files are likely: those of `found`, and those that the settings name.
     pub fn folders(&self, found: &FoundFiles) -> BTreeSet<PathBuf> {
         let config = &self.config;
-        let patterns = config.static_configs.iter().filter_map(|group| group.labels.0.get(PATH));
-        let mut folders: BTreeSet<PathBuf> = patterns.map(|pattern| folder_of(pattern)).collect();
+        let mut folders: BTreeSet<PathBuf> = self.static_patterns().map(folder_of).collect();
         folders.extend(config.kubernetes_sd_configs.iter().map(|pods| PathBuf::from(&pods.directory)));
         folders
             .extend(config.docker_sd_configs.iter().map(|containers| PathBuf::from(&containers.directory)));
@@ -338,15 +348,51 @@ impl Targets {
     }
 
     /// Whether a file that a pattern names has lines. Compressed files are read only if the job says so: most are rotated logs that
-    /// were followed before. A file that the agent may not read counts, so that the user is warned.
+    /// were followed before. A file that the agent cannot read counts, so that the user is warned.
     fn has_lines(&self, path: &Path) -> bool {
         let decompression = &self.config.decompression;
         match content_of(path) {
             Ok(Content::Text) => !is_new_archive(path),
             Ok(Content::Binary(_) | Content::Zip | Content::Tar) => false,
             Ok(_) => decompression.enabled && rests_for(path, decompression.initial_delay.duration()),
-            Err(error) => error.kind() == io::ErrorKind::PermissionDenied,
+            Err(error) => error.kind() != io::ErrorKind::NotFound,
         }
+    }
+}
+
+/// A value of `__path__`, for paths that need not exist.
+pub struct PathPattern {
+    /// All matches begin with this.
+    prefix: PathBuf,
+    /// `None` for a folder.
+    globs: Option<Vec<glob::Pattern>>,
+}
+
+impl PathPattern {
+    pub fn new(text: &str) -> Self {
+        if Path::new(text).is_dir() {
+            return Self { prefix: text.into(), globs: None };
+        }
+        // A search returns paths without `./` and without repeated slashes.
+        let plain: PathBuf = Path::new(text.trim_start_matches("./")).components().collect();
+        let plain = plain.to_string_lossy();
+        Self { prefix: folder_of(&plain), globs: Some(patterns(PATH, &plain).unwrap_or_default()) }
+    }
+
+    pub fn matches(&self, path: &Path) -> bool {
+        let options = glob::MatchOptions { require_literal_separator: true, ..glob::MatchOptions::new() };
+        let matches =
+            |globs: &Vec<glob::Pattern>| globs.iter().any(|glob| glob.matches_path_with(path, options));
+        path.starts_with(&self.prefix) && self.globs.as_ref().is_none_or(matches)
+    }
+
+    fn select(&self, logs: &MissingLogs) -> Vec<PathBuf> {
+        let paths = logs.range(self.prefix.clone()..).map(|(path, _)| path);
+        paths
+            .take_while(|path| path.starts_with(&self.prefix))
+            .filter(|path| self.matches(path))
+            .cloned()
+            .collect()
     }
 }
 

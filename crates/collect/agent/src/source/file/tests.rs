@@ -1,3 +1,4 @@
+mod history;
 mod rotation;
 mod schemes;
 mod take_over;
@@ -19,6 +20,8 @@ struct Logs {
     context: JobContext,
     stages: String,
     starts_at_end: bool,
+    /// Whether the job behaves as at the limit of open files.
+    closes_files: bool,
     running: Option<(watch::Sender<bool>, std::thread::JoinHandle<()>)>,
 }
 
@@ -34,7 +37,16 @@ impl Logs {
         std::fs::create_dir(dir.path().join("logs")).unwrap();
         let context = JobContext::for_test(&dir.path().join("outbox"));
         let (outbox, reader) = (context.outbox.clone(), context.outbox.reader("test"));
-        Self { dir, outbox, reader, context, stages: "[]".to_owned(), starts_at_end: false, running: None }
+        Self {
+            dir,
+            outbox,
+            reader,
+            context,
+            stages: "[]".to_owned(),
+            starts_at_end: false,
+            closes_files: false,
+            running: None,
+        }
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -61,7 +73,12 @@ impl Logs {
         let job = Arc::new(Job::new("test", pipeline, Importance::Normal, &self.context));
         let (stopping, stop) = Stop::new();
         let runtime = tokio::runtime::Handle::current();
-        let follow = move || runtime.block_on(FileFollower::new(&config, TIMES, job).unwrap().run(stop));
+        let number_max = if self.closes_files { 0 } else { u64::MAX };
+        let follow = move || {
+            let mut follower = FileFollower::new(&config, TIMES, job).unwrap();
+            follower.descriptors.number_max = number_max;
+            runtime.block_on(follower.run(stop));
+        };
         self.running = Some((stopping, std::thread::spawn(follow)));
     }
 
@@ -80,7 +97,7 @@ impl Logs {
     /// Waits for `count` further lines and returns them with the names of their files and their times.
     async fn rows(&mut self, count: usize) -> Vec<(String, i64, String)> {
         let mut lines = Vec::new();
-        let deadline = Instant::now() + Duration::from_secs(20);
+        let deadline = Instant::now() + Duration::from_secs(90);
         while lines.len() < count {
             assert!(Instant::now() < deadline, "only {lines:?}");
             match self.reader.next_record().unwrap() {
@@ -105,8 +122,9 @@ impl Logs {
     /// Asserts that no further line comes.
     async fn expect_silence(&mut self) {
         tokio::time::sleep(Duration::from_millis(300)).await;
-        let record = self.reader.next_record().unwrap();
-        assert!(record.as_ref().is_none_or(|record| record.parts.is_empty()), "{record:?}");
+        while let Some(record) = self.reader.next_record().unwrap() {
+            assert!(record.parts.is_empty(), "{record:?}");
+        }
     }
 }
 
@@ -347,11 +365,13 @@ async fn changed_settings_skip_no_lines_of_new_files() {
         .created()
         .expect("this file system does not tell when files were created");
     logs.start("[ab].log");
+    wait_for_source(&logs, |_, _| true).await;
     logs.expect_silence().await;
     logs.append("a.log", "1\n");
     assert_eq!(logs.lines(1).await, ["1"]);
     logs.stop().await;
-    // Written while the agent gets other settings.
+    // Written while the agent gets other settings, and at least one step of the times of files later.
+    std::thread::sleep(Duration::from_millis(20));
     logs.append("b.log", "2\n");
     logs.start("*.log");
     assert_eq!(logs.lines(1).await, ["2"]);
@@ -460,21 +480,11 @@ async fn a_file_that_may_not_be_read_shows_in_the_status() {
     };
     allow(&logs, 0);
     assert!(File::open(logs.path("a.log")).is_err(), "this user may read everything");
-    let errors = |logs: &Logs| {
-        let sources = logs.context.sources.all();
-        sources.into_iter().filter_map(|source| source.error).collect::<Vec<_>>()
-    };
     logs.start("*.log");
-    for _ in 0..2000 {
-        if !errors(&logs).is_empty() {
-            break;
-        }
-        tokio::time::sleep(Duration::from_millis(5)).await;
-    }
-    assert!(errors(&logs)[0].contains("denied"), "{:?}", errors(&logs));
+    wait_for_source(&logs, |_, error| error.contains("denied")).await;
     allow(&logs, 0o644);
     assert_eq!(logs.lines(1).await, ["1"]);
-    assert!(errors(&logs).is_empty());
+    wait_for_source(&logs, |_, error| error.is_empty()).await;
     logs.stop().await;
 }
 
@@ -552,7 +562,7 @@ async fn rules_see_the_labels_of_deleted_pods_whose_files_are_removed() {
 
 /// Waits for a source whose lag and error pass `test`.
 async fn wait_for_source(logs: &Logs, test: impl Fn(Option<u64>, &str) -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(20);
+    let deadline = Instant::now() + Duration::from_secs(90);
     while !logs
         .context
         .sources

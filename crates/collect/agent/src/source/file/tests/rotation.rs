@@ -4,12 +4,12 @@ use super::*;
 use std::fs;
 
 impl Logs {
-    fn rename(&self, from: &str, to: &str) {
+    pub(super) fn rename(&self, from: &str, to: &str) {
         fs::rename(self.path(from), self.path(to)).unwrap();
     }
 
     /// Sets the time of the last change of a file.
-    fn set_modified(&self, name: &str, time: std::time::SystemTime) {
+    pub(super) fn set_modified(&self, name: &str, time: std::time::SystemTime) {
         File::options().append(true).open(self.path(name)).unwrap().set_modified(time).unwrap();
     }
 }

@@ -7,8 +7,6 @@ use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 use testkit::rotation::Logger;
 
-const LOG: &str = "a.log";
-
 fn gzip(text: &[u8]) -> Vec<u8> {
     let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
     encoder.write_all(text).unwrap();
@@ -21,7 +19,9 @@ async fn check_history(seed: u64) {
         Logger::new(&logs.path(""), seed as usize, &mut |count| random.random_range(0..count), gzip).unwrap();
     let mut steps = format!("seed {seed}: {logger:?}");
     let mut expected = logger.write(2).unwrap();
-    logs.start(LOG);
+    let pattern = logger.pattern().display().to_string();
+    logs.closes_files = random.random_bool(0.5);
+    logs.start(&pattern);
     let mut found = logs.lines(expected.len()).await;
     for _ in 0..12 {
         if random.random_bool(0.3) {
@@ -30,31 +30,42 @@ async fn check_history(seed: u64) {
                 logs.stop().await;
             } else {
                 steps += " start";
-                logs.start(LOG);
+                logs.start(&pattern);
             }
         }
         if random.random_bool(0.6) {
             steps += " rotate";
             logger.rotate().unwrap();
         }
+        if logs.running.is_none() && random.random_bool(0.2) {
+            steps += " copy";
+            logger.copy_rotated().unwrap();
+        }
         steps += &format!(" {}", expected.len());
         // Some files are shorter than the text by which a position recognises them.
         expected.extend(logger.write(*[1, 3, 40].choose(&mut random).unwrap()).unwrap());
     }
-    if logs.running.is_none() {
-        logs.start(LOG);
+    if random.random_bool(0.5) {
+        steps += " rotate";
+        logger.rotate().unwrap();
     }
+    println!("{steps}, closes files: {}", logs.closes_files);
+    if logs.running.is_none() {
+        logs.start(&pattern);
+    }
+    // No further line may be needed to get the earlier ones. Repeated lines would come before a further one.
+    found.extend(logs.lines(expected.len().saturating_sub(found.len())).await);
+    expected.extend(logger.write(1).unwrap());
     while !found.contains(expected.last().unwrap()) {
         found.extend(logs.lines(1).await);
     }
     logs.stop().await;
-    let equal_count = found.iter().zip(&expected).take_while(|(found, expected)| found == expected).count();
-    assert_eq!(found.get(equal_count), expected.get(equal_count), "{steps}");
+    assert_eq!(logger.first_difference(&found, &expected), None, "{steps}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_line_is_read_once_in_every_scheme_of_rotation() {
-    let seeds = std::env::var("TREFOIL_ROTATION_SEEDS").unwrap_or("0..24".to_owned());
+    let seeds = std::env::var("TREFOIL_ROTATION_SEEDS").unwrap_or("0..28".to_owned());
     let (first, end) = seeds.split_once("..").unwrap();
     for seed in first.parse().unwrap()..end.parse().unwrap() {
         check_history(seed).await;

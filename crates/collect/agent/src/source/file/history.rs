@@ -1,0 +1,191 @@
+//! Stores since when a job and each of its logs are followed, and opens the rotated files that have been written since.
+
+use super::position::{FilePosition, modified_ns};
+use super::rotation::{Horizon, LogState};
+use super::targets::PathPattern;
+use super::{FileFollower, Job, Log};
+use crate::outbox::Delivery;
+use std::collections::HashMap;
+use std::path::{Path, PathBuf};
+
+/// Positions of files that are gone are kept for this long.
+const POSITION_NS_MAX: i64 = 30 * base::unit::DAY_NS;
+/// Kind of the position that says since when a job looks for its files.
+const SEARCH_KIND: &str = "search";
+/// Kind of the positions that say the same for each pattern.
+const PATTERN_KIND: &str = "pattern";
+/// Kind of the positions with the [`Horizon`] of a log.
+const HORIZON_KIND: &str = "horizon";
+/// Logs that were rotated this short a time before the first search count as new. On a busy host it begins long after the start.
+const START_NS_MAX: i64 = 30 * base::unit::SECOND_NS;
+
+/// The result of a search for the rotated files of a log.
+#[derive(Default)]
+pub(super) struct RotationSummary {
+    pub has_unread: bool,
+    /// Whether the log was read before, and no rotated file has that text.
+    pub lacks_known_text: bool,
+}
+
+pub(super) fn stored_horizons(job: &Job) -> HashMap<PathBuf, Horizon> {
+    let texts = job.positions(HORIZON_KIND).into_iter();
+    texts.filter_map(|(path, text)| Some((path.into(), serde_json::from_str(&text).ok()?))).collect()
+}
+
+pub(super) fn warn_of_lost_file(path: &Path) {
+    tracing::warn!(
+        file = %path.display(),
+        "a log file was replaced or removed, and its previous file is neither beside it nor in a subfolder; any lines that were \
+         written to that file after the last read are missing"
+    );
+}
+
+impl FileFollower {
+    /// Determines when the job first searched for its files. The time is stored before any file is read, so that after a crash
+    /// the next process knows which rotated files are new.
+    pub(super) async fn note_first_search(&mut self) {
+        let id = format!("{:016x}", self.targets.fingerprint());
+        let mut known = self.job.positions(SEARCH_KIND);
+        if let Some(since_ns) = known.remove(&id).and_then(|text| text.parse().ok()) {
+            self.since_ns = since_ns;
+            self.skipped_until_ns = None;
+            return;
+        }
+        self.since_ns = self.since_ns.saturating_sub(START_NS_MAX);
+        // If the job has run with other settings, `start_at_end` skips only the files that existed then. Newer files are read in full.
+        let searched_ns = known.values().filter_map(|text| text.parse().ok());
+        let last_ns = searched_ns.chain(self.known.all().map(|(_, position)| position.read_ns)).max();
+        self.skipped_until_ns = self.skipped_until_ns.map(|until_ns| last_ns.unwrap_or(until_ns));
+        // Positions of other settings have no meaning.
+        let mut positions: Vec<_> =
+            known.into_keys().map(|id| (self.job.key(SEARCH_KIND, &id), String::new())).collect();
+        positions.push((self.job.key(SEARCH_KIND, &id), self.since_ns.to_string()));
+        self.job.store(Delivery { positions, ..Delivery::default() }).await;
+    }
+
+    /// Removes the positions of files that were not read for long. They stay while a rotated file may have their text.
+    pub(super) async fn forget_old_files(&mut self) {
+        let oldest_ns = self.forgotten_ns();
+        let is_gone = |path: &Path| !path.exists() && self.listings.rotated_paths(path, true).is_empty();
+        let old =
+            self.known.all().filter(|(_, position)| position.read_ns < oldest_ns && is_gone(&position.path));
+        let old: Vec<_> = old.map(|(id, position)| (id, position.path.clone())).collect();
+        let is_old = |path: &PathBuf, horizon: &mut Horizon| {
+            let last_ns = self.known.last_of_log(path).map_or(horizon.since_ns, |(_, last)| last.read_ns);
+            last_ns < oldest_ns && is_gone(path)
+        };
+        let ended: Vec<_> = self.horizons.extract_if(is_old).collect();
+        let mut positions: Vec<_> =
+            old.iter().filter_map(|(id, path)| self.forget_position(*id, path)).collect();
+        for (path, _) in ended {
+            positions.push((self.job.key(HORIZON_KIND, &path.to_string_lossy()), String::new()));
+        }
+        if !positions.is_empty() {
+            self.job.deliver(Delivery { positions, ..Delivery::default() }).await;
+        }
+    }
+
+    /// Time before which positions are forgotten, Unix nanoseconds.
+    fn forgotten_ns(&self) -> i64 {
+        self.job.clock.confirmed_ns().saturating_sub(POSITION_NS_MAX)
+    }
+
+    /// Opens rotated files of a log with text that was not read.
+    pub(super) async fn open_unread(&mut self, path: &Path, log: &mut Log) -> RotationSummary {
+        if let Some(current) = &mut log.current {
+            current.searched_ns = current.reader.file().map(modified_ns);
+        }
+        let current = log.current.as_ref().and_then(|current| Some((current.id, current.reader.file()?)));
+        if current.is_none() && log.current.is_some() {
+            return RotationSummary::default();
+        }
+        let is_new = log.current.as_ref().is_none_or(|current| current.is_new);
+        let own = log.rotated.iter().map(|file| (file.id, file.reader.file()));
+        let damaged = log.damaged.iter().map(|id| (*id, None));
+        let mut known: Vec<_> = self.known.of_log(path).chain(self.known.of_rotations(path)).collect();
+        known.sort_by_key(|(_, position)| (position.order, position.read_ns));
+        let was_read = self.known.last_of_log(path).is_some_and(|(_, last)| last.offset > 0);
+        let horizon = self.horizon_of(path, is_new);
+        let was_checked = horizon.checked.is_some();
+        let origin = self.listings.origin(path);
+        let state = LogState {
+            path: &origin,
+            current,
+            open: own.chain(damaged).collect(),
+            is_open_elsewhere: &|id| self.is_open(id),
+            listings: &self.listings,
+            known,
+            horizon,
+            encoding: self.encoding,
+        };
+        let mut found = state.rotated_files();
+        // One of several writers may have gone on in a rotated file.
+        found.unread.retain(|file| is_new || file.reader.offset() > 0 && !file.reader.is_compressed());
+        let current = current.map(|(id, _)| id);
+        let mut positions =
+            Vec::from_iter(found.horizon.and_then(|horizon| self.note_horizon(path, horizon)));
+        // Old positions are removed first, because a new file can reuse the inode of a removed one.
+        for from in found.moved.iter().map(|moved| moved.from).filter(|from| Some(*from) != current) {
+            positions.extend(self.forget_position(from, path));
+        }
+        for moved in found.moved {
+            positions.extend(
+                self.note_position(moved.to, FilePosition { path: path.to_owned(), ..moved.position }),
+            );
+        }
+        if !positions.is_empty() {
+            // These positions must be stored before a position in the new content of the current file replaces the previous one.
+            self.job.deliver(Delivery { positions, ..Delivery::default() }).await;
+        }
+        let has_unread = !found.unread.is_empty();
+        for unread in found.unread {
+            tracing::info!(file = %unread.path.display(), offset = unread.reader.offset(), "reading the rest of a rotated log file");
+            // The position is stored under the path of the log, so that a restart resumes in this file.
+            log.rotated.push(self.open_file(path, unread.id, unread.reader));
+        }
+        let lacks_known_text = was_read && !was_checked && !found.has_known_text && log.rotated.is_empty();
+        RotationSummary { has_unread, lacks_known_text }
+    }
+
+    /// Stores since when the job has each of its patterns, because an edit of labels or of other patterns resets `since_ns`.
+    pub(super) async fn note_patterns(&mut self) {
+        let (mut stored, mut positions) = (self.job.positions(PATTERN_KIND), Vec::new());
+        for pattern in self.targets.static_patterns() {
+            let since = stored.entry(pattern.to_owned()).or_insert_with(|| self.since_ns.to_string());
+            positions.push((self.job.key(PATTERN_KIND, pattern), since.clone()));
+        }
+        for (pattern, since) in stored {
+            let since_ns = since.parse().ok().filter(|since_ns| *since_ns < self.since_ns);
+            self.earlier_patterns.extend(since_ns.map(|since_ns| (PathPattern::new(&pattern), since_ns)));
+        }
+        self.job.store(Delivery { positions, ..Delivery::default() }).await;
+    }
+
+    /// The horizon of a log. Without a position, all that was written since the job first searched for the log is unread.
+    fn horizon_of(&self, path: &Path, is_new: bool) -> Horizon {
+        if let Some(horizon) = self.horizons.get(path) {
+            return horizon.clone();
+        }
+        let since_ns = match self.known.last_of_log(path) {
+            // Where reading begins inside the current file, all rotated ones are older.
+            _ if !is_new => self.job.clock.now_ns(),
+            Some((_, position)) => position.read_ns,
+            None => {
+                let earlier = self.earlier_patterns.iter().filter(|(pattern, _)| pattern.matches(path));
+                earlier.map(|(_, since_ns)| *since_ns).min().unwrap_or(self.since_ns).max(self.forgotten_ns())
+            }
+        };
+        Horizon { since_ns, ..Horizon::default() }
+    }
+
+    /// Notes the horizon of a log, and returns it for the outbox if it has changed.
+    pub(super) fn note_horizon(&mut self, path: &Path, horizon: Horizon) -> Option<(String, String)> {
+        if self.horizons.get(path) == Some(&horizon) {
+            return None;
+        }
+        let stored =
+            (self.job.key(HORIZON_KIND, &path.to_string_lossy()), serde_json::to_string(&horizon).ok()?);
+        self.horizons.insert(path.to_owned(), horizon);
+        Some(stored)
+    }
+}

@@ -1,0 +1,87 @@
+//! Finds the logs whose last lines are only in rotated files, because no new file has got their path.
+
+use super::history::warn_of_lost_file;
+use super::names::{is_packed, logs_around, logs_before};
+use super::position::{hash, unix_ns};
+use super::rotation::Horizon;
+use super::{FileFollower, Log};
+use crate::outbox::Delivery;
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// Logs without a file, each with the hash of its rotated files.
+pub type MissingLogs = BTreeMap<PathBuf, u64>;
+
+impl FileFollower {
+    /// The logs without a file whose rotated files have changed since they were last checked.
+    pub(super) fn missing_logs(&self) -> MissingLogs {
+        let followed: HashSet<&PathBuf> =
+            self.known.logs().chain(self.horizons.keys()).chain(self.logs.keys()).collect();
+        let is_open = |log: &Path| self.logs.get(log).is_some_and(|log| log.current.is_some());
+        let is_missing =
+            |log: &Path| !is_open(log) && !is_packed(log) && matches!(log.try_exists(), Ok(false));
+        let mut rotated: HashMap<PathBuf, Vec<PathBuf>> =
+            followed.iter().filter(|log| is_missing(log)).map(|log| ((*log).clone(), Vec::new())).collect();
+        let folders: HashSet<&Path> = followed.iter().filter_map(|log| log.parent()).collect();
+        let series = std::cell::LazyCell::new(|| {
+            followed.iter().map(|log| without_digits(log)).collect::<HashSet<_>>()
+        });
+        for file in folders.into_iter().flat_map(fs::read_dir).flatten().flatten().map(|entry| entry.path()) {
+            if is_open(&file) {
+                continue;
+            }
+            // A log with a date in its name may have been created and compressed without ever being seen.
+            let original = file.with_extension("");
+            if is_packed(&file) && series.contains(&without_digits(&original)) && is_missing(&original) {
+                rotated.entry(original).or_default();
+            }
+            for log in logs_before(&file) {
+                rotated.entry(log).and_modify(|files| files.push(file.clone()));
+            }
+        }
+        // With the pattern `a.log*`, the text of a missing `a.log.1` is found among the rotated files of `a.log`.
+        let is_rotation = |log: &PathBuf, files: &[PathBuf]| {
+            logs_around(files.first().unwrap_or(log)).iter().any(|other| {
+                other.as_os_str().len() < log.as_os_str().len()
+                    && (followed.contains(other) || other.exists())
+            })
+        };
+        // With decompression, an archive can be a log of its own.
+        let reads_archives = self.targets.config().decompression.enabled;
+        let is_log = |file: &PathBuf| reads_archives && is_packed(file) && self.targets.has_pattern_for(file);
+        rotated.retain(|log, files| !is_rotation(log, files) && !files.iter().any(is_log));
+        let checked = |log: &Path| self.horizons.get(log).and_then(|horizon| horizon.checked);
+        let hashes = rotated.into_iter().map(|(log, files)| (log, hash_of(&files)));
+        hashes.filter(|(log, hash)| checked(log) != Some(*hash)).collect()
+    }
+
+    /// Opens the unread files of a log that the last search has found missing, or stores that there are none.
+    pub(super) async fn check_missing(&mut self, path: &Path, log: &mut Log) {
+        let Some(hash) = log.unchecked.take() else { return };
+        if self.open_unread(path, log).await.lacks_known_text && !log.is_followed {
+            warn_of_lost_file(path);
+        }
+        if log.rotated.is_empty()
+            && let Some(horizon) = self.horizons.get(path)
+        {
+            let positions =
+                Vec::from_iter(self.note_horizon(path, Horizon { checked: Some(hash), ..horizon.clone() }));
+            self.job.deliver(Delivery { positions, ..Delivery::default() }).await;
+        }
+    }
+}
+
+fn without_digits(path: &Path) -> PathBuf {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    path.with_file_name(name.replace(|c: char| c.is_ascii_digit(), ""))
+}
+
+/// Hashes the names, lengths and times of `files`, in any order.
+fn hash_of(files: &[PathBuf]) -> u64 {
+    let of_file = |path: &PathBuf| {
+        let file = fs::metadata(path).ok()?;
+        Some(hash(format!("{} {} {}", path.display(), file.len(), unix_ns(file.modified().ok()?)).as_bytes()))
+    };
+    files.iter().filter_map(of_file).fold(0, u64::wrapping_add)
+}
