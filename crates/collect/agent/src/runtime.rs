@@ -221,6 +221,8 @@ impl Agent {
             }
         }
         self.outbox.set_clients(names);
+        let has_no_log_client = configs.iter().all(|(_, part)| *part != OutboxPart::Lines);
+        self.facts.has_no_log_client.store(has_no_log_client, Ordering::Relaxed);
         self.outbox.set_protocols(crate::client::protocols(configs.iter().map(|(config, _)| config)));
         let mut old = std::mem::take(&mut state.clients);
         let mut statuses = Vec::new();

@@ -25,8 +25,11 @@ fn spawn_agent(folder: &Path, config: &Value) -> Agent {
 }
 
 fn install(folder: &Path, name: &str, script: &str) {
-    std::fs::write(folder.join(name), format!("#!/bin/sh\n{script}\n")).unwrap();
-    std::fs::set_permissions(folder.join(name), std::fs::Permissions::from_mode(0o755)).unwrap();
+    // A running agent must not find half of the script.
+    let draft = folder.join("draft");
+    std::fs::write(&draft, format!("#!/bin/sh\n{script}\n")).unwrap();
+    std::fs::set_permissions(&draft, std::fs::Permissions::from_mode(0o755)).unwrap();
+    std::fs::rename(draft, folder.join(name)).unwrap();
 }
 
 /// The URL of a server for Loki's pushes, and their decompressed bodies.

@@ -18,7 +18,7 @@ fn configure(folder: &Path, server: &Server, logs: &[&str]) {
         "clients": [{"url": server.url(), "batchwait": "50ms", "report_interval": "100ms"}],
         "scrape_configs": jobs.collect::<Vec<_>>(),
     });
-    std::fs::write(folder.join("web.yaml"), config.to_string()).unwrap();
+    base::replace_file(&folder.join("web.yaml"), config.to_string().as_bytes()).unwrap();
 }
 
 /// Waits until the only agent in the server's list fulfils `condition`.
@@ -58,14 +58,38 @@ async fn the_server_configures_and_lists_agents() {
         (&json!(1), &json!(false), &json!([]))
     );
 
+    // The handler of SIGHUP is installed before this line is logged, but possibly after the first report.
+    wait_for_text("sending", async || agent.log()).await;
     let reload = || agent.process().signal(Signal::HUP);
-    std::fs::write(folder.path().join("web.yaml"), "clients: 7").unwrap();
+    base::replace_file(&folder.path().join("web.yaml"), b"clients: 7").unwrap();
     reload();
     let failed = wait_for_agent(&server, |agent| agent["errors"] != json!([])).await;
     assert_eq!(failed["sources"], 1, "the previous configuration stays");
     configure(folder.path(), &server, &["a.log", "b.log"]);
     reload();
     wait_for_agent(&server, |agent| agent["lines"] == 4 && agent["errors"] == json!([])).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_agent_without_logs_is_listed_and_reports_another_dialect() {
+    let (mut server, [port]) = (Server::new(""), free_ports());
+    server.start().await;
+    let clients = json!([{"url": server.url(), "signals": ["traces"], "report_interval": "100ms"}]);
+    let mut agent =
+        Agent::new(&json!({"server": {"disable": true}, "clients": clients, "otlp": {"http_port": port}}));
+    agent.command.arg("--set=server.disable=true");
+    agent.spawn();
+    wait_for_agent(&server, Value::is_object).await;
+    wait_for_text("sending", async || agent.log()).await;
+    agent.kill();
+    assert!(!agent.log().contains("another dialect"));
+    agent.write_config(&json!({
+        "receivers": {"otlp": {"protocols": {"http": {"endpoint": format!("127.0.0.1:{port}")}}}},
+        "exporters": {"otlphttp": {"endpoint": server.url()}},
+        "service": {"pipelines": {"traces": {"receivers": ["otlp"], "exporters": ["otlphttp"]}}},
+    }));
+    agent.spawn();
+    wait_for_text("before=agent now=collector", async || agent.log()).await;
 }
 
 /// An export request with one span, whose id must have eight bytes.
@@ -92,6 +116,10 @@ async fn an_agent_tells_what_an_otlp_server_has_refused() {
         "otlp": {"http_port": otlp_port},
     });
     let _agent = Agent::listening(&config, otlp_port).await;
+    wait_for("the port of the status", async || {
+        tokio::net::TcpStream::connect(("127.0.0.1", port)).await.is_ok()
+    })
+    .await;
     for id in [&[1; 8][..], &[2; 3]] {
         let url = format!("http://127.0.0.1:{otlp_port}/v1/traces");
         let post = http_client().post(url).header("content-type", "application/x-protobuf");
@@ -144,6 +172,7 @@ fn no_argument_sends_a_configuration_as_a_log() {
         ("broken.yml", "clients: [{bearer_token: hush\n", false),
         ("jobs.json", r#"{"scrape_configs": [{"job_name": "hush"}]}"#, false),
         ("otel.yaml", "service: {pipelines: {logs: {exporters: [hush]}}}\n", false),
+        ("loki.yaml", "storage_config: {aws: {secret_access_key: hush}}\n", false),
         ("config.alloy", "loki.write \"hush\" {}\n", false),
         // Promtail keeps this file among the logs.
         ("positions.yaml", "positions: {/var/log/clients/hush: '1'}\n", true),
@@ -173,4 +202,17 @@ fn the_agent_warns_of_a_path_without_logs() {
     std::fs::write(folder.path().join("app.log"), "a\n").unwrap();
     let log = run(trefoil(&["agent", "--dry-run", "app.log", "typo.log"]).current_dir(&folder)).err;
     assert!(log.contains("typo.log") && log.matches("no log file matches").count() == 1, "{log}");
+}
+
+#[test]
+fn the_check_names_differences_in_the_stages_of_a_chart() {
+    let folder = tempfile::tempdir().unwrap();
+    let has_note = ["a", "(a)"].map(|expression| {
+        let stages = json!([{"cri": {}}, {"replace": {"expression": expression, "replace": "b"}}]);
+        let values = json!({"promtail": {"config": {"snippets": {"pipelineStages": stages}}}});
+        std::fs::write(folder.path().join("values.yaml"), values.to_string()).unwrap();
+        let done = run(trefoil(&["check", "values.yaml", "--from", "loki-stack"]).current_dir(&folder));
+        (done.out + &done.err).contains("replace has no group")
+    });
+    assert_eq!(has_note, [true, false]);
 }

@@ -8,6 +8,7 @@ use base::unit::MS_NS;
 use parking_lot::Mutex;
 use reqwest::{Method, StatusCode, Url};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use wire::agents::{AgentReport, ReportAnswer};
 
@@ -28,6 +29,8 @@ pub struct AgentFacts {
     pub sources: SourceRegistry,
     /// Reason why the last reload had no effect.
     pub reload_error: Arc<Mutex<Option<String>>>,
+    /// Whether no client sends logs, so that those of metrics and traces report instead.
+    pub has_no_log_client: Arc<AtomicBool>,
 }
 
 impl Client {
@@ -37,12 +40,17 @@ impl Client {
         // A server has one client for each part of the outbox. Only the first of them polls for detail requests.
         let asks_for_detail =
             self.outbox.detail().is_some() && OutboxPart::wanted_by(&self.config).next() == Some(self.part);
-        let is_listed = self.part == OutboxPart::Lines;
-        if interval.is_zero() || !(is_listed || asks_for_detail) || self.addresses.reports.is_none() {
+        if interval.is_zero() || self.addresses.reports.is_none() {
             std::future::pending::<()>().await;
         }
         let mut takes_reports = false;
         loop {
+            let is_listed =
+                self.part == OutboxPart::Lines || self.facts.has_no_log_client.load(Ordering::Relaxed);
+            if !is_listed && !asks_for_detail {
+                tokio::time::sleep(interval).await;
+                continue;
+            }
             let only_detail =
                 || AgentReport { name: hostname(), is_only_detail: true, ..AgentReport::default() };
             let own = if is_listed { self.agent_report(interval) } else { only_detail() };

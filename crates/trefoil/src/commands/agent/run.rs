@@ -9,7 +9,7 @@ use api::context::LogLevel as _;
 use base::Clock;
 use base::metrics::Registry;
 use migrate::KeyEffect;
-use migrate::agent::AgentFile;
+use migrate::agent::{AgentFile, Collector};
 use model::time::rfc3339;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -67,6 +67,7 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
         tracing::warn!(%error, "server.log_level is not used");
     }
     report(&source, &config, &effects);
+    let outbox = agent::runtime::outbox_directory(&config, &options.data);
     if !config.processors.is_empty() || config.scrape_configs.iter().any(|job| job.receiver.is_some()) {
         crate::allocator::keep_freed_memory_briefly();
     }
@@ -77,6 +78,7 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
     Clock::System.confirmed_ns();
     let agent_options = AgentOptions { directory: options.data, registry, clock: Clock::System };
     let agent = Agent::start(Configuration { config, programs }, agent_options).await?;
+    record_dialect(&source, &outbox);
     let (reload, reloads) = mpsc::channel(1);
     let (stop_server, server_stopped) = oneshot::channel::<()>();
     if !server.disable {
@@ -97,7 +99,7 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
     log_start(&agent);
     tokio::select! {
         () = server::stop_signal() => {}
-        () = reload_on_request(&agent, &source, remote.as_ref(), reloads, hangup) => {}
+        () = reload_on_request(&agent, &source, &outbox, remote.as_ref(), reloads, hangup) => {}
         () = agent.export_positions() => {}
         () = until_sources_end(&agent) => {}
     }
@@ -141,14 +143,36 @@ fn warn_if_data_is_overridden(data: &Path, file: &AgentFile) {
     }
 }
 
-/// Logs the dialect of the file, keys without effect, and the differences from other collectors.
-fn report(source: &ConfigSource, config: &agent_config::AgentConfig, effects: &[(String, KeyEffect)]) {
+/// Logs the dialect of the file that runs now, and records it in the disk buffer. Another dialect has other defaults, so a change
+/// gets a warning. It is no error, because users replace a file by its translation.
+fn record_dialect(source: &ConfigSource, outbox: &Path) {
     // A pipe can be read only once.
-    if let Some(file) = source.config_file.as_ref().filter(|file| file.is_file() || file.is_dir())
-        && let Ok(Some(dialect)) = migrate::agent::Collector::at(file, source.expand_env)
-    {
-        tracing::info!(file = %file.display(), %dialect, "configuration loaded");
+    let Some(file) = source.config_file.as_ref().filter(|file| file.is_file() || file.is_dir()) else {
+        return;
+    };
+    let Ok(dialect) = Collector::at(file, source.expand_env) else { return };
+    let (dialect, record) = (dialect.unwrap_or(Collector::Agent), outbox.join("dialect"));
+    tracing::info!(file = %file.display(), %dialect, "configuration loaded");
+    let name = match dialect {
+        Collector::Agent => "agent",
+        Collector::Alloy => "alloy",
+        Collector::OpenTelemetry => "collector",
+    };
+    match std::fs::read_to_string(&record) {
+        Ok(before) if before == name => return,
+        Ok(before) => tracing::warn!(
+            %before, now = %name,
+            "the configuration has another dialect than before, and so other defaults; `trefoil check` shows how it is read"
+        ),
+        Err(_) => {}
     }
+    if let Err(error) = base::replace_file(&record, name.as_bytes()) {
+        tracing::warn!(%error, "cannot record the dialect of the configuration");
+    }
+}
+
+/// Logs keys without effect, and the differences from other collectors.
+fn report(source: &ConfigSource, config: &agent_config::AgentConfig, effects: &[(String, KeyEffect)]) {
     for note in source.config_file.iter().flat_map(|_| agent::differences::find(config)) {
         // This is no warning, because a file that was written for the agent could not avoid it.
         tracing::info!(note, "if this file comes from Promtail or Alloy, check this part");
@@ -170,6 +194,7 @@ async fn until_sources_end(agent: &Agent) {
 async fn reload_on_request(
     agent: &Arc<Agent>,
     options: &ConfigSource,
+    outbox: &Path,
     remote: Option<&RemoteConfig>,
     mut requests: mpsc::Receiver<()>,
     mut hangup: Option<Signal>,
@@ -212,7 +237,7 @@ async fn reload_on_request(
             }
             Err(error) => Err(error),
         };
-        note_reload(agent, &mut last_error, applied);
+        note_reload(agent, &mut last_error, applied.map(|()| record_dialect(options, outbox)));
     }
 }
 
