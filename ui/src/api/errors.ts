@@ -107,3 +107,7 @@ export const mergeErrors = (target: string, ids: string[]) =>
 
 /** Separates all groups that are merged with `id`. */
 export const unmergeErrors = (id: string) => send(`${pathOf(id)}/merge`, {}, { method: 'DELETE' })
+
+/** Appends the server's warning about a change of marks, if it has sent one, to `message`. */
+export const withWarning = (message: string, response: Response) =>
+  `${message} ${response.headers.get('Warning')?.split('"')[1] ?? ''}`.trim()

@@ -73,6 +73,10 @@ test('consumers that lag or only link to their producer are estimated', async ()
     'shop > linked service ≈8',
   ])
   expect(await callsOf('linked', ['linked'])).toEqual(['shop > linked service ≈8'])
+  const search = server.search
+  server.search = (q) => (q.includes('"shop"') ? [[producer]] : search(q))
+  server.spanRates.push(['shop', 'PRODUCER', 8])
+  expect(await callsOf('shop', ['shop'])).toContain('shop > linked service ≈8')
 })
 
 test('a database may have the name of its service', async () => {

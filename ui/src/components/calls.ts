@@ -112,6 +112,11 @@ export async function fetchCalls(
   const exact = counted.filter((call) => isWanted(call) && call.from !== 'user')
   const isComplete = isCounted(counted, rates)
   const consumers = unpairedConsumers(scope.service ? [scope.service] : [...rates.keys()], messageRates, graph)
+  if (scope.service && messageRates.sent.get(scope.service)) {
+    // A link is stored only with the consumer, so any unpaired consumer may be one of this producer.
+    const others = [...messageRates.received.keys()].filter((name) => name !== scope.service)
+    consumers.push(...unpairedConsumers(others, messageRates, await fetchServiceCalls(scope.range, '', signal)))
+  }
   const [traces, messageCalls] = await Promise.all([
     isComplete && !scope.service
       ? []

@@ -1,11 +1,10 @@
 //! The analysis that a server passes to its evaluator.
 
 use crate::new_errors::NewErrors;
-use crate::service::cause::DiagnosisCache;
 use crate::service::{FailureTimes, Service, deployments, place_of_matchers};
 use base::Result;
 use diagnosis_reader::own_changes::ChangeLookup;
-use error_groups::MarkStore;
+use error_groups::{MarkStore, SummaryCache};
 use integrations::Catalog;
 use model::{BoxFuture, Matcher, TimeRange};
 use rules::analysis::{Analysis, ErrorWatch, Evaluation, Explanation, NewAlert};
@@ -22,12 +21,18 @@ pub struct Analyzer {
     pub(crate) integrations: Catalog,
     /// The changes of the server that explain missing data.
     pub(crate) changes: Option<ChangeLookup>,
-    pub(crate) diagnoses: DiagnosisCache,
+    /// Shares a diagnosis among the evaluations of a few seconds.
+    pub(crate) cache: Option<Arc<SummaryCache>>,
 }
 
 impl Analyzer {
-    pub fn new(marks: MarkStore, integrations: Catalog, changes: ChangeLookup) -> Self {
-        Self { marks: Some(marks), integrations, changes: Some(changes), ..Self::default() }
+    pub fn new(
+        marks: MarkStore,
+        integrations: Catalog,
+        changes: ChangeLookup,
+        cache: Arc<SummaryCache>,
+    ) -> Self {
+        Self { marks: Some(marks), integrations, changes: Some(changes), cache: Some(cache) }
     }
 }
 

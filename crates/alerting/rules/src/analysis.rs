@@ -10,7 +10,6 @@ use base::Result;
 use model::service::ServiceId;
 use model::{BoxFuture, Labels, Matcher};
 use std::sync::Arc;
-use tenant_state::KnownErasures;
 use tokio::time::Instant;
 
 /// Label with the id of a new error.
@@ -49,7 +48,6 @@ pub struct Evaluation {
     pub scope: Scope,
     /// Time of the data that it reads.
     pub data_ns: i64,
-    pub erasures: Arc<KnownErasures>,
     pub external_url: String,
     /// Number of lines or traces that an alert carries; 0 turns evidence off.
     pub evidence_rows: usize,

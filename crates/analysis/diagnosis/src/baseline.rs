@@ -102,11 +102,16 @@ fn same_subject(system: &System<'_>, subject: Subject, day: &System<'_>) -> Opti
     }
 }
 
+/// The first words of a pattern, and whether it reports a failure. The rest of its example has values, which differ between days.
+fn gist(text: &str) -> (Vec<&str>, bool) {
+    (words_of(text).into_iter().take(3).collect(), crate::signs::is_failure(text))
+}
+
 fn same_message(message: &Message, day: &System<'_>) -> Series {
     let mut counts = day.timeline.zeros();
     let all = day.observations.messages.iter();
     all.filter(|old| (old.fingerprint, &old.service) == (message.fingerprint, &message.service))
-        .filter(|old| old.fingerprint != 0 || words_of(&old.text) == words_of(&message.text))
+        .filter(|old| old.fingerprint != 0 || gist(&old.text) == gist(&message.text))
         .for_each(|old| Timeline::add(&mut counts, &old.count));
     counts
 }

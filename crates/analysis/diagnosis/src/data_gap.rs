@@ -2,9 +2,6 @@
 
 use serde::Serialize;
 
-/// Most services that a text names.
-const NAMED_MAX: usize = 3;
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum MissingData {
@@ -35,18 +32,8 @@ impl DataGap {
             MissingData::Calls => "no traces or mesh metrics",
             MissingData::HostMetrics => "no host metrics",
         };
-        let text = match services.as_slice() {
-            [] => missing.to_owned(),
-            [only] => format!("{missing} for {only}"),
-            [first @ .., last] if first.len() <= NAMED_MAX => {
-                format!("{missing} for {} and {last}", first.join(", "))
-            }
-            all => format!(
-                "{missing} for {} and {} other services",
-                all[..NAMED_MAX].join(", "),
-                all.len() - NAMED_MAX
-            ),
-        };
+        let names = crate::names(services.iter().map(String::as_str));
+        let text = if services.is_empty() { missing.to_owned() } else { format!("{missing} for {names}") };
         Self { kind, services, text }
     }
 

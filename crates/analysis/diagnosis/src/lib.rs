@@ -23,6 +23,7 @@ mod rejections;
 pub mod report;
 mod services;
 mod shared;
+pub mod signs;
 mod symptom;
 mod system;
 mod timeline;
@@ -32,8 +33,9 @@ mod wording;
 
 pub use observations::Observations;
 pub use report::{Finding, Report};
+pub use system::without_port;
 pub use timeline::weighted_quantile;
-pub use wording::shorten;
+pub use wording::{names, shorten};
 
 use report::Section;
 use symptom::Symptom;
@@ -53,7 +55,7 @@ pub fn diagnose(observations: &Observations) -> Report {
     let Some(timeline) = Timeline::new(observations) else { return Report { notes, ..Report::default() } };
     let mut system = System::new(observations, timeline);
     if system.is_truncated {
-        notes.push("There are too many services or calls between them, so some were left out.".to_owned());
+        notes.push("There are too many services, so some were left out. Choose a namespace.".to_owned());
     }
     let known = timeline.seconds_of(&(system.first_step()..timeline.steps));
     if known > 0.0 && known < 2.0 * change::BASELINE_SECONDS_MIN {
@@ -74,8 +76,7 @@ pub fn diagnose(observations: &Observations) -> Report {
     };
     symptoms.sort_by(order);
     if symptoms.len() > SYMPTOMS_MAX {
-        notes
-            .push(format!("Only the {SYMPTOMS_MAX} strongest of {} symptoms were examined.", symptoms.len()));
+        notes.push("So much has changed that small problems may be missing. Choose a namespace.".to_owned());
         symptoms.truncate(SYMPTOMS_MAX);
     }
     let at_causes: Vec<Symptom> =
@@ -95,16 +96,11 @@ pub fn diagnose(observations: &Observations) -> Report {
         notes.push(format!("Only the {} strongest of {count} findings are listed.", findings.len()));
     }
     if !findings.is_empty() && timeline.step_seconds >= COARSE_STEP_SECONDS {
-        notes.push(coarse_step_note(&timeline));
+        let step = wording::duration(timeline.step_seconds);
+        notes.push(format!(
+            "Figures are averages over steps of {step}, so a short problem looks longer and milder than it was. \
+             Choose a shorter range around a finding for exact figures."));
     }
     let recent_seconds = timeline.seconds_of(&timeline.present());
     Report { findings, services, recent_seconds, notes, unexamined: unexamined::list(observations) }
-}
-
-fn coarse_step_note(timeline: &Timeline) -> String {
-    format!(
-        "Figures are averages over steps of {}, so a short problem looks longer and milder than it was. \
-         Choose a shorter range around a finding for exact figures.",
-        wording::duration(timeline.step_seconds)
-    )
 }

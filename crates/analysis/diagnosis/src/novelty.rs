@@ -11,6 +11,8 @@ use crate::timeline::ratio;
 const MARGINAL: (f64, f64) = (0.1, 0.02);
 /// Share of the busiest service's requests from which an old failure is an incident, however low the request rate is.
 const MAJOR_SHARE: f64 = 0.25;
+/// Slowness by this factor is never marginal. Rarely used code varies by less, for example through cold starts.
+const STARK_FACTOR: f64 = 10.0;
 /// Failed share from which requests are taken for broken, so that a further rise is nothing new.
 const BROKEN_SHARE: f64 = 0.1;
 /// Share of the busiest service's traffic from which a path has its full weight, and the power by which the weight falls below it.
@@ -74,7 +76,10 @@ fn reach(system: &System<'_>, symptom: &Symptom) -> Option<f64> {
 fn is_marginal(system: &System<'_>, symptom: &Symptom) -> bool {
     let seconds = system.timeline.seconds_of(&symptom.episode.steps);
     let is_rare = affected(system, symptom).is_some_and(|count| count < MARGINAL.0 * seconds);
+    let levels = symptom.chart.baseline.zip(symptom.chart.values.get(symptom.episode.steps.clone()));
+    let is_stark = levels.is_some_and(|(usual, values)| mean(values) >= STARK_FACTOR * usual);
     is_rare
+        && !(is_stark && symptom.sign == Kind::Latency)
         && reach(system, symptom)
             .is_some_and(|share| share < if symptom.is_old { MAJOR_SHARE } else { MARGINAL.1 })
 }

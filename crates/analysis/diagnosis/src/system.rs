@@ -7,7 +7,7 @@ mod roles;
 mod spans;
 
 pub use addresses::{Accusation, is_anonymous};
-pub use places::Process;
+pub use places::{Process, without_port};
 pub use roles::{Role, is_slow_statement};
 
 use crate::change::{BASELINE_SECONDS_MIN, Episode};

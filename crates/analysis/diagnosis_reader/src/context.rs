@@ -129,17 +129,8 @@ impl<'a> Context<'a> {
         Ok(streams)
     }
 
-    /// The values of a label of metrics, from the indexes.
-    pub async fn label_values(&self, name: &str) -> Result<BTreeSet<String>> {
-        self.matching_label_values(name, Vec::new()).await
-    }
-
     /// The values of a label among the series that match `matchers`, from the indexes.
-    pub async fn matching_label_values(
-        &self,
-        name: &str,
-        matchers: Vec<Matcher>,
-    ) -> Result<BTreeSet<String>> {
+    pub async fn label_values(&self, name: &str, matchers: Vec<Matcher>) -> Result<BTreeSet<String>> {
         let mut values = BTreeSet::new();
         for tenant in &self.reader.tenants {
             let query =

@@ -6,7 +6,8 @@ use model::service::{self, first_value};
 pub const POD: [&str; 3] = ["k8s_pod_name", "pod", "pod_name"];
 pub const INSTANCE: [&str; 6] =
     ["k8s_pod_name", "pod", "pod_name", "service_instance_id", "instance", "host_name"];
-pub const NODE: [&str; 5] = ["k8s_node_name", "node", "node_name", "nodename", "kubernetes_node_name"];
+pub const NODE: [&str; 6] =
+    ["k8s_node_name", "node", "kubernetes_node", "node_name", "nodename", "kubernetes_node_name"];
 const HOST: [&str; 3] = ["host_name", "host", "hostname"];
 pub const ZONE: [&str; 5] = [
     "cloud_availability_zone",

@@ -4,6 +4,7 @@ mod unknown_counters;
 
 use crate::Request;
 use crate::context::Context;
+use crate::expression::Expression;
 use crate::instances;
 use crate::namesakes::{Services, Sightings, edge_end, place_label_names};
 use crate::version_labels::{EVENT, EVENT_LABEL, add_versions};
@@ -28,6 +29,16 @@ const UP: &str = "up";
 /// The parts of a place that the filters for the environment and for the namespace compare.
 const FILTERED_PARTS: [&[PlacePart]; 2] =
     [&[PlacePart::Environment], &[PlacePart::Namespace, PlacePart::ServiceNamespace]];
+
+/// The metrics of hosts, runtimes and monitoring. Those that matter have a meaning, so nothing is guessed about the others.
+pub static INFRASTRUCTURE: Expression = Expression::new(
+    "^(?:kube|otel|prom(?:etheus|http|tail)|(?:node|container|k8s|machine|system|go|jvm|v8js|process|traces|trefoil|loki|cortex|tempo|scrape)_)",
+);
+
+pub fn note_unexamined<'a>(context: &Context<'_>, metrics: impl Iterator<Item = &'a str>) {
+    let names = diagnosis::names(metrics);
+    context.note(format!("Some custom metrics were not examined: {names}. An integration can include them."));
+}
 
 fn label_names(parts: &'static [PlacePart]) -> impl Iterator<Item = &'static str> {
     parts.iter().flat_map(|part| part.labels()).copied()
@@ -61,6 +72,8 @@ pub struct Scope {
     services_by_pod: HashMap<String, String>,
     /// All services, including those that the filter excludes, so that display names do not depend on the filter.
     pub services: Arc<Services>,
+    /// The services with spans, whose logs need not be parsed for requests.
+    pub traced: HashSet<String>,
     pub selectors: BTreeMap<Name, Selectors>,
     /// For each shared name, the places of those services that the filter admits, each with its instances.
     admitted_namesakes: HashMap<String, BTreeMap<Place, HashSet<String>>>,
@@ -258,19 +271,22 @@ impl Inventory {
             logs: context.optional("Logs", logs)?,
             metrics: context.optional("Versions in metrics", metrics)?,
         };
-        let names = context.optional("Metrics", context.label_values("__name__").await)?.unwrap_or_default();
+        let values_of = |label| context.label_values(label, Vec::new());
+        let names = context.optional("Metrics", values_of("__name__").await)?.unwrap_or_default();
         let mut choices = [BTreeSet::new(), BTreeSet::new()];
         for (values, parts) in choices.iter_mut().zip(FILTERED_PARTS) {
             for label in label_names(parts).filter(|_| !names.is_empty()) {
-                let own = context.optional("Labels of metrics", context.label_values(label).await)?;
+                let own = context.optional("Labels of metrics", values_of(label).await)?;
                 values.extend(own.unwrap_or_default());
             }
         }
         let (scope, start_ns) = (Scope::new(request), context.range.start_ns);
         let mut inventory =
             context.reader.pool.run(move || Self::new(scope, streams, names, choices, start_ns)).await?;
-        inventory.meanings =
-            Arc::new(Meanings::merged(context.reader.integrations.iter().map(|one| &one.meanings)));
+        // The first use parses all integrations, which must not block the task and its deadlines.
+        let catalog = context.reader.integrations.clone();
+        let merge = move || Meanings::merged(catalog.iter().map(|one| &one.meanings));
+        inventory.meanings = Arc::new(context.reader.pool.run(merge).await?);
         inventory.named_metrics = inventory.meanings.metric_names();
         inventory.unknown_counters = Box::pin(unknown_counters::find(context, &inventory)).await?;
         for (values, what) in
@@ -329,6 +345,8 @@ impl Inventory {
             own.iter().for_each(|stats| scope.learn_namesake(stats.stream.labels.as_ref()));
             add_versions(signal, own, &mut history);
         }
+        let spans = streams.traces.iter().flatten().map(|stats| stats.stream.labels.as_ref());
+        scope.traced = spans.filter_map(|labels| Some(scope.service_of(labels)?.to_owned())).collect();
         // Versions that run side by side all seem to begin at the start of the grid, so changes near that start are ignored.
         let version_changes = history.changes(&scope.services, start_ns + PAUSE_NS);
         let [environments, namespaces] = choices.map(Vec::from_iter);

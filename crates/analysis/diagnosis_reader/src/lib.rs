@@ -1,9 +1,10 @@
-//! Reads the observations for a diagnosis from the stores, within the limits of a query. `docs/internals/design/diagnosis-reader.md` says what is
+//! Reads the observations for a diagnosis from the stores, within the limits of a query. `docs/internals/design/diagnosis.md` says what is
 //! read, and within which bounds.
 
 mod context;
 mod deployments;
 mod examples;
+mod expression;
 mod grid;
 mod instances;
 mod inventory;
@@ -146,7 +147,7 @@ impl Reader {
 async fn observe(context: &Context<'_>, inventory: &Inventory, request: &Request) -> Result<Observations> {
     let ((traffic, exceptions), logs, measures, deployments) = futures_util::future::try_join4(
         Box::pin(spans::read(context, inventory)),
-        Box::pin(logs::read(context, inventory)),
+        Box::pin(logs::read_within(context, inventory, 1.0)),
         Box::pin(measures::read(context, inventory)),
         Box::pin(deployments::read(context, inventory)),
     )

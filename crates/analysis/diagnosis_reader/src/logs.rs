@@ -1,4 +1,4 @@
-//! Reads what logs tell: their volumes, their messages and the requests in them. `docs/internals/design/diagnosis-logs.md` has the rules.
+//! Reads what logs tell: their volumes, their messages and the requests in them. `docs/internals/design/diagnosis.md` has the rules.
 //!
 //! `counts` counts all lines, `levels` chooses those that are read, and `sample` reads them. `meaning` and `messages` make messages of
 //! them, and `access`, `requests` and `traffic` make requests.
@@ -8,7 +8,6 @@ mod counts;
 mod directory;
 pub mod earlier;
 mod estimate;
-mod expression;
 mod levels;
 mod meaning;
 mod messages;
@@ -18,7 +17,6 @@ mod sample;
 mod streams;
 mod traffic;
 mod variants;
-mod writer;
 
 use crate::context::Context;
 use crate::inventory::Inventory;
@@ -26,6 +24,7 @@ use base::Result;
 use counts::{Counts, InstanceVolumes};
 use diagnosis::Observations;
 use diagnosis::observations::{Level, Name};
+use diagnosis::signs::is_failure;
 use directory::Directory;
 use levels::Reads;
 use model::LabelsRef;
@@ -51,10 +50,6 @@ fn streams_of(inventory: &Inventory) -> LineStreams {
     LineStreams { scope: inventory.scope.clone(), all: inventory.lines.clone() }
 }
 
-pub async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<Logs> {
-    read_within(context, inventory, 1.0).await
-}
-
 /// Reads within a `share` of the bounds on lines.
 pub async fn read_within(context: &Context<'_>, inventory: &Inventory, share: f64) -> Result<Logs> {
     let streams = streams_of(inventory);
@@ -62,8 +57,7 @@ pub async fn read_within(context: &Context<'_>, inventory: &Inventory, share: f6
     let Some(counter) = counted.flatten() else { return Ok(Logs::default()) };
     context.keep(counter.memory);
     let reads = Reads { context, streams: &streams, counts: &counter.counts, share };
-    let (mut groups, levels) = reads.messages(&|_| true).await?;
-    writer::name_writers(&mut groups);
+    let (groups, levels) = reads.messages(&|_| true).await?;
     Ok(Logs { counts: counter.counts, instances: counter.instances, groups, levels, share })
 }
 
@@ -99,11 +93,19 @@ impl Logs {
         messages::add_exceptions(&mut groups, exceptions);
         observations.messages = groups.into_iter().map(|group| group.message).collect();
 
+        // A reported death is a crash of the service that it names, and never of its reporter.
+        for message in observations.messages.iter_mut().filter(|message| message.is_crash) {
+            let Some((_, name)) = meaning::reported_death(&message.text) else { continue };
+            match counts.keys().find(|service| service.trim_end_matches(".service") == name) {
+                Some(service) => message.service = service.clone(),
+                None => message.level = Level::Warning,
+            }
+        }
         let is_late = |counts: &[f64]| crate::grid::total(&counts[..counts.len() / 4]) <= 0.0;
         let unusual = observations
             .messages
             .iter()
-            .filter(|one| one.level != Level::Info || one.dependency.is_some() || is_late(&one.count));
+            .filter(|one| one.level != Level::Info || is_failure(&one.text) || is_late(&one.count));
         let unusual = unusual.map(|one| one.service.clone()).collect();
         Ok(earlier::Demand { scope: inventory.scope.clone(), directory, requesting, unusual })
     }

@@ -1,14 +1,12 @@
 //! Measures of hosts, pods, programs and queues.
 
 mod hosts;
-mod unknown_gauges;
-
-pub use hosts::NODE;
 
 use crate::context::Context;
+use crate::expression::Expression;
 use crate::grid;
 use crate::instances::{self, POD};
-use crate::inventory::{Inventory, Scope, stem};
+use crate::inventory::{INFRASTRUCTURE, Inventory, Scope, note_unexamined, stem};
 use crate::metric::{self, Metric, Reading, SERIES_MAX};
 use crate::namesakes::{any_of, place_label_names};
 use base::Result;
@@ -59,10 +57,23 @@ struct Setting {
     scraped_step: usize,
 }
 
+/// Whether the name of a metric without a meaning says how busy, full or late something is, and is not that of a counter or a limit.
+fn is_telling(name: &str) -> bool {
+    static LOAD: Expression = Expression::new(
+        "cpu|mem(?:ory)?_|disk|load|utili[sz]ation|usage|saturation|busy|percent|_ratio|queue|backlog|pending|_lag|temperature",
+    );
+    static OTHER: Expression = Expression::new(concat!(
+        "_(?:total|sum|count|bucket|created|info|max|min|limits?|size|capacity|threshold|timestamp(?:_seconds)?)$",
+        "|^(?:kafka_consumer|db_client_|alerts)"
+    ));
+    let name = name.to_ascii_lowercase().replace('.', "_");
+    LOAD.is_match(&name) && !OTHER.is_match(&name) && !INFRASTRUCTURE.is_match(&name)
+}
+
 fn telling_gauges(inventory: &Inventory) -> impl Iterator<Item = &String> {
     let named: BTreeSet<String> = inventory.named_metrics.iter().map(|name| stem(name)).collect();
     let unknown = inventory.metrics.iter().filter(move |(stem, _)| !named.contains(*stem));
-    unknown.map(|(_, name)| name).filter(|name| unknown_gauges::is_telling(name))
+    unknown.map(|(_, name)| name).filter(|name| is_telling(name))
 }
 
 fn kind_of(kind: meanings::MeasureKind) -> MeasureKind {
@@ -109,9 +120,7 @@ pub fn selectors(inventory: &Inventory) -> [Vec<Selector>; 2] {
 pub async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<Vec<Measure>> {
     let telling = telling_gauges(inventory).count();
     if telling > GUESSED_MAX && !context.is_overview && !context.is_earlier {
-        context.note(format!(
-            "Of {telling} further gauges whose names suggest load, the first {GUESSED_MAX} were read."
-        ));
+        note_unexamined(context, telling_gauges(inventory).skip(GUESSED_MAX).map(String::as_str));
     }
     let mut plans = plans(inventory);
     plans.retain(|plan| !context.is_overview || plan.has_lasting_subjects());
@@ -137,9 +146,9 @@ async fn read_plan(context: &Context<'_>, setting: Arc<Setting>, plan: Plan) -> 
     let (grid, name) = (context.grid, plan.own.name.clone());
     let series_max = if context.is_earlier { EARLIER_SERIES_MAX } else { SERIES_MAX };
     let read = async {
-        let own = metric::read(context, &plan.own, plan.reading(), series_max).await?;
+        let own = metric::read(context, &plan.own, None, plan.reading(), series_max).await?;
         let other = match &plan.other {
-            Some(other) => Some(metric::read(context, other, plan.other_reading(), series_max).await?),
+            Some(other) => Some(metric::read(context, other, None, plan.other_reading(), series_max).await?),
             None => None,
         };
         let (measures, count) =
@@ -148,8 +157,7 @@ async fn read_plan(context: &Context<'_>, setting: Arc<Setting>, plan: Plan) -> 
             context.reader.memory.lease((measures.len() * (grid.steps * size_of::<f64>() + 512)) as u64)?,
         );
         if count > MEASURES_MAX {
-            context
-                .note(format!("Of {count} series of {name}, the {MEASURES_MAX} most notable were compared."));
+            context.note(format!("Small changes of {name} may be missing. Choose a namespace."));
         }
         Ok(measures)
     };

@@ -80,18 +80,8 @@ pub fn matchers(selector: &Selector) -> Result<Vec<Matcher>> {
     Ok([&selector.conditions[..], &[Matcher::new("__name__", MatchOp::Equal, &selector.name)?]].concat())
 }
 
-/// Reads the series of `selector`, which has a stored name.
-pub async fn read(
-    context: &Context<'_>,
-    selector: &Selector,
-    reading: Reading,
-    series_max: usize,
-) -> Result<Metric> {
-    read_part(context, selector, None, reading, series_max).await
-}
-
 /// Reads `part` of the native histograms of `selector`, or its floats if `part` is `None`.
-pub async fn read_part(
+pub async fn read(
     context: &Context<'_>,
     selector: &Selector,
     part: Option<HistogramPart>,

@@ -1,4 +1,4 @@
-//! Tells the rows of equally named services apart. `docs/internals/design/service-identity.md` has the rules.
+//! Tells the rows of equally named services apart. `docs/internals/design/diagnosis.md` has the rules.
 
 mod filter;
 

@@ -57,7 +57,7 @@ impl MetricTraffic {
         let all = inventory.meanings.requests.iter().filter(|one| one.source != Source::Spans);
         let all = all.chain(&inventory.unknown_counters).collect();
         Box::pin(self.add_requests(context, inventory, all)).await?;
-        let mut calls = Box::pin(calls::read_meshes(context, inventory, traced)).await?;
+        let mut calls = Box::pin(calls::read(context, inventory, false, traced)).await?;
         calls.iter_mut().for_each(|one| one.is_unanswered |= !self.known.contains(&one.server));
         self.calls.extend(calls);
         Ok(())
@@ -150,29 +150,15 @@ fn part_of(histogram: Option<&Histogram>, part: &str, count: &Selector) -> Optio
     Some(Selector::of_name(&format!("{}_{part}", histogram?.name)).and(&count.conditions))
 }
 
-/// Increases of a counter; `None` if there is no such metric.
+/// Increases of a counter, or of a part of a native histogram; `None` if there is no such metric.
 async fn increases(
     context: &Context<'_>,
     inventory: &Inventory,
-    selector: Option<Selector>,
+    (selector, part): (Option<Selector>, Option<HistogramPart>),
     series_max: usize,
 ) -> Result<Option<Metric>> {
     let Some(stored) = selector.and_then(|selector| inventory.stored(&selector)) else { return Ok(None) };
-    metric::read(context, &stored, Reading::Increase, series_max).await.map(Some)
-}
-
-/// Increases of `part` of the durations of requests; `None` if there is no such metric.
-async fn duration_increases(
-    context: &Context<'_>,
-    inventory: &Inventory,
-    meaning: &meanings::Requests,
-    part: HistogramPart,
-    series_max: usize,
-) -> Result<Option<Metric>> {
-    let selector = durations_of(meaning, part);
-    let Some(stored) = selector.and_then(|selector| inventory.stored(&selector)) else { return Ok(None) };
-    let native_part = meaning.is_native().then_some(part);
-    metric::read_part(context, &stored, native_part, Reading::Increase, series_max).await.map(Some)
+    metric::read(context, &stored, part, Reading::Increase, series_max).await.map(Some)
 }
 
 /// The requests of the services that are not `known`, by operation and by instance. `count` is the stored counter.
@@ -183,7 +169,7 @@ async fn read_requests(
     known: &BTreeSet<Name>,
 ) -> Result<(Vec<Requests>, Vec<Instance>)> {
     let part = meaning.is_native().then_some(HistogramPart::Count);
-    let counts = metric::read_part(context, &count, part, Reading::Increase, SERIES_MAX).await?;
+    let counts = metric::read(context, &count, part, Reading::Increase, SERIES_MAX).await?;
     let (grid, series) = (context.grid, counts.series.len());
     let mut tally = Tally::new(context, inventory, meaning, known);
     let mut tally = context
@@ -204,13 +190,12 @@ async fn read_requests(
             count.name
         ));
     }
-    let failures = increases(context, inventory, meaning.failures.clone(), SERIES_MAX).await?;
-    let sums = duration_increases(context, inventory, meaning, HistogramPart::Sum, SERIES_MAX).await?;
+    let durations = |part| (durations_of(meaning, part), meaning.is_native().then_some(part));
+    let failures = increases(context, inventory, (meaning.failures.clone(), None), SERIES_MAX).await?;
+    let sums = increases(context, inventory, durations(HistogramPart::Sum), SERIES_MAX).await?;
     let mut buckets = None;
     if series <= COUNTERS_WITH_BUCKETS_MAX && !context.is_earlier && !context.is_overview {
-        buckets = match duration_increases(context, inventory, meaning, HistogramPart::Buckets, BUCKETS_MAX)
-            .await
-        {
+        buckets = match increases(context, inventory, durations(HistogramPart::Buckets), BUCKETS_MAX).await {
             // Without the buckets, mean durations still show latency.
             Err(error) if error.kind() == ErrorKind::Limit => None,
             other => other?,
@@ -237,6 +222,6 @@ fn series_bytes(steps: usize, entries: usize) -> u64 {
     (entries * 5 * steps * size_of::<f64>()) as u64
 }
 
-pub fn is_rejection(status: &str) -> bool {
+fn is_rejection(status: &str) -> bool {
     status.len() == 3 && status.starts_with('4')
 }

@@ -100,10 +100,7 @@ async fn read_grid(
     if let Some(streams) = streams {
         let sample = Box::pin(sample::read(context, inventory, streams)).await;
         spans = context.optional("Sample traces", sample)?.unwrap_or_default();
-        context.note(format!(
-            "Requests were counted by metrics. A sample of {} of about {estimate:.0} spans was read, so exceptions count only where they are logged.",
-            spans.len()
-        ));
+        context.note("Requests were counted by metrics, so exceptions that are not logged may be missing. Choose a shorter range.".into());
     }
     let MetricTraffic { requests, calls, instances, .. } = counted;
     let aggregates = Some(Aggregates { requests, calls });

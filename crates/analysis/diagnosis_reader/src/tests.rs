@@ -162,23 +162,6 @@ async fn a_message_has_its_counts_and_its_newest_traces() {
 }
 
 #[tokio::test]
-async fn an_error_of_one_host_names_it() {
-    let world = World::new();
-    let lines = |host: &str, level: &str, text: &str| {
-        let metadata = labels(&[("detected_level", level), ("host_name", host)]);
-        (0..20).map(|minute| (START_NS + minute * MINUTE_NS, text.into(), metadata.clone())).collect()
-    };
-    for (host, level, text, expected) in [
-        ("a", "error", "disk failed", "disk failed"),
-        ("b", "info", "done", "disk failed (on a)"),
-        ("b", "error", "disk failed", "disk failed"),
-    ] {
-        world.append(Signal::Line, &[("service_name", "worker")], lines(host, level, text)).await;
-        assert_eq!(world.observe().await.messages[0].text, expected);
-    }
-}
-
-#[tokio::test]
 async fn a_stack_trace_without_a_level_is_an_error() {
     let stack = "TypeError: no items\n    at Cart.total (/app/cart.js:1:40)";
     for (detected, expected) in [("unknown", Level::Error), ("info", Level::Info)] {
@@ -440,4 +423,21 @@ async fn equally_named_services_in_two_places_have_their_own_rows_and_queries() 
 
     world.request.environment = "test".into();
     assert_eq!(requesting(&world.observe().await), ["api (test)"]);
+}
+
+#[tokio::test]
+async fn a_death_that_the_host_reports_is_a_crash_of_the_named_service() {
+    for (text, expected) in [
+        ("Out of memory: Killed process 71 (shop) total-vm:9kB", ("shop", Level::Error)),
+        ("shop.service: Failed with result 'exit-code'.", ("shop", Level::Error)),
+        ("Out of memory: Killed process 71 (java) total-vm:9kB", ("host", Level::Warning)),
+    ] {
+        let world = World::new();
+        world.errors("shop", "prod").await;
+        world
+            .append(Signal::Line, &[("service_name", "host")], vec![(START_NS, text.into(), labels(&[]))])
+            .await;
+        let crash = world.observe().await.messages.into_iter().find(|one| one.is_crash).unwrap();
+        assert_eq!((&*crash.service, crash.level), expected);
+    }
 }

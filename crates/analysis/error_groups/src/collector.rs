@@ -22,9 +22,10 @@ use crate::pairing::{Pairing, Recording};
 use crate::regrouping::FormerGroups;
 use crate::services::{Services, Source};
 use crate::{Histogram, Request, id, search_query};
+use base::unit::{DAY_NS, MINUTE_NS, SECOND_NS};
 use base::{Error, Lease, Result, hex};
 use classify::Class;
-use exceptions::{ErrorAttributes, Exception, FINGERPRINT_FIELD, custom_fingerprint};
+use exceptions::{ErrorAttributes, Evidence, Exception, FINGERPRINT_FIELD, custom_fingerprint};
 use model::attribute::Value;
 use model::service::ServiceId;
 use model::span::{Event, TraceId};
@@ -48,6 +49,8 @@ const GROUPS: Share = Share { guaranteed: 20, service_max: 500, total: 5000 };
 const EXACT_PARSES: usize = 200;
 /// A service counts twice if its logs and its spans have different labels of the place.
 const SERVICES_MAX: usize = 4000;
+/// Time around a slice that is also read, so that a log line meets its span event across the border.
+pub const MARGIN_NS: i64 = MINUTE_NS;
 /// Users of all groups together.
 const ALL_USERS_MAX: usize = 1_000_000;
 /// Approximate memory of a group, and of an entry in a hash table.
@@ -77,17 +80,6 @@ struct Origin<'a> {
     key: u64,
     is_selected: bool,
     context: Context<'a>,
-}
-
-/// The evidence that a report needs to count as an error.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Evidence {
-    /// Its level or its attributes say so.
-    None,
-    /// Its logger states no level.
-    StackTrace,
-    /// It has another level, which may be that of the line to which a crash was joined.
-    Crash,
 }
 
 /// A log line or an exception event.
@@ -126,6 +118,8 @@ pub struct Collector {
     pub request: Request,
     /// Lines and spans that begin outside this part of the range are only paired with those inside it.
     pub counted: TimeRange,
+    /// The starts of the minutes in which counted spans have events after the range.
+    pub late_minutes: BTreeSet<i64>,
     /// The empty histogram of new groups.
     pub steps: Histogram,
     pub gaps: Gaps,
@@ -178,6 +172,7 @@ impl Collector {
         Self {
             request: request.clone(),
             counted: request.range,
+            late_minutes: BTreeSet::new(),
             steps: Histogram::of_range(request.range),
             gaps: Gaps::default(),
             covered_since_ns: None,
@@ -347,24 +342,15 @@ impl Collector {
     fn add_line(&mut self, origin: &Origin<'_>, row: RowRef<'_>, has_no_level: bool) {
         let (service, stream) = (&origin.service.name, origin.context);
         let (line, metadata) = (String::from_utf8_lossy(row.body), row.metadata);
-        let get = |name| metadata.get(name).unwrap_or("");
-        let level = get(DETECTED_LEVEL);
-        let may_lack_level = has_no_level && is_doubtful(level);
+        let level = metadata.get(DETECTED_LEVEL).unwrap_or("");
         if is_fragment(&line) {
             if !self.is_looking_back {
                 remember(&mut self.gaps.fragmented, service);
             }
             return;
         }
-        let evidence = if !has_no_level || (may_lack_level && exceptions::has_error_level(&line)) {
-            Evidence::None
-        } else if may_lack_level && !is_level_stated(&line, level) {
-            Evidence::StackTrace
-        } else if exceptions::may_be_crash(&line) {
-            Evidence::Crash
-        } else {
-            return;
-        };
+        let needed = if has_no_level { Evidence::needed_by(&line, level) } else { Some(Evidence::None) };
+        let Some(evidence) = needed else { return };
         let ErrorAttributes { kind, error, stack_trace } = ErrorAttributes::new(metadata.iter());
         let report = Report {
             origin,
@@ -373,11 +359,7 @@ impl Collector {
             texts: [kind.1, custom_fingerprint(metadata.iter()), error.1, stack_trace.1, &line],
             evidence,
             parse: &|| {
-                Some(Exception::of_log(&line, metadata.iter())).filter(|found| match evidence {
-                    Evidence::None => true,
-                    Evidence::StackTrace => found.language.is_some(),
-                    Evidence::Crash => found.is_crash(),
-                })
+                Some(Exception::of_log(&line, metadata.iter())).filter(|found| evidence.is_given_by(found))
             },
             query: &|exception| search_query::of_line(service, exception, &line, metadata),
         };
@@ -405,12 +387,13 @@ impl Collector {
                 "" => span.attribute(FINGERPRINT_FIELD).map_or("", |value| value.text),
                 own => own,
             };
+            let event_ns = span.start_ns().saturating_add(event.ts_ns.max(0));
             let report = Report {
                 origin,
                 signal: Signal::Span,
                 // An event without a time has one far before its span. One in the future would regress its
                 // error forever.
-                ts_ns: span.start_ns().saturating_add(event.ts_ns.max(0)).min(self.range().end_ns),
+                ts_ns: event_ns.min(self.range().end_ns),
                 texts: [kind, fingerprint, message, stack, ""],
                 evidence: Evidence::None,
                 parse: &|| Some(Exception::from_parts(kind, message, stack)?.with_fingerprint(fingerprint)),
@@ -425,18 +408,29 @@ impl Collector {
                 self.see(class, report.ts_ns, &context);
             } else {
                 let recording = Recording::new(span, if message.is_empty() { stack } else { message });
-                let (number, is_counted) = self.pair(span.trace_id(), class.number, report.ts_ns, recording);
+                let (number, is_counted) = self.pair(span.trace_id(), class.number, event_ns, recording);
                 self.has_events = true;
                 if !self.counted.contains(span.start_ns()) {
                     continue;
                 }
                 self.record(number, &report, &context, is_counted);
+                self.note_late_event(event_ns);
                 // A cut may fall into a character of four bytes.
                 let is_cut =
                     self.attribute_bytes_max.checked_sub(stack.len() as u64).is_some_and(|gap| gap < 4);
                 if is_counted && is_cut && !stack.is_empty() {
                     remember(&mut self.gaps.truncated, service);
                 }
+            }
+        }
+    }
+
+    /// Remembers the time around an event if its log line may lie in a later slice, beyond the margin of this one.
+    fn note_late_event(&mut self, event_ns: i64) {
+        let end_ns = self.range().end_ns;
+        for ts_ns in [event_ns.saturating_sub(SECOND_NS), event_ns.saturating_add(SECOND_NS)] {
+            if self.counted.end_ns < end_ns && (end_ns..end_ns.saturating_add(DAY_NS)).contains(&ts_ns) {
+                self.late_minutes.insert(ts_ns - ts_ns.rem_euclid(MINUTE_NS));
             }
         }
     }
@@ -459,7 +453,10 @@ impl Collector {
             return (number, false);
         }
         // Traces may be sampled and logs are not, so the log line decides the group, unless only the event has a stack trace.
-        let (has_stack, error) = (event.language.is_some(), event.error);
+        // A later slice that does not read this span counts the line in any case.
+        let is_counted_later =
+            line.ts_ns >= self.counted.end_ns && recording.start_ns < self.counted.end_ns - MARGIN_NS;
+        let (has_stack, error) = (event.language.is_some() && !is_counted_later, event.error);
         match self.groups.get_mut(&line.group) {
             Some(logged) if logged.error != error && has_stack && logged.language.is_none() => {
                 if self.counted.contains(line.ts_ns) {
@@ -514,19 +511,6 @@ fn is_fragment(line: &str) -> bool {
     let text = line.trim();
     let is_frame = line.starts_with(['\t', ' ']) && text.starts_with("at ") && text.contains(['(', ':']);
     (is_frame || text == "Traceback (most recent call last):") && !text.contains('\n')
-}
-
-/// Whether an error may get `level` although its logger states none or another.
-fn is_doubtful(level: &str) -> bool {
-    matches!(level, "unknown" | "trace" | "debug" | "warn" | "")
-}
-
-/// Whether the logger has given `line` its `level`. Otherwise the level is unknown, or was taken from a word in the stack trace, as
-/// from .NET's "End of stack trace".
-fn is_level_stated(line: &str, level: &str) -> bool {
-    let has_level = |text: &str| text.to_ascii_lowercase().contains(level);
-    let (first, rest) = line.trim_start().split_once('\n').unwrap_or((line, ""));
-    !matches!(level, "" | "unknown") && (has_level(first) || !has_level(rest))
 }
 
 fn remember<T: Clone + Ord>(services: &mut BTreeSet<T>, service: &T) {

@@ -36,7 +36,7 @@ pub struct Recording {
     span: SpanId,
     parent: SpanId,
     name_hash: u64,
-    start_ns: i64,
+    pub start_ns: i64,
     end_ns: i64,
     message_hash: u64,
 }

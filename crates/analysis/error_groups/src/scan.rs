@@ -4,7 +4,7 @@ use crate::Reader;
 use crate::collector::Collector;
 use crate::context::{USER_ATTRIBUTES, service_label};
 use base::{Lease, Result};
-use exceptions::{CRASH_TEXTS, FINGERPRINT_FIELD};
+use exceptions::{FINGERPRINT_FIELD, error_texts};
 use futures_util::TryStreamExt as _;
 use model::time::rfc3339;
 use model::{
@@ -15,11 +15,6 @@ use query_shared::engine::check_scanned_bytes;
 use std::sync::Arc;
 
 const ERROR_LEVELS: &str = "(?i)error|fatal|critical|crit|severe|panic|dpanic|alert|emerg|emergency";
-
-/// Texts of which an error without a known level has one, beside [`CRASH_TEXTS`]: those of frames, and those of
-/// [`exceptions::has_error_level`].
-const ERROR_TEXTS: [&str; 7] =
-    ["\tat ", "   at ", "\"level\":50,", "\"level\":60,", "SEVERE", "fail: ", "crit: "];
 
 /// Rows after which a selection stops. Spans come in columns, and most are skipped at a glance.
 const LINES_MAX: usize = 5_000_000;
@@ -68,7 +63,7 @@ fn line_selections() -> Result<[(Vec<Predicate>, bool); 4]> {
     let other_level = test(DETECTED_LEVEL, MatchOp::NotRegex, ERROR_LEVELS)?;
     let (no_type, no_message) =
         (test("exception_type", MatchOp::Equal, "")?, test("exception_message", MatchOp::Equal, "")?);
-    let any = ERROR_TEXTS.iter().chain(&CRASH_TEXTS).map(|text| Needle::text(text.as_bytes())).collect();
+    let any = error_texts().map(|text| Needle::text(text.as_bytes())).collect();
     let crash = Predicate::Line(LineFilter { negated: false, any });
     Ok([
         (vec![test(DETECTED_LEVEL, MatchOp::Regex, ERROR_LEVELS)?], false),

@@ -4,7 +4,7 @@
 mod examples;
 
 use crate::cache::{CacheAccess, Dependencies, Key};
-use crate::collector::{Collector, Summary};
+use crate::collector::{Collector, MARGIN_NS, Summary};
 use crate::scan::Scope;
 use crate::{Histogram, Marks, Reader, Request};
 use base::Result;
@@ -20,8 +20,6 @@ const SLICED_NS: std::ops::RangeInclusive<i64> = 2 * HOUR_NS + 1..=3650 * DAY_NS
 const DAYS_NS_MIN: i64 = 60 * HOUR_NS;
 /// Most bytes of a range or a day that is read at once.
 const SLICE_BYTES_MAX: u64 = 256 << 20;
-/// Time around a slice that is also read, so that a log line meets its span event across the border.
-const MARGIN_NS: i64 = MINUTE_NS;
 /// Time after which a request begins to read no further slice.
 const PATIENCE: Duration = Duration::from_secs(15);
 
@@ -154,8 +152,7 @@ impl<'a> Slices<'a> {
         if self.has_advanced && !self.is_patient() {
             return Ok(None);
         }
-        let scope = self.scope(slice, &self.request.service);
-        let scan = self.reader.scan(self.collector(slice)?, self.read_range(slice), &scope);
+        let scan = Box::pin(self.scan(slice));
         // An answer without its newest slice would be worthless.
         let collector = if self.covered_since_ns == self.range.end_ns {
             Some(scan.await?)
@@ -165,6 +162,33 @@ impl<'a> Slices<'a> {
         let Some(collector) = collector else { return Ok(None) };
         self.covered_since_ns = slice.start_ns;
         self.keep(slice, collector).await.map(Some)
+    }
+
+    /// Scans `slice`. If some of its spans have events after its margin, it is scanned again with the log lines of these times.
+    async fn scan(&self, slice: TimeRange) -> Result<Collector> {
+        let (scope, range) = (self.scope(slice, &self.request.service), self.read_range(slice));
+        let first = self.reader.scan(self.collector(slice)?, range, &scope).await?;
+        if first.late_minutes.is_empty() {
+            return Ok(first);
+        }
+        let minutes = Vec::from_iter(first.into_summary().late_minutes);
+        let lines = Scope::of_service(&self.request.service, self.has_logs, i64::MAX);
+        let mut collector = self.collector(slice)?;
+        for run in minutes.chunk_by(|a, b| b - a == MINUTE_NS) {
+            let bounds = [run[0], run[run.len() - 1] + MINUTE_NS];
+            let [start_ns, end_ns] = bounds.map(|ns| ns.clamp(range.end_ns, self.range.end_ns));
+            collector = self.reader.scan(collector, TimeRange::new(start_ns, end_ns), &lines).await?;
+        }
+        self.reader.scan(collector, range, &scope).await
+    }
+
+    /// The revision of the late minutes of `summary`. `None` if their rows may change, or lie after the range.
+    fn late_revision(&self, summary: &Summary) -> Option<u64> {
+        summary.late_minutes.iter().try_fold(0_u64, |sum, start_ns| {
+            let minute = TimeRange::new(*start_ns, start_ns + MINUTE_NS);
+            let revision = self.dependencies.revision(minute).filter(|_| minute.end_ns <= self.range.end_ns);
+            Some(sum.wrapping_add(revision?))
+        })
     }
 
     fn is_patient(&self) -> bool {
@@ -240,7 +264,8 @@ impl<'a> Slices<'a> {
         let summary = cache.get(&self.key(slice, service), revision).or_else(|| {
             let all = cache.get(&self.key(slice, ""), revision).filter(|all| all.has_all_of(service))?;
             Some(Arc::new(all.of_service(service)))
-        })?;
+        });
+        let summary = summary.filter(|summary| summary.late_revision == self.late_revision(summary))?;
         self.covered_since_ns = slice.start_ns;
         Some(summary)
     }
@@ -249,8 +274,12 @@ impl<'a> Slices<'a> {
     async fn keep(&mut self, slice: TimeRange, collector: Collector) -> Result<Arc<Summary>> {
         // If a limit has ended the scan, the summary is not cached, because the limit may be raised later.
         let is_complete = !collector.gaps.has_exceeded_limit && (self.access.is_complete)();
-        let summary = Arc::new(collector.into_summary());
-        if let Some(revision) = self.revision(slice).filter(|_| is_complete) {
+        let mut summary = collector.into_summary();
+        summary.late_revision = self.late_revision(&summary);
+        let summary = Arc::new(summary);
+        if let Some(revision) =
+            self.revision(slice).filter(|_| is_complete && summary.late_revision.is_some())
+        {
             let read = with_margins(slice);
             if self.reader.dependencies(self.access, read).await?.revision(read) == Some(revision) {
                 self.access.cache.insert(self.key(slice, &self.request.service), revision, summary.clone());

@@ -215,12 +215,15 @@ async fn errors_are_found_whose_level_was_not_detected() {
         ("unknown", "a SEVEREd cable will fail: soon"),
         ("warn", &format!("WARN retrying\n{STACK}")),
         ("debug", STACK),
+        ("info", "TypeError: no user info\n    at load (/app/user.js:1:40)"),
+        ("info", "TypeError: caught\n    at log.info (/app/info.js:1:40)"),
+        ("info", "INFO TypeError: expected\n    at save (/app/user.js:1:40)"),
     ] {
         world.line("shop", ago(5), line, &[("detected_level", level)]).await;
     }
     let mut found: Vec<String> = world.counts(&last_hour()).await.into_iter().map(|(text, _)| text).collect();
     found.sort();
-    assert_eq!(found, ["disk", "pino", "tomcat"]);
+    assert_eq!(found, ["disk", "no user info", "pino", "tomcat"]);
 }
 
 #[tokio::test]

@@ -18,6 +18,7 @@ const VALUE_TYPES: &str = "Null Key Index Bounds Range Type Attribute Cast Arith
     Format Parse Decode Json JSON Valid Syntax Assertion";
 /// Parts of the names of the types that database drivers use for all kinds of failures.
 const DATABASE_TYPES: &str = "SQL Sql Database Operational Programming Integrity";
+const PRIVATE_DOMAINS: [&str; 5] = ["svc", "local", "internal", "consul", "lan"];
 
 /// The number whose hexadecimal digits are the id of the errors with `fingerprint` in `service`.
 pub fn group_number(service: &str, fingerprint: u64) -> u64 {
@@ -36,12 +37,22 @@ struct Root<'a> {
 }
 
 pub(crate) fn of(exception: &Exception) -> u64 {
-    let common = without_host(exception);
-    host_of(exception).map_or(common, |host| xxh3_64_with_seed(host.as_bytes(), common))
+    with_host(exception, host_of(exception).filter(|host| host.is_internal))
 }
 
-/// The pattern of the host that the message names, where the frames alone would put the calls of all hosts into one group.
-pub(crate) fn host_of(exception: &Exception) -> Option<String> {
+pub(crate) fn with_host(exception: &Exception, host: Option<Host>) -> u64 {
+    let common = without_host(exception);
+    host.map_or(common, |host| xxh3_64_with_seed(host.pattern.as_bytes(), common))
+}
+
+pub(crate) struct Host {
+    pattern: String,
+    /// Whether it is one of the installation's services. Public hosts are often values, such as the targets of webhooks.
+    pub is_internal: bool,
+}
+
+/// The host that the message names, where the frames alone would put the calls of all hosts into one group.
+pub(crate) fn host_of(exception: &Exception) -> Option<Host> {
     let root = Root::of(exception);
     if root.needs_whole_message() || root.is_about_value() || !exception.custom_fingerprint.is_empty() {
         return None;
@@ -50,10 +61,12 @@ pub(crate) fn host_of(exception: &Exception) -> Option<String> {
     let (_, rest) = ["host='", "://"].into_iter().find_map(|mark| line.split_once(mark))?;
     let address = rest.split(['/', ' ', '?']).next()?.rsplit('@').next()?;
     let host = address.split(|c: char| !c.is_alphanumeric() && !"-_.".contains(c)).next()?;
-    Some(pattern_of(host.trim_end_matches('.')))
+    let port = address[host.len()..].strip_prefix(':').and_then(|port| port.parse::<u16>().ok());
+    let (has_port, host) = (port.is_some_and(|port| !matches!(port, 80 | 443)), host.trim_end_matches('.'));
+    let is_private = host.rsplit_once('.').is_none_or(|(_, domain)| PRIVATE_DOMAINS.contains(&domain));
+    Some(Host { pattern: pattern_of(host), is_internal: is_private || has_port })
 }
 
-/// Marks of earlier releases are stored under this number.
 pub(crate) fn without_host(exception: &Exception) -> u64 {
     // The first part keeps these fingerprints apart from each other, and from all former ones.
     let parts = if exception.custom_fingerprint.is_empty() {

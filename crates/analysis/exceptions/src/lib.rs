@@ -4,6 +4,7 @@
 //! of grouping.
 
 mod crash;
+mod evidence;
 mod fields;
 mod fingerprint;
 mod message;
@@ -16,6 +17,7 @@ mod structlog;
 mod type_names;
 
 pub use crash::{CRASH_TEXTS, may_be_crash};
+pub use evidence::{Evidence, error_texts};
 pub use fields::{FINGERPRINT_FIELD, custom_fingerprint, describes_error, message_of};
 pub use fingerprint::group_number;
 pub use message::has_error_level;
@@ -254,10 +256,17 @@ impl Exception {
         self.unparsed_fingerprints[0].unwrap_or_else(|| fingerprint::former::of(self))
     }
 
-    /// The fingerprint in the releases that did not tell hosts apart, if it differs from the current one.
+    /// The fingerprint in the releases that told all hosts apart or none, if it differs from the current one.
     pub fn previous_fingerprint(&self) -> Option<u64> {
-        self.unparsed_fingerprints[1]
-            .or_else(|| fingerprint::host_of(self).map(|_| fingerprint::without_host(self)))
+        self.unparsed_fingerprints[1].or_else(|| {
+            let host = fingerprint::host_of(self)?;
+            Some(fingerprint::with_host(self, Some(host).filter(|host| !host.is_internal)))
+        })
+    }
+
+    /// A fingerprint that also tells public hosts apart.
+    pub fn fingerprint_with_host(&self) -> u64 {
+        fingerprint::with_host(self, fingerprint::host_of(self))
     }
 
     /// Id of the group of this error in `service`: 16 hexadecimal digits.

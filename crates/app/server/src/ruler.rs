@@ -69,6 +69,8 @@ pub struct RulerParts<'a> {
     pub pins: &'a Arc<pins::PinService>,
     /// States of errors, for the alerts about new ones.
     pub marks: &'a error_groups::MarkStore,
+    /// Holds recent diagnoses.
+    pub error_cache: &'a Arc<error_groups::SummaryCache>,
     /// The built-in integrations, and those of the operator.
     pub integrations: &'a integrations::Catalog,
     /// Records what rules read, unless that is turned off.
@@ -156,7 +158,12 @@ fn environment(parts: &RulerParts<'_>, sink: Arc<dyn AlertSink>) -> Result<Envir
         engines = engines
             .with_recorder(Arc::new(move |store, policy| recorder.wrap(store, usage::Reader::Rule, policy)));
     }
-    let analyzer = Analyzer::new(parts.marks.clone(), parts.integrations.clone(), parts.own_changes.lookup());
+    let analyzer = Analyzer::new(
+        parts.marks.clone(),
+        parts.integrations.clone(),
+        parts.own_changes.lookup(),
+        parts.error_cache.clone(),
+    );
     Ok(Environment {
         engines: engines
             .with_memory(parts.query_memory.clone())

@@ -152,6 +152,8 @@ async fn evidence_quotes_a_new_exception_of_span_events_and_no_usual_one() {
     let resource = json!({"attributes": [attribute("service.name", "stock")]});
     let body = json!({"resourceSpans": [{"resource": resource, "scopeSpans": [{"spans": [span]}]}]});
     assert_eq!(send(Method::POST, &format!("{}/otlp/v1/traces", server.url()), "", &body).await.0, 200);
+    // The first diagnosis of a process is slow, and the evidence of an alert has only three seconds.
+    call_tool(&server.url(), "", "findings", &json!({})).await;
     push(&server, "stock", &[json!([end_ns, "broken"])]).await;
     let evidence = firing(&server, "Broken", 1).await[0]["annotations"]["evidence"].to_string();
     assert!(evidence.contains("stock throws \\\"KeyError: no shelf\\\" more often"), "{evidence}");

@@ -119,6 +119,8 @@ impl Shop {
         let deployment =
             json!({"service": "cart", "version": "2.0", "timeMs": (now_ns - 3 * MINUTE_NS) / 1_000_000});
         self.write(Method::POST, "/trefoil/api/v1/deployments", &self.writer, deployment).await;
+        // The first diagnosis of a process is slow, and the evidence of an alert has only three seconds.
+        self.tool("findings", &json!({})).await;
         let rule =
             json!({"alert": "CartFails", "expr": "waiting > 5", "annotations": {"summary": "orders wait"}});
         let group = json!({"name": "shop", "interval": "1s", "rules": [rule]});

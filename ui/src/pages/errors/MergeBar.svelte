@@ -1,7 +1,7 @@
 <!-- Merges the selected error groups into the one that was seen first. -->
 <script lang="ts">
   import { asApiError } from '../../api/client'
-  import { mergeErrors, type ErrorGroup } from '../../api/errors'
+  import { mergeErrors, withWarning, type ErrorGroup } from '../../api/errors'
   import { notice } from '../../state/notice.svelte'
   import { serviceText } from './groups'
 
@@ -12,11 +12,11 @@
   async function merge(): Promise<void> {
     if (!target) return
     try {
-      await mergeErrors(
+      const response = await mergeErrors(
         target.id,
         others.map((one) => one.id),
       )
-      notice.show('Merged. To undo this, open the error and choose Unmerge.')
+      notice.show(withWarning('Merged. To undo this, open the error and choose Unmerge.', response))
       clear()
       changed()
     } catch (error) {

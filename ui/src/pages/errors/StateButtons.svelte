@@ -1,7 +1,7 @@
 <!-- Resolves, ignores or reopens an error, and undoes its merges. -->
 <script lang="ts">
   import { asApiError } from '../../api/client'
-  import { setErrorState, unmergeErrors, type ErrorGroup } from '../../api/errors'
+  import { setErrorState, unmergeErrors, withWarning, type ErrorGroup } from '../../api/errors'
   import { server } from '../../api/info.svelte'
   import { session } from '../../api/session.svelte'
   import { notice } from '../../state/notice.svelte'
@@ -17,10 +17,9 @@
 
   const set = (state: keyof typeof MESSAGES) => report(setErrorState(group.id, state), MESSAGES[state])
 
-  async function report(change: Promise<unknown>, message: string): Promise<void> {
+  async function report(change: Promise<Response>, message: string): Promise<void> {
     try {
-      await change
-      notice.show(message)
+      notice.show(withWarning(message, await change))
       changed()
     } catch (error) {
       notice.show(asApiError(error).message)

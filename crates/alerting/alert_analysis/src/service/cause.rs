@@ -4,23 +4,22 @@ use super::graph::ServiceGraph;
 use super::namesakes::Services;
 use super::{Service, found};
 use crate::Analyzer;
-use base::unit::SECOND_NS;
+use base::Error;
 use diagnosis::report::{Confidence, Finding, Kind, Section, State};
+use diagnosis_reader::Diagnosis;
+use error_groups::{CacheAccess, Question};
 use model::service::ServiceId;
-use model::{Tenant, TimeRange};
-use policy::Policy;
+use model::{BoxFuture, TimeRange};
 use rules::analysis::Evaluation;
-use std::collections::BTreeMap;
 use std::sync::Arc;
-use tenant_state::Reading;
-use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout_at};
 
 /// Time before an alert that is diagnosed. The reader adds a baseline before it.
 const RANGE_NS: i64 = super::WINDOW_NS;
 
-/// Longest time between two evaluations that share a diagnosis.
-const SHARED_NS: i64 = 5 * SECOND_NS;
+/// Approximate memory of a finding with its chart and evidence, and of the names and places of a service.
+const FINDING_BYTES: usize = 8 << 10;
+const SERVICE_BYTES: usize = 512;
 
 /// Kinds of findings that say that a service is itself the cause of its failure.
 const OWN_FAILURES: [Kind; 3] = [Kind::Errors, Kind::OomKills, Kind::Restarts];
@@ -33,31 +32,6 @@ pub struct OngoingFindings {
     services: Arc<Services>,
 }
 
-/// The newest diagnosis of each tenant's rules, of the kind [`tenant_state::StateKind::RuleAlerts`]. Its lock lets only one run at a time.
-#[derive(Debug, Default)]
-pub(crate) struct DiagnosisCache(parking_lot::Mutex<BTreeMap<Tenant, Arc<Mutex<Option<CachedDiagnosis>>>>>);
-
-#[derive(Debug)]
-struct CachedDiagnosis {
-    tenants: Vec<Tenant>,
-    policy: Policy,
-    time_ns: i64,
-    reading: Reading,
-    findings: OngoingFindings,
-}
-
-impl DiagnosisCache {
-    /// Returns the entry of `tenant`, and drops those that are too old to be shared at `time_ns`.
-    fn entry(&self, tenant: &Tenant, time_ns: i64) -> Arc<Mutex<Option<CachedDiagnosis>>> {
-        let is_recent = |known: &CachedDiagnosis| time_ns - known.time_ns <= SHARED_NS;
-        let mut entries = self.0.lock();
-        entries.retain(|_, entry| {
-            Arc::get_mut(entry).is_none_or(|unused| unused.get_mut().as_ref().is_some_and(is_recent))
-        });
-        entries.entry(tenant.clone()).or_default().clone()
-    }
-}
-
 impl Analyzer {
     /// The findings for `evaluation`. There are none if the diagnosis fails, or does not end before `deadline`.
     pub(crate) async fn ongoing_findings(
@@ -65,35 +39,27 @@ impl Analyzer {
         evaluation: &Evaluation,
         deadline: Instant,
     ) -> OngoingFindings {
-        let (Evaluation { engines, erasures, scope, group, .. }, time_ns) = (evaluation, evaluation.data_ns);
-        let entry = self.diagnoses.entry(&group.key.tenant, time_ns);
-        let cached = found("diagnosis", timeout_at(deadline, async { Ok(Some(entry.lock().await)) }).await);
-        let (Some(mut cached), Some((tenant, others))) = (cached, scope.tenants.split_first()) else {
-            return OngoingFindings::default();
-        };
-        if let Some(known) = &*cached
-            && known.tenants == scope.tenants
-            && known.policy == *engines.policy()
-            && (known.time_ns - time_ns).abs() <= SHARED_NS
-            && erasures.learned_since(tenant, &known.reading).is_empty()
-        {
-            return known.findings.clone();
-        }
-        let reading = erasures.begin_reading(tenant, others.to_vec(), time_ns);
-        let range = TimeRange::new(time_ns - RANGE_NS, time_ns);
-        let search = async {
-            let diagnosis = self.diagnose(engines, scope, range).await?;
-            Ok(OngoingFindings::new(diagnosis.report.findings, diagnosis.services))
-        };
-        let findings = found("diagnosis", timeout_at(deadline, search).await);
-        *cached = Some(CachedDiagnosis {
-            tenants: scope.tenants.clone(),
-            policy: engines.policy().clone(),
-            time_ns,
-            reading,
-            findings: findings.clone(),
+        let (Evaluation { engines, scope, .. }, now_ns) = (evaluation, evaluation.data_ns);
+        let range = TimeRange::new(now_ns - RANGE_NS, now_ns);
+        // A failure is shared too, so that the waiting rules do not repeat it one after the other.
+        let compute: BoxFuture<'_, base::Result<_>> = Box::pin(async {
+            let Diagnosis { report, services, .. } =
+                found("diagnosis", timeout_at(deadline, self.diagnose(engines, scope, range)).await);
+            let bytes = report.findings.len() * FINDING_BYTES + report.services.len() * SERVICE_BYTES;
+            Ok((OngoingFindings::new(report.findings, services), bytes))
         });
-        findings
+        let shared = async {
+            let Some(cache) = self.cache.clone() else { return Ok(compute.await?.0) };
+            let view =
+                serde_json::to_string(engines.policy()).map_err(|error| Error::bug(error.to_string()))?;
+            let (tenants, memory) = (scope.tenants.clone(), engines.budget(&engines.limits(scope)));
+            let parameters = format!("rules of {}", evaluation.group.key.tenant);
+            let question = Question { tenants, parameters, range, now_ns, memory, is_of_rules: true };
+            // The reads of rules fail if data is missing.
+            let access = CacheAccess { cache, view: view.into(), is_complete: Arc::new(|| true) };
+            access.share(question, compute).await
+        };
+        found("diagnosis", timeout_at(deadline, shared).await)
     }
 }
 

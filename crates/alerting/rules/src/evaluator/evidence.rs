@@ -68,7 +68,6 @@ impl GroupEvaluator {
             engines: self.environment.engines.clone(),
             scope: self.scope.clone(),
             data_ns,
-            erasures: self.environment.shares.erasures.clone(),
             external_url: self.environment.external.url.clone(),
             evidence_rows: self.environment.evidence,
         }

@@ -323,16 +323,21 @@ impl Workload<'_> {
         let last =
             episode.steps.end.saturating_sub(timeline.steps_in(PRESENT_SECONDS)).max(episode.steps.start)
                 ..episode.steps.end;
+        let before =
+            median(values, std::slice::from_ref(&(last.start.saturating_sub(last.len())..last.start)));
         let level = median(values, &[last]);
         let has_filled = usual.is_some()
             && level >= FULL_SHARE * limit
             && timeline.seconds_of(&episode.steps) >= FULL_SECONDS_MIN;
-        // A busy host is not harmful by itself. If requests are measured, they show whether it does harm.
-        let is_only_busy = self.is_cpu_of_host(measure)
+        // CPU time does not run out, nor does memory that has stopped growing. If requests are measured, they show any harm.
+        let is_memory = measure.title.contains("memory");
+        let is_only_busy = (self.is_cpu_of_host(measure) || is_memory && level < before + RISE_SHARES.0)
             && self.system.nodes[WHOLE].requests.count.iter().any(|count| *count > 0.0);
         let is_backlog = is_lag && is_backlog(values, &episode.steps, usual.unwrap_or(0.0));
         let severity = usual.map_or(0.0, |usual| 1.0 - (usual + floor) / (peak + floor));
         let node = &self.system.nodes[self.node];
+        // Caches and databases are meant to fill their memory, and report errors if it is not enough.
+        let is_cache = is_memory && node.role == Role::Database;
         let is_only_sign = matches!(unit, Unit::Cores | Unit::Bytes)
             && !node.is_instrumented()
             && !node.is_place()
@@ -342,7 +347,9 @@ impl Workload<'_> {
         let reaches = |share: f64| episode.steps.clone().find(|step| values[*step] >= share * limit);
         let kind = if is_lag { Kind::QueueLag } else { Kind::Saturation };
         Symptom {
-            is_harmful: is_lasting && (is_backlog || is_only_sign || has_filled && !is_only_busy),
+            is_harmful: is_lasting
+                && !is_cache
+                && (is_backlog || is_only_sign || has_filled && !is_only_busy),
             is_minor: is_lag && !is_backlog && peak < 3.0 * LAG_FLOORS.1,
             is_old: usual.is_none()
                 && episode.steps.start <= self.system.first_data + timeline.steps_in(LASTING_SECONDS_MIN),

@@ -6,6 +6,7 @@ use crate::change::{Episode, Noise, SIGNIFICANCE_STRONG, TRANSITION_STEPS_MAX, T
 use crate::observations::{Level, Message};
 use crate::queries;
 use crate::report::{Kind, Unit};
+use crate::signs::{is_dropped_connection, is_failed_call, is_failure};
 use crate::symptom::{Standing, Symptom, chart};
 use crate::system::{RELEASE_SECONDS, Role, System, is_slow_statement};
 use crate::timeline::{Timeline, first_step, largest, ratio, total};
@@ -25,46 +26,6 @@ const QUIET_ERROR_SHARE_MIN: f64 = 0.25;
 const UNMEASURED_ERRORS_MIN: (f64, f64) = (10.0, 0.02);
 /// Largest share of its usual lines that a service still writes if a new pattern has displaced them.
 const DISPLACED_SHARE_MAX: f64 = 0.2;
-
-/// Words by which network libraries report that the other end cannot be reached.
-const CONNECTION_FAILURES: [&str; 9] = [
-    "connection refused",
-    "econnrefused",
-    "no route to host",
-    "unreachable",
-    "could not connect",
-    "failed to connect",
-    "error connecting",
-    "no live upstreams",
-    "no healthy upstream",
-];
-/// Words by which an error reports the failure of something else.
-const RELAYED_FAILURES: [&str; 13] = [
-    "timeout",
-    "timed out",
-    "deadline exceeded",
-    "connection reset",
-    "econnreset",
-    "upstream",
-    "bad gateway",
-    "unavailable",
-    "internal server error",
-    "status 5",
-    "status code 5",
-    "http 5",
-    "circuit",
-];
-/// Words by which a database reports that a client has gone.
-const LOST_CLIENTS: [&str; 4] = ["connection reset", "unexpected eof", "broken pipe", "aborted connection"];
-
-fn has_any(text: &str, phrases: &[&str]) -> bool {
-    let text = text.to_ascii_lowercase();
-    phrases.iter().any(|phrase| text.contains(phrase))
-}
-
-pub fn is_connection_failure(text: &str) -> bool {
-    has_any(text, &CONNECTION_FAILURES)
-}
 
 pub fn detect(system: &System<'_>, baseline: &Baseline<'_>, symptoms: &mut Vec<Symptom>) {
     let start = symptoms.len();
@@ -90,8 +51,7 @@ pub fn detect(system: &System<'_>, baseline: &Baseline<'_>, symptoms: &mut Vec<S
             let present = system.timeline.present();
             let is_dominant = total(&counts, &present)
                 > (1.0 - DISPLACED_SHARE_MAX) * total(&system.nodes[node].lines, &present);
-            if found.is_empty()
-                && (message.level == Level::Error || is_dominant && message.dependency.is_some())
+            if found.is_empty() && (message.level == Level::Error || is_dominant && is_failure(&message.text))
             {
                 found.extend(older_than_grid(system, baseline, (message, &counts), describe));
             }
@@ -175,7 +135,11 @@ fn of_message(
         (quoted, _) => format!("{verb} {} like {quoted}", counted(all, "message")),
     };
     let mut symptom = describe(system, node, &what, counts, episode);
-    let (role, is_excused) = (system.nodes[node].role, message.is_client_error);
+    // A scanner's requests explain as many errors as there are of them, whatever their words.
+    let strays = symptom.episode.during(&system.nodes[node].requests.strays);
+    let is_stray =
+        (0.8 * symptom.events..1.25 * symptom.events).contains(&strays) && message.dependency.is_none();
+    let (role, is_excused) = (system.nodes[node].role, message.is_client_error || is_stray);
     // Only a pattern that has displaced the usual lines gets here without being a warning or an error.
     symptom.is_indirect = message.level == Level::Info && !message.is_exception;
     let (usual, rate) = symptom.episode.rates(counts);
@@ -184,15 +148,10 @@ fn of_message(
     let is_slow = is_slow_statement(message) && !system.nodes[node].is_instrumented();
     symptom.standing = match role {
         _ if is_excused => Standing::Unclear,
-        Role::Database if has_any(text, &LOST_CLIENTS) => Standing::Relayed,
+        Role::Database if is_dropped_connection(text) => Standing::Relayed,
         Role::Database | Role::Resolver => Standing::Complaint,
         _ if is_slow => Standing::Complaint,
-        _ if system.blamed[index].is_some()
-            || has_any(text, &RELAYED_FAILURES)
-            || is_connection_failure(text) =>
-        {
-            Standing::Relayed
-        }
+        _ if system.blamed[index].is_some() || is_failed_call(text) => Standing::Relayed,
         _ if message.level == Level::Error && is_frequent && !is_vague(message) => Standing::OwnError,
         _ => Standing::Unclear,
     };
@@ -208,7 +167,9 @@ fn of_message(
 
 /// Whether a message only says that something has failed, as "request failed" does.
 fn is_vague(message: &Message) -> bool {
-    !message.is_exception && message.text.split_whitespace().count() <= 3 && has_any(&message.text, &["fail"])
+    !message.is_exception
+        && message.text.split_whitespace().count() <= 3
+        && message.text.to_ascii_lowercase().contains("fail")
 }
 
 /// Reports every crash, although a single event is not a significant change. A crash loop that reaches back to the start of the
@@ -217,10 +178,14 @@ fn crashes(system: &System<'_>, node: usize, message: &Message, counts: &[f64]) 
     let describe = |run: Vec<usize>| {
         let repeats = run.len() >= 3;
         let is_old = repeats && run[0] <= system.first_data + longest_pause(&run);
-        let mut symptom = of_loop(system, node, (Kind::Restarts, "crashed"), counts, run, repeats);
+        // A crash that is only a warning is that of an unknown process, as the kernel reports it.
+        let is_harmful = message.level != Level::Warning;
+        let (verb, standing) =
+            if is_harmful { ("crashed", Standing::Down) } else { ("reported a crash", Standing::Unclear) };
+        let mut symptom = of_loop(system, node, (Kind::Restarts, verb), counts, run, repeats);
         symptom.text += &format!(" with {}", quote_line(wording(message, counts, &symptom.episode).0));
         symptom.episode.significance = SIGNIFICANCE_STRONG * (1.0 + symptom.events);
-        Symptom { is_harmful: true, is_old, standing: Standing::Down, ..symptom }
+        Symptom { is_harmful, is_indirect: symptom.events < 2.0, is_old, standing, ..symptom }
     };
     loops(&system.timeline, counts).into_iter().map(describe).collect()
 }
@@ -251,7 +216,9 @@ fn describe(system: &System<'_>, node: usize, what: &str, counts: &[f64], episod
         ..1.0 => "which used to be rare".to_owned(),
         count => format!("where {count:.0} would be usual"),
     };
-    let text = format!("{name} {what} {}, {comparison}", window(timeline, &episode.steps));
+    let place =
+        only_writer(system, node, counts, &episode).map(|one| format!(" on {one}")).unwrap_or_default();
+    let text = format!("{name} {what}{place} {}, {comparison}", window(timeline, &episode.steps));
     let values = counts.iter().map(|count| count / timeline.step_seconds).collect();
     let baseline = Some(usual / timeline.step_seconds);
     let chart = chart(timeline, format!("Error logs of {name}"), Unit::PerSecond, values, baseline);
@@ -275,4 +242,15 @@ fn describe(system: &System<'_>, node: usize, what: &str, counts: &[f64], episod
         query: Some(queries::error_lines(system, name)),
         ..Symptom::new(node, Kind::NewErrors, episode, text, chart)
     }
+}
+
+/// The one among several active instances of a node that has written nearly all the errors in `counts`.
+fn only_writer<'a>(system: &System<'a>, node: usize, counts: &[f64], episode: &Episode) -> Option<&'a str> {
+    let (node, all) = (&system.nodes[node], &system.observations.instances);
+    let instances = node.processes.values().filter_map(|one| all.get(one.instance?));
+    let logs = instances.filter_map(|one| Some((&*one.name, one.logs.as_ref()?)));
+    let ((name, logs), own) = largest(logs.map(|one| (one, episode.during(&one.1.errors))))?;
+    let (count, others) = (episode.during(counts), episode.during(&node.error_lines) - own);
+    let has_peers = episode.during(&logs.lines) < episode.during(&node.lines);
+    (has_peers && own >= 0.9 * count && others <= 0.1 * count).then_some(name)
 }

@@ -123,7 +123,10 @@ fn slowness(system: &System<'_>, subject: Subject, sign: Kind, load: &Load, symp
         let test = Test::new(Noise::Binomial, &load.slow, &load.count, 2.5, timeline);
         Test { difference: SHARE_RISE_MIN, unit, ..test }.episodes()
     };
-    for mut episode in episodes {
+    let has_onset =
+        |one: &Episode| timeline.is_ongoing(&one.steps) && one.significance >= SIGNIFICANCE_STRONG;
+    let climb = climb(system, load).filter(|_| !episodes.iter().any(has_onset));
+    for mut episode in climb.map_or(episodes, |climb| vec![climb]) {
         let (usual, mean) = episode.levels(&load.seconds, &load.count);
         let added = mean - usual;
         episode.significance *= independence(system, load, &episode);
@@ -153,6 +156,18 @@ fn slowness(system: &System<'_>, subject: Subject, sign: Kind, load: &Load, symp
         symptom.severity = added / (added + least.max(ROUTINE_SECONDS_MAX));
         symptoms.push(symptom);
     }
+}
+
+/// Durations that grow from each sixth of the data to the next until they have multiplied. A test for a change takes that for noise.
+fn climb(system: &System<'_>, load: &Load) -> Option<Episode> {
+    let (first, end) = (first_step(&load.count), system.timeline.steps);
+    let part = |sixth: usize| first + (end - first) * sixth / 6..first + (end - first) * (sixth + 1) / 6;
+    let mean = |sixth| ratio(total(&load.seconds, &part(sixth)), total(&load.count, &part(sixth)));
+    let is_climbing = (1..6).all(|sixth| mean(sixth) > mean(sixth - 1))
+        && total(&load.count, &part(0)) >= HICCUP.1
+        && mean(5) >= MULTIPLIED.1 * mean(0) + ROUTINE_SECONDS_MAX;
+    let (steps, significance) = (part(1).start..end, 2.0 * SIGNIFICANCE_STRONG);
+    is_climbing.then(|| Episode { steps, baseline: vec![part(0)], significance, is_recurring: false })
 }
 
 /// Traces for each span of an episode. The spans of one trace are slow together, so they count as one observation.

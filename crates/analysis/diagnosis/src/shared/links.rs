@@ -1,8 +1,8 @@
 //! Merges problems that began together if a place, a call or an error links them. The others stay apart, and only refer to each other.
 
 use super::{Inquiry, Suspect};
-use crate::detect::messages::is_connection_failure;
 use crate::report::Kind;
+use crate::signs::is_connection_failure;
 use crate::symptom::Standing;
 use crate::system::{Role, is_anonymous};
 

@@ -1,8 +1,8 @@
 //! Follows error messages to the dependency that they name.
 
 use super::Inquiry;
-use crate::detect::messages::is_connection_failure;
 use crate::report::Kind;
+use crate::signs::is_connection_failure;
 use crate::symptom::{Standing, Symptom};
 use crate::system::{Accusation, Role, is_anonymous};
 use crate::timeline::largest;

@@ -75,7 +75,7 @@ impl<'a> Directory<'a> {
 }
 
 /// The only service that can stand behind a proxy. Small installations reach it by a port of their own host.
-pub fn only_application(system: &System<'_>, proxy: usize) -> Option<usize> {
+fn only_application(system: &System<'_>, proxy: usize) -> Option<usize> {
     let only = |fits: fn(&Node) -> bool| {
         let mut all = system
             .services()

@@ -1,10 +1,9 @@
 //! Fills the system from the counts that metrics keep.
 
-use super::addresses::{Directory, is_anonymous, only_application};
+use super::addresses::Directory;
 use super::{Load, Role, System, accumulate};
-use crate::change::BASELINE_SECONDS_MIN;
 use crate::observations::{Calls, PeerKind, Requests};
-use crate::timeline::{Timeline, first_step};
+use crate::timeline::Timeline;
 
 pub fn add_requests(system: &mut System<'_>, all: &[Requests]) {
     for requests in all {
@@ -62,21 +61,13 @@ fn add_operation(system: &mut System<'_>, requests: &Requests) {
     }
 }
 
-/// The service behind an upstream of a proxy. An address that the proxy has only just begun to use may be a wrong one.
-fn upstream(system: &System<'_>, directory: &Directory<'_>, client: usize, calls: &Calls) -> Option<usize> {
-    let first =
-        first_step(&system.nodes[client].requests.count) + system.timeline.steps_in(BASELINE_SECONDS_MIN);
-    let is_usual = is_anonymous(&calls.server) && first_step(&calls.count) <= first;
-    directory.find(system, &calls.server).or_else(|| is_usual.then(|| only_application(system, client))?)
-}
-
 fn add_edge(system: &mut System<'_>, directory: &Directory<'_>, calls: &Calls) -> Option<()> {
     let client = system.add_node(&calls.client)?;
     let is_address = calls.is_unanswered && calls.kind == PeerKind::Service;
     let is_proxy = system.nodes[client].role == Role::Proxy;
     let known = system
         .service_at(&calls.server)
-        .or_else(|| upstream(system, directory, client, calls).filter(|_| is_proxy));
+        .or_else(|| directory.find(system, &calls.server).filter(|_| is_proxy));
     let server = known.filter(|_| is_address).or_else(|| system.add_node(&calls.server))?;
     let id = system.add_edge(client, server, calls.kind)?;
     let is_answered = !calls.is_unanswered && system.nodes[server].is_instrumented();

@@ -35,7 +35,9 @@ struct Sighting<'a> {
 /// The host of an address such as `node-2:9100`.
 pub fn without_port(address: &str) -> &str {
     let parts = address.rsplit_once(':').filter(|(_, port)| port.parse::<u16>().is_ok());
-    parts.map_or(address, |(host, _)| host)
+    parts
+        .filter(|(host, _)| !host.contains(':') || host.ends_with(']') || *host == "::1")
+        .map_or(address, |(host, _)| host)
 }
 
 fn places_of(source: &Source) -> [&str; 2] {

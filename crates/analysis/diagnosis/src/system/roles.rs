@@ -35,31 +35,14 @@ const PRODUCTS: [(Role, &str, &[&str]); 13] = [
     (Role::Proxy, "", &["nginx", "haproxy", "envoy", "traefik", "caddy", "apache", "httpd", "ingress"]),
 ];
 /// Words that follow the product in such a name, as in `redis-server` or `postgres-exporter`.
-const SUFFIXES: [&str; 13] = [
-    "server",
-    "service",
-    "exporter",
-    "controller",
-    "primary",
-    "master",
-    "main",
-    "replica",
-    "access",
-    "error",
-    "slow",
-    "log",
-    "logs",
-];
-
-/// Words by which nginx is known under any name.
-const PROXY_WORDS: [&str; 2] =
-    ["while connecting to upstream", "while reading response header from upstream"];
+const SUFFIXES: &str =
+    "server service exporter controller primary master main replica access error slow log logs";
 
 /// The role and product that the last telling word of a name suggests: `orders-db` is a database, and `db-migrator` is not.
 fn of_name(name: &str) -> Option<(Role, &'static str)> {
     let name = name.split(" (").next().unwrap_or(name).to_ascii_lowercase();
     let mut words = name.rsplit(|character: char| !character.is_ascii_alphabetic());
-    let word = words.find(|word| !word.is_empty() && !SUFFIXES.contains(word))?;
+    let word = words.find(|word| !word.is_empty() && !SUFFIXES.split(' ').any(|one| one == *word))?;
     PRODUCTS.iter().find(|(_, _, words)| words.contains(&word)).map(|(role, product, _)| (*role, *product))
 }
 
@@ -78,11 +61,9 @@ pub fn assign(system: &mut System<'_>, observations: &Observations) {
             (node.role, node.product) = (role, Name::from(product));
         }
     }
-    for message in observations
-        .messages
-        .iter()
-        .filter(|message| PROXY_WORDS.iter().any(|words| message.text.contains(words)))
-    {
+    // nginx reports its upstreams in this way, under any name.
+    let is_of_proxy = |text: &str| text.contains(" while ") && text.contains(" upstream");
+    for message in observations.messages.iter().filter(|message| is_of_proxy(&message.text)) {
         if let Some(id) = system.node_id(&message.service) {
             system.nodes[id].role = Role::Proxy;
         }

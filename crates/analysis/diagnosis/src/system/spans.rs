@@ -107,9 +107,25 @@ fn add_example_requests(system: &mut System<'_>, node: NodeId, requests: &[Event
     let indexes = |events: &[Event]| events.iter().map(|event| event.span.index()).collect::<Vec<_>>();
     let operations: Vec<&[Event]> = load::by_operation(requests).collect();
     system[node].requests.spans = indexes(requests);
+    estimate_rejections(system, node);
     for (name, load) in &mut system[node].operations {
         let examples = operations.iter().find(|events| spans[events[0].span.index()].name == *name);
         load.spans = examples.copied().map(indexes).unwrap_or_default();
+    }
+}
+
+/// Span metrics have no HTTP status. If most of the latest sampled requests were rejected, their share applies to all.
+fn estimate_rejections(system: &mut System<'_>, node: NodeId) {
+    let (traces, load) = (&system.traces, &mut system.nodes[node.0].requests);
+    let mut sample =
+        Vec::from_iter(load.spans.iter().map(|at| (traces.steps[*at], traces.spans[*at].is_rejected)));
+    sample.sort_unstable();
+    let share = |step: &[(usize, bool)]| step.iter().filter(|one| one.1).count() as f64 / step.len() as f64;
+    let steps = sample.chunk_by(|a, b| a.0 == b.0).rev().take_while(|step| share(step) > 0.5);
+    let latest = Vec::from_iter(steps.flatten().copied());
+    if latest.len() >= OPERATION_REQUESTS_MIN && load.rejections_query.is_none() {
+        let (share, since) = (share(&latest), latest[latest.len() - 1].0);
+        load.rejected.iter_mut().zip(&load.count).skip(since).for_each(|(own, all)| *own = share * all);
     }
 }
 

@@ -342,3 +342,37 @@ fn slow_calls_of_several_services_from_one_zone_name_that_zone() {
     assert_eq!(heads(&findings), [("west", Kind::Latency, Section::Now)]);
     assert!(!findings[0].summary.contains("instance ="), "{}", findings[0].summary);
 }
+
+#[test]
+fn calls_that_name_only_a_schema_lead_to_the_server_that_logs() {
+    let cause = |server: &str| {
+        let mut observations = querying(80, 9_000);
+        for span in observations.spans.iter_mut().filter(|span| span.peer.is_some()) {
+            span.peer = Some((PeerKind::Database, "shop".into()));
+            span.attributes =
+                [("db.name".into(), "shop".into()), ("db.system".into(), "postgresql".into())].into();
+        }
+        observations.logs.push(LogVolume {
+            service: server.into(),
+            lines: vec![1.0; STEPS],
+            errors: Vec::new(),
+        });
+        diagnose(&observations).findings.remove(0).service
+    };
+    assert_eq!([cause("postgres"), cause("redis")], ["postgres", "shop"]);
+}
+
+#[test]
+fn a_sample_shows_the_rejections_that_span_metrics_lack() {
+    let incidents = |requests_after| {
+        let mut observations = querying(0, 20);
+        observations
+            .spans
+            .iter_mut()
+            .for_each(|span| span.is_rejected = span.start_ns >= 80 * STEP_NS && span.trace_id % 8 > 0);
+        let requests = vec![requests("web", jump(400.0, 80, requests_after))];
+        observations.aggregates = Some(Aggregates { requests, calls: Vec::new() });
+        diagnose(&observations).findings.iter().filter(|it| it.section == Section::Now).count()
+    };
+    assert_eq!([incidents(400.0), incidents(1600.0)], [1, 0]);
+}

@@ -461,3 +461,65 @@ fn a_new_pattern_is_an_incident_only_if_it_displaces_the_usual_lines() {
     };
     assert_eq!([count(0.0), count(20.0)], [1, 0]);
 }
+
+#[test]
+fn the_instance_that_writes_all_errors_is_named_outside_the_quote() {
+    let summary = |errors: [f64; 2]| {
+        let instances = ["a", "b"].into_iter().zip(errors).map(|(name, errors)| {
+            let logs =
+                LogVolume { service: "worker".into(), lines: vec![30.0; STEPS], errors: from_onset(errors) };
+            Instance { service: "worker".into(), name: name.into(), logs: Some(logs), ..Instance::default() }
+        });
+        let observations = system(&["worker"], Vec::new(), vec![error("worker", "disk failed", None)]);
+        findings(&Observations { instances: instances.collect(), ..observations }).remove(0).summary
+    };
+    assert!(summary([20.0, 0.0]).contains("“disk failed” 640 times on a in"));
+    assert!(summary([10.0, 10.0]).contains("“disk failed” 640 times in"));
+}
+
+#[test]
+fn a_latency_that_climbs_is_an_incident_once_it_has_multiplied() {
+    let incidents = |last_seconds: f64| {
+        let mean = |step| 0.05 + (last_seconds - 0.05) * step as f64 / STEPS as f64;
+        let seconds = (0..STEPS).map(|step| 40.0 * mean(step)).collect();
+        let requests = vec![Requests { seconds, ..serving("shop", 0.0, 0.05) }];
+        findings(&system(&[], requests, Vec::new())).iter().filter(|it| it.section == Now).count()
+    };
+    assert_eq!([0.07, 1.0, 3.0, 30.0].map(incidents), [0, 1, 1, 1]);
+}
+
+#[test]
+fn a_busy_service_does_not_hide_the_slowness_of_a_quiet_one() {
+    let quiet =
+        Requests { count: vec![1.0; STEPS], seconds: jump(0.05, ONSET, 5.0), ..serving("pay", 0.0, 0.0) };
+    let busy = Requests { count: vec![4000.0; STEPS], ..serving("shop", 0.0, 0.05) };
+    assert_eq!(heads(&findings(&system(&[], vec![quiet, busy], Vec::new()))), [("pay", Kind::Latency, Now)]);
+}
+
+#[test]
+fn full_memory_is_an_incident_only_while_it_is_running_out() {
+    let section = |service, steps_to_fill: f64| {
+        let values = (0..STEPS).map(|step| 0.5 + 0.48 * (step as f64 / steps_to_fill).min(1.0)).collect();
+        let measures = vec![measure(MeasureKind::Saturation, "memory", service, values)];
+        findings(&Observations { measures, ..system(&[], vec![serving("shop", 0.0, 0.05)], Vec::new()) })[0]
+            .section
+    };
+    assert_eq!(
+        [section("shop", 120.0), section("shop", 80.0), section("redis", 120.0)],
+        [Now, WorthALook, WorthALook]
+    );
+}
+
+#[test]
+fn errors_that_come_with_the_requests_of_a_scanner_are_no_incident() {
+    let incidents = |strays: f64| {
+        let requests = Requests {
+            count: jump(40.0, ONSET, 40.0 + strays),
+            rejected: from_onset(strays),
+            ..serving("shop", 0.0, 0.05)
+        };
+        let observations = system(&["shop"], vec![requests], vec![error("shop", "no handler", None)]);
+        findings(&observations).iter().filter(|it| it.section == Now).count()
+    };
+    assert_eq!([incidents(20.0), incidents(0.0)], [0, 1]);
+}

@@ -1,6 +1,6 @@
 //! Finds the counters and histograms that have no meaning, but the shape of requests.
 
-use super::{Inventory, stem};
+use super::{Inventory, note_unexamined, stem};
 use crate::context::Context;
 use base::Result;
 use integrations::meanings::{Histogram, Requests, Selector};
@@ -18,32 +18,9 @@ const OTHER_WORDS: [&str; 23] = [
     "error", "errors", "failed", "failures", "retry", "retries", "dropped", "rejected", "bytes", "size",
     "wait", "queue", "admin",
 ];
-/// Programs whose requests have a meaning under another name, and those that only monitor.
-const OTHER_STARTS: [&str; 23] = [
-    "node_",
-    "container_",
-    "kube",
-    "go_",
-    "jvm_",
-    "process_",
-    "traces_",
-    "trefoil_",
-    "prometheus_",
-    "promhttp_",
-    "otel",
-    "loki_",
-    "cortex_",
-    "tempo_",
-    "promtail_",
-    "istio_",
-    "envoy_",
-    "nginx_ingress_",
-    "traefik_",
-    "haproxy_",
-    "caddy_",
-    "coredns_",
-    "route_",
-];
+/// Proxies whose requests have a meaning under another name.
+const PROXIES: [&str; 8] =
+    ["istio_", "envoy_", "nginx_ingress_", "traefik_", "haproxy_", "caddy_", "coredns_", "route_"];
 
 fn has_word(name: &str, words: &[&str]) -> bool {
     name.split(['_', '.']).any(|word| words.contains(&word))
@@ -58,15 +35,11 @@ fn own_histogram(name: &str) -> Option<Histogram> {
 fn sibling_histogram(inventory: &Inventory, name: &str) -> Option<Histogram> {
     let plural = name.strip_suffix("_total")?;
     let starts = [plural.strip_suffix('s').unwrap_or(plural), plural];
-    let ends = [
-        "duration_seconds",
-        "latency_seconds",
-        "seconds",
-        "duration_milliseconds",
-        "duration_ms",
-        "latency_ms",
-    ];
-    let mut names = starts.into_iter().flat_map(|start| ends.map(|end| format!("{start}_{end}")));
+    let stems = starts
+        .into_iter()
+        .flat_map(|start| ["_duration", "_latency", ""].map(|word| start.to_owned() + word));
+    let mut names =
+        stems.flat_map(|stem| ["seconds", "milliseconds", "ms"].map(|unit| format!("{stem}_{unit}")));
     Histogram::of_name(&names.find(|name| inventory.metrics.contains_key(&stem(&format!("{name}_sum"))))?)
 }
 
@@ -77,7 +50,8 @@ pub async fn find(context: &Context<'_>, inventory: &Inventory) -> Result<Vec<Re
         (name.ends_with("_total") || own_histogram(name).is_some())
             && !named.contains(&stem(name))
             && !has_word(name, &OTHER_WORDS)
-            && !OTHER_STARTS.iter().any(|start| name.starts_with(start))
+            && !super::INFRASTRUCTURE.is_match(name)
+&& !PROXIES.iter().any(|start| name.starts_with(start))
             // Recording rules repeat other metrics.
             && !name.contains(':')
     };
@@ -86,7 +60,7 @@ pub async fn find(context: &Context<'_>, inventory: &Inventory) -> Result<Vec<Re
         return Ok(Vec::new());
     }
     let with_status = with_status(context, inventory).await;
-    let with_status = context.optional("Counters without a known meaning", with_status)?.unwrap_or_default();
+    let with_status = context.optional("Custom request counters", with_status)?.unwrap_or_default();
     candidates.retain(|name| {
         with_status.contains(*name) || own_histogram(name).is_some() && has_word(name, &REQUEST_WORDS)
     });
@@ -101,10 +75,7 @@ pub async fn find(context: &Context<'_>, inventory: &Inventory) -> Result<Vec<Re
         (!has_word(&count.name, &REQUEST_WORDS), !with_status.contains(&count.name), duration.is_none())
     });
     if meanings.len() > COUNTERS_MAX {
-        context.note(format!(
-            "Of {} further metrics that look like requests, the {COUNTERS_MAX} likeliest were read. An integration can give the others a meaning.",
-            meanings.len()
-        ));
+        note_unexamined(context, meanings[COUNTERS_MAX..].iter().map(|one| &*one.count.name));
         meanings.truncate(COUNTERS_MAX);
     }
     Ok(meanings)
@@ -120,7 +91,7 @@ async fn with_status(context: &Context<'_>, inventory: &Inventory) -> Result<BTr
     let of_names = Matcher::new("__name__", MatchOp::Regex, ".+_(total|count)")?;
     for (label, values) in values {
         let status = Matcher::new(label, MatchOp::Regex, &format!("(?:{})", values.join(")|(?:")))?;
-        found.extend(context.matching_label_values("__name__", vec![of_names.clone(), status]).await?);
+        found.extend(context.label_values("__name__", vec![of_names.clone(), status]).await?);
     }
     Ok(found)
 }

@@ -130,12 +130,7 @@ async fn instance_volumes(
     let (mut names, labels) = context.reader.pool.run(move || instance_names(&streams, &services)).await?;
     let costs = names.iter().map(|(service, own)| (service.clone(), own.len() as f64));
     let (_, omitted) = affordable(costs.collect(), INSTANCES_MAX);
-    note_services(
-        context,
-        "The lines of",
-        &omitted,
-        "were not counted by instance, because there are too many instances",
-    );
+    note_services(context, "The instances of", &omitted, "are too many to compare. Choose a namespace");
     names.retain(|service, _| !omitted.contains(service));
     let of_service = |(service, own): (Name, BTreeSet<String>)| {
         let (lines, errors) = (grid::zeros(context.grid), grid::zeros(context.grid));
@@ -154,12 +149,7 @@ pub async fn read(context: &Context<'_>, streams: &LineStreams) -> Result<Option
         context.reader.pool.run(move || estimate(range, &own.scope, &own.all, &limits)).await?;
     note_services(context, "The logs of", &blocked, "were not read, because blocked_queries forbids it");
     let (services, omitted) = affordable(estimates, COUNTED_LINES_MAX);
-    note_services(
-        context,
-        "The logs of",
-        &omitted,
-        "were not read, because they are too many for this range",
-    );
+    note_services(context, "The logs of", &omitted, "are too many to read. Choose a shorter range");
     context.is_incomplete.fetch_or(blocked.len() + omitted.len() > 0, std::sync::atomic::Ordering::Relaxed);
     if services.is_empty() {
         return Ok(None);

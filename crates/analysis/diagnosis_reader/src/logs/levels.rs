@@ -32,6 +32,7 @@ const MESSAGE_BYTES: usize = 1_000;
 /// Formats of access logs whose failures are counted. Each takes a scan.
 const FORMATS_MAX: usize = 16;
 const INFO: usize = 2;
+const RARE_ONES: &str = "are so many that rare ones may be missing. Choose a shorter range";
 
 /// The reads for one grid.
 pub struct Reads<'a> {
@@ -43,10 +44,6 @@ pub struct Reads<'a> {
 }
 
 impl Reads<'_> {
-    fn bound(&self, lines: f64) -> f64 {
-        self.share * lines
-    }
-
     /// Adds a note about today's lines. The day before is only supplementary and has lower limits, so its sampling gets no note.
     fn note(&self, what: &str, services: &BTreeSet<Name>, reason: &str) {
         if !self.context.is_earlier {
@@ -65,7 +62,7 @@ impl Reads<'_> {
         let present =
             self.counts.iter().filter(|(name, own)| grid::total(&own[position]) > 0.0 && is_candidate(name));
         let cost = |own: &[Series; 3]| own.iter().map(|series| grid::total(series)).sum();
-        affordable(present.map(|(name, own)| (name.clone(), cost(own))).collect(), self.bound(lines_max))
+        affordable(present.map(|(name, own)| (name.clone(), cost(own))).collect(), self.share * lines_max)
     }
 
     fn stored(&self, position: usize, services: &BTreeSet<Name>) -> BTreeMap<Name, Series> {
@@ -102,17 +99,20 @@ impl Reads<'_> {
         position: usize,
         has_others: &(dyn Fn(&Name) -> bool + Sync),
     ) -> Result<(Vec<MessageGroup>, Lines)> {
-        let what = ["The error messages of", "The warnings of", "The other log messages of"][position];
+        let what = ["The error logs of", "The warnings of", "The info logs of"][position];
         let (chosen, omitted) =
             self.divide(position, |name| position != INFO || has_others(name), SEARCHED_LINES_MAX[position]);
-        let reason = "were only counted, because there are too many lines for this range";
+        let reason = "were only counted, because they are too many. Choose a shorter range";
         if position != INFO || !self.context.is_earlier {
             note_services(self.context, what, &omitted, reason);
         }
         let lines = Lines::new(self.context, self.streams, LEVELS[position], Subject::Both)?;
-        let (stored, lines_max) = (self.stored(position, &chosen), self.bound(LINES_MAX[position]));
+        let (stored, lines_max) = (self.stored(position, &chosen), self.share * LINES_MAX[position]);
         let lines = lines.read(self.context, self.streams, stored, lines_max).await?;
-        self.note(what, &lines.names(true), "were counted in a sample, which may lack rare ones");
+        // A rare line below warnings makes no finding, unless it is a crash, for which all lines are searched.
+        if position != INFO {
+            self.note(what, &lines.names(true), RARE_ONES);
+        }
         self.group(lines, what).await
     }
 
@@ -124,7 +124,7 @@ impl Reads<'_> {
             grouped.map(|grouped| (grouped, lines))
         };
         let ((groups, cut), lines) = context.reader.pool.run(job).await??;
-        self.note(what, &cut, "were limited to the most frequent patterns");
+        self.note(what, &cut, RARE_ONES);
         let series: usize = groups.iter().map(|group| 1 + group.message.wordings.len()).sum();
         let bytes = series * (context.grid.steps * size_of::<f64>() + MESSAGE_BYTES);
         context.keep(context.reader.memory.lease(bytes as u64)?);
@@ -134,16 +134,12 @@ impl Reads<'_> {
     /// The errors among lines that were stored without such a level. A crash happens once, so a sample would miss it.
     async fn crashes(&self, is_candidate: impl Fn(&Name) -> bool) -> Result<Vec<MessageGroup>> {
         let (chosen, omitted) = self.divide(INFO, is_candidate, CRASH_LINES_MAX.0);
-        self.note(
-            "The lines below warnings of",
-            &omitted,
-            "were not searched for crashes, because they are too many for this range",
-        );
+        self.note("Crashes of", &omitted, "may be missing among their many logs. Choose a shorter range");
         let texts = exceptions::CRASH_TEXTS.iter().chain(&SEVERE_TEXTS);
         let filter =
             LineFilter { negated: false, any: texts.map(|text| Needle::text(text.as_bytes())).collect() };
         let (part, lines_max) =
-            ((self.context.range, Some(Predicate::Line(filter))), self.bound(CRASH_LINES_MAX.1));
+            ((self.context.range, Some(Predicate::Line(filter))), self.share * CRASH_LINES_MAX.1);
         let lines = Lines::new(self.context, self.streams, Level::Info, Subject::Messages)?;
         let lines = lines.read_first(self.context, self.streams, &chosen, part, lines_max).await?;
         let (mut groups, _) = self.group(lines, "The crashes of").await?;
@@ -163,7 +159,7 @@ impl Reads<'_> {
             let own = sample.services[name].requests.layouts.iter().filter_map(|one| one.sign_of_failure());
             own.for_each(|sign| signs.entry(sign).or_default().extend([name.clone()]));
         }
-        let (count, lines_max) = (signs.len(), self.bound(REQUEST_LINES_MAX.1));
+        let (count, lines_max) = (signs.len(), self.share * REQUEST_LINES_MAX.1);
         for (sign, services) in signs.into_iter().take(FORMATS_MAX) {
             let any = vec![Needle::Regex(GoRegex::new(&sign.1)?.into())];
             let filter = match &sign.0 {
@@ -205,6 +201,6 @@ impl Reads<'_> {
         let (chosen, omitted) = self.divide(INFO, has_requests, REQUEST_LINES_MAX.0);
         let reason = "were not counted, because there are too many lines for this range";
         note_services(context, "The requests in the logs of", &omitted, reason);
-        new()?.read(context, streams, self.stored(INFO, &chosen), self.bound(REQUEST_LINES_MAX.1)).await
+        new()?.read(context, streams, self.stored(INFO, &chosen), self.share * REQUEST_LINES_MAX.1).await
     }
 }

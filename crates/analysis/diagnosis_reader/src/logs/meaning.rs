@@ -6,13 +6,13 @@ mod servers;
 mod statements;
 
 use super::access::Outcome;
-use super::expression::Expression;
+use crate::expression::Expression;
 use diagnosis::observations::{Dependency, Level, Message};
 use diagnosis::shorten;
 use exceptions::{ErrorAttributes, Exception};
 use model::{DETECTED_LEVEL, LabelsRef};
 
-pub use servers::SEVERE_TEXTS;
+pub use servers::{SEVERE_TEXTS, reported_death};
 pub use statements::is_slow_statement;
 
 /// Characters of a text. A quote has room for these and for the name of an instance.
@@ -43,6 +43,12 @@ impl Meaning {
         if let Some(meaning) = statements::meaning(line) {
             return meaning;
         }
+        if let Some((text, name)) = reported_death(line) {
+            let fingerprint = model::stream::fingerprint(name.as_bytes());
+            let message =
+                Message { text: text.to_owned(), fingerprint, is_crash: true, ..Message::default() };
+            return Self { message, filters: Some(word_filters(text, |_| true)) };
+        }
         let exception = Exception::of_log(line, metadata.iter());
         let stated = servers::read(line);
         let is_crash = exception.is_crash() || stated.is_crash;
@@ -63,8 +69,8 @@ impl Meaning {
         message.is_crash = is_crash;
         // A message may lack the type at the start of its line, as that of Rails does.
         let first = exceptions::cut(line.lines().next().unwrap_or_default(), 2 * TEXT_CHARS_MAX);
-        let is_rejected =
-            outcome == Some(Outcome::ClientError) || client_errors::is_certain(&first.to_ascii_lowercase());
+        let is_rejected = outcome == Some(Outcome::ClientError)
+            || client_errors::CERTAIN.is_match(first.to_ascii_lowercase());
         message.is_client_error |= is_rejected && message.dependency.is_none();
         message.is_client_error &= !is_crash;
         Self { message, filters: Some(filters(&exception, line, metadata)) }
@@ -84,8 +90,8 @@ pub fn of_exception(exception: &Exception, level: Level) -> Message {
 fn describe(exception: &Exception, level: Level, is_of_database: bool) -> Message {
     let report = report(exception);
     let lower = report.to_ascii_lowercase();
-    let is_mistake = client_errors::is_wrong_statement(&lower);
-    let is_client_error = client_errors::is_certain(&lower) || (is_of_database && is_mistake);
+    let is_mistake = client_errors::WRONG_STATEMENT.is_match(&lower);
+    let is_client_error = client_errors::CERTAIN.is_match(&lower) || (is_of_database && is_mistake);
     let dependency = if is_of_database || is_mistake || is_client_error {
         None
     } else {
@@ -103,7 +109,7 @@ fn describe(exception: &Exception, level: Level, is_of_database: bool) -> Messag
         is_exception: is_exception(exception),
         text: text(exception, dependency.as_ref()),
         fingerprint: exception.fingerprint() ^ host,
-        is_client_error: is_client_error || (dependency.is_none() && client_errors::is_likely(&lower)),
+        is_client_error: is_client_error || (dependency.is_none() && client_errors::LIKELY.is_match(&lower)),
         dependency,
         ..Message::default()
     }

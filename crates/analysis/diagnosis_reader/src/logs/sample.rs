@@ -3,7 +3,6 @@
 //! Each service gets an equal share of the lines, and the unused part of its share goes to the other services. A service with
 //! more lines gives the same number from each step, so a quiet baseline is read completely however loud the failure is.
 
-use super::access::AccessLine;
 use super::records::Records;
 use super::streams::{LineStreams, selector};
 use super::variants::{Line, Variants};
@@ -238,6 +237,9 @@ impl Sink for Lines {
             service.selector = selector(labels, &self.scope.services.filter(Signal::Line, name));
         }
         let (mut bytes, instance) = (0, instances::process(labels));
+        let is_traced =
+            (self.level, self.subject) == (Level::Info, Subject::Both) && self.scope.traced.contains(name);
+        let subject = if is_traced { Subject::Messages } else { self.subject };
         for row in run.rows.rows().rev() {
             let Some(step) = step_of(self.grid, row.ts_ns) else { continue };
             let wanted = service.step_lines.unwrap_or(service.stored[step].max(1.0));
@@ -264,7 +266,7 @@ impl Sink for Lines {
             if is_read {
                 let instance = instance.or_else(|| instances::instance(row.metadata)).unwrap_or_default();
                 let line = Line { row, instance, step, level: self.level };
-                bytes += service.add(&line, self.subject, &mut self.buffer);
+                bytes += service.add(&line, subject, &mut self.buffer);
             }
         }
         self.memory.grow(bytes as u64)
@@ -275,11 +277,12 @@ impl ServiceLines {
     /// Adds a line, and returns the bytes that it takes.
     fn add(&mut self, line: &Line<'_>, subject: Subject, buffer: &mut Vec<u8>) -> usize {
         self.seen[line.step] += 1.0;
-        let (request, mut bytes) = (AccessLine::parse(line.row.body, line.row.metadata), 0);
+        let request = (subject != Subject::Messages).then(|| line.request()).flatten();
+        let mut bytes = 0;
         if subject != Subject::Requests {
             bytes += self.variants.add(line, request.as_ref().map(|one| one.outcome), buffer);
         }
-        if let Some(request) = request.filter(|_| subject != Subject::Messages) {
+        if let Some(request) = request {
             bytes += self.requests.add(request, line.instance, line.step);
         }
         bytes

@@ -12,9 +12,6 @@ use model::{
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Most services that a note names.
-const NAMED_MAX: usize = 5;
-
 pub const LEVELS: [Level; 3] = [Level::Error, Level::Warning, Level::Info];
 const ERROR_LEVELS: &str = "error|critical|fatal";
 const WARNING_LEVEL: &str = "warn";
@@ -90,12 +87,7 @@ pub fn affordable(mut costs: Vec<(Name, f64)>, mut budget: f64) -> (BTreeSet<Nam
 
 /// Adds a note that names some of `services`, if there are any.
 pub fn note_services(context: &Context<'_>, before: &str, services: &BTreeSet<Name>, after: &str) {
-    let named: Vec<&str> = services.iter().take(NAMED_MAX).map(|name| &**name).collect();
-    let others = match services.len() - named.len() {
-        0 => String::new(),
-        count => format!(" and {count} more"),
-    };
-    if !named.is_empty() {
-        context.note(format!("{before} {}{others} {after}.", named.join(", ")));
+    if !services.is_empty() {
+        context.note(format!("{before} {} {after}.", diagnosis::names(services.iter().map(|name| &**name))));
     }
 }

@@ -22,15 +22,10 @@ pub fn candidates(observations: &Observations) -> BTreeSet<Name> {
         return BTreeSet::new();
     }
     let is_telling = |one: &&Requests| grid::total(&one.failed) > 0.0 || grid::total(&one.seconds) > 0.0;
-    let mut known: BTreeSet<&Name> = observations.spans.iter().map(|span| &span.source.service).collect();
+    let mut known =
+        hashbrown::HashSet::<&Name>::from_iter(observations.spans.iter().map(|one| &one.source.service));
     known.extend(counted.unwrap_or_default().iter().filter(is_telling).map(|one| &one.service));
-    observations
-        .logs
-        .iter()
-        .map(|volume| &volume.service)
-        .filter(|name| !known.contains(name))
-        .cloned()
-        .collect()
+    observations.logs.iter().map(|one| one.service.clone()).filter(|name| !known.contains(name)).collect()
 }
 
 /// The requests of `services` in the lines that were read for their messages, and in further lines of those that had too many.
@@ -43,12 +38,13 @@ pub async fn read(
     let context = reads.context;
     let is_read =
         |name: &Name| levels.iter().any(|one| one.level == Level::Info && one.services.contains_key(name));
-    let further = Box::pin(reads.requests(|name| services.contains(name) && !is_read(name))).await;
+    let is_parsed = |name: &Name| is_read(name) && !reads.streams.scope.traced.contains(&**name);
+    let further = Box::pin(reads.requests(|name| services.contains(name) && !is_parsed(name))).await;
     levels.extend(context.optional("Some requests in logs", further)?);
     let mut failures = Vec::new();
     for sample in levels.iter_mut().filter(|one| one.level == Level::Info) {
         let read = Box::pin(reads.failures(sample, &services, &mut failures)).await;
-        context.optional("The failed requests outside the sample of logs", read)?;
+        context.optional("Some failed requests in logs", read)?;
     }
     levels.extend(failures);
     // A level that is missing would distort the failed share.

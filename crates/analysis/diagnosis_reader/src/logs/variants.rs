@@ -1,8 +1,7 @@
 //! Collects lines that differ only in words with digits. Only the first of them is parsed.
 
-use super::access::Outcome;
+use super::access::{AccessLine, Outcome};
 use super::meaning::{Meaning, is_slow_statement};
-use super::writer::Writer;
 use crate::examples::Examples;
 use diagnosis::observations::Level;
 use hashbrown::HashMap;
@@ -23,6 +22,12 @@ pub struct Line<'a> {
     pub level: Level,
 }
 
+impl Line<'_> {
+    pub fn request(&self) -> Option<AccessLine> {
+        AccessLine::parse(self.row.body, self.row.metadata)
+    }
+}
+
 pub struct Variant {
     pub meaning: Meaning,
     /// Whether its lines describe requests.
@@ -30,7 +35,6 @@ pub struct Variant {
     /// Step of each line.
     pub steps: Vec<u16>,
     pub traces: Examples,
-    pub writer: Writer,
 }
 
 #[derive(Default)]
@@ -67,13 +71,13 @@ impl Variants {
         let mut bytes = 2 * size_of::<u16>();
         let variant = self.by_shape.entry(model::stream::fingerprint(buffer)).or_insert_with(|| {
             let text = String::from_utf8_lossy(row.body);
+            let outcome = outcome.or_else(|| Some(line.request()?.outcome));
             let meaning = Meaning::of_line(&text, row.metadata, line.level, outcome);
             bytes += VARIANT_BYTES + meaning.message.text.capacity();
-            let (steps, traces, writer) = Default::default();
-            Variant { meaning, is_request: outcome.is_some(), steps, traces, writer }
+            let (steps, traces) = Default::default();
+            Variant { meaning, is_request: outcome.is_some(), steps, traces }
         });
         variant.steps.push(line.step as u16);
-        variant.writer.add(line.instance);
         let trace_id = || {
             let labelled =
                 trace_id::LABELS.iter().find_map(|name| trace_id::parse(row.metadata.get(name)?.as_bytes()));

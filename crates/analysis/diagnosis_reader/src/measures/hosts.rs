@@ -7,10 +7,9 @@ use model::service::first_value;
 use model::{LabelsRef, MatchOp, Matcher, Signal};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Labels with the name of a node in Kubernetes.
-pub const NODE: [&str; 4] = ["k8s_node_name", "node", "kubernetes_node", "node_name"];
 /// Labels that identify a host, the surest first.
-pub const HOST: [&str; 7] = [NODE[0], NODE[1], NODE[2], NODE[3], "host_name", "host", "instance"];
+pub const HOST: [&str; 7] =
+    ["k8s_node_name", "node", "kubernetes_node", "node_name", "host_name", "host", "instance"];
 
 const INFO_METRICS: [&str; 2] = ["kube_node_info", "node_uname_info"];
 /// Length of the id that Docker gives a container as its host name.
@@ -20,17 +19,6 @@ const CONTAINER_ID_CHARS: usize = 12;
 pub struct HostNames {
     by_address: BTreeMap<String, String>,
     by_instance: BTreeMap<String, String>,
-}
-
-/// The host of `host:port`.
-fn without_port(instance: &str) -> &str {
-    let is_port = |port: &str| !port.is_empty() && port.bytes().all(|byte| byte.is_ascii_digit());
-    match instance.rsplit_once(':') {
-        Some((host, port)) if is_port(port) && (!host.contains(':') || host.ends_with(']')) => {
-            host.trim_matches(['[', ']'])
-        }
-        _ => instance,
-    }
 }
 
 impl HostNames {
@@ -66,7 +54,7 @@ impl HostNames {
         let unnamed = series.filter(|labels| first_value(*labels, &HOST[..HOST.len() - 1]).is_none());
         let mut instances: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
         for instance in unnamed.filter_map(|labels| labels.get("instance")) {
-            let address = without_port(instance);
+            let address = diagnosis::without_port(instance).trim_matches(['[', ']']);
             let name = self.by_address.get(address).or_else(|| self.by_instance.get(instance));
             instances.entry(name.map_or(address, String::as_str)).or_default().insert(instance);
         }

@@ -30,17 +30,8 @@ pub async fn read_service_graph(context: &Context<'_>, inventory: &Inventory) ->
     read(context, inventory, true, BTreeSet::new()).await
 }
 
-/// The edges that meshes have counted, except those of the `traced` clients.
-pub async fn read_meshes(
-    context: &Context<'_>,
-    inventory: &Inventory,
-    traced: BTreeSet<Name>,
-) -> Result<Vec<Calls>> {
-    read(context, inventory, false, traced).await
-}
-
-/// All calls of a client come from the first metric that has this client.
-async fn read(
+/// The edges of the service graph, or else of meshes. All calls of a client come from the first metric that has this client.
+pub async fn read(
     context: &Context<'_>,
     inventory: &Inventory,
     is_of_spans: bool,
@@ -68,7 +59,7 @@ async fn read_meaning(
     let [client_sums, server_sums] = [&meaning.client_duration, &meaning.server_duration]
         .map(|one| part_of(one.as_ref(), "sum", &meaning.count));
     let selectors = [Some(meaning.count.clone()), meaning.failures.clone(), client_sums, server_sums];
-    let reads = selectors.map(|selector| increases(context, inventory, selector, SERIES_MAX));
+    let reads = selectors.map(|selector| increases(context, inventory, (selector, None), SERIES_MAX));
     let metrics = futures_util::future::try_join_all(reads).await?;
     let failed = if meaning.failures.is_some() {
         Vec::new()

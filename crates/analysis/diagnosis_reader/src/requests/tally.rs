@@ -3,8 +3,8 @@
 use super::attribution::{self, named, service_pair};
 use super::durations_of;
 use crate::context::Context;
+use crate::instances::{NODE, ZONE};
 use crate::inventory::{Inventory, Scope};
-use crate::measures::NODE;
 use crate::metric::{HistogramPart, Metric};
 use crate::namesakes::{any_of, place_label_names};
 use crate::{grid, instances};
@@ -21,9 +21,6 @@ use std::sync::Arc;
 const OPERATIONS_MAX: usize = 20;
 /// Most instances of one metric whose requests are kept.
 const INSTANCES_MAX: usize = 2_000;
-
-const ZONE: [&str; 4] =
-    ["cloud_availability_zone", "topology_kubernetes_io_zone", "availability_zone", "zone"];
 
 pub struct Tally {
     grid: Grid,

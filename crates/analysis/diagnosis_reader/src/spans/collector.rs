@@ -2,6 +2,7 @@
 
 use crate::context::{Context, Sink, too_many};
 use crate::examples::Examples;
+use crate::expression::Expression;
 use crate::grid::{self, step_of};
 use crate::instances;
 use crate::inventory::{Inventory, Scope};
@@ -39,30 +40,20 @@ const STATUS_ERROR: u8 = 2;
 /// Attributes of resources that tell instances apart.
 const SOURCE_ATTRIBUTES: [&str; 5] =
     ["cloud.availability_zone", "cloud.region", "k8s.node.name", "k8s.cluster.name", "host.name"];
-/// Starts of the names of attributes that describe the outcome or the connection, and so cannot explain a failure.
-const IGNORED_ATTRIBUTES: [&str; 21] = [
-    "thread.",
-    "net.",
-    "network.",
-    "client.",
-    "code.",
-    "error",
-    "exception.",
-    "otel.",
-    "zipkin.",
-    "url.",
-    "http.url",
-    "http.target",
-    "http.status",
-    "http.response",
-    "http.scheme",
-    "rpc.grpc.status",
-    "db.statement",
-    "db.query",
-    "db.response",
-    "db.redis.args_length",
-    "messaging.message",
-];
+/// Attributes that describe the connection or a single request, and so cannot explain a failure.
+static IGNORED: Expression = Expression::new(
+    r"^(?:thread|net|network|client|code|otel|zipkin|url)\.|^http\.(?:url|target|scheme)|^db\.(?:statement|query)|^messaging\.message|status|error|response",
+);
+/// Most sets of attributes whose meaning is remembered.
+const DESCRIPTIONS_MAX: usize = 1_024;
+
+/// The parts of a span that follow from its kind and its attributes, which many spans share.
+#[derive(Clone)]
+struct Description {
+    http_status: Option<u16>,
+    peer: Option<(PeerKind, Name)>,
+    attributes: Arc<[(Name, Name)]>,
+}
 
 pub struct Collector {
     grid: Grid,
@@ -75,7 +66,7 @@ pub struct Collector {
     /// `None` for streams outside the scope.
     sources: HashMap<Labels, Option<Arc<Source>>>,
     names: HashSet<Name>,
-    no_attributes: Arc<[(Name, Name)]>,
+    descriptions: HashMap<(SpanKind, u64), Description>,
     /// By service and fingerprint.
     exceptions: BTreeMap<(Name, u64), (Message, Examples)>,
     /// For each trace that a consumer begins, the trace that has sent its message.
@@ -169,7 +160,7 @@ impl Collector {
             weights: SpanWeights::new(&context.reader.limits),
             sources: HashMap::new(),
             names: HashSet::new(),
-            no_attributes: Arc::default(),
+            descriptions: HashMap::new(),
             exceptions: BTreeMap::new(),
             senders: HashMap::new(),
             new_bytes: 0,
@@ -190,7 +181,7 @@ impl Collector {
         let Self { mut spans, exceptions, senders, memory, .. } = self;
         context.keep(memory);
         if exceptions.len() >= EXCEPTIONS_MAX {
-            context.note(format!("Only {EXCEPTIONS_MAX} groups of exceptions in spans were counted."));
+            context.note("Spans have so many different exceptions that some are missing.".to_owned());
         }
         let job = move || {
             for span in spans.iter_mut().filter(|_| !senders.is_empty()) {
@@ -221,7 +212,6 @@ impl Collector {
 
     fn add_span(&mut self, source: &Arc<Source>, row: &RowRef<'_>, weight: Weight) {
         let Some(stored) = model::span::Span::decode_body(row.ts_ns, row.body) else { return };
-        let attributes = Attributes::new(row.metadata);
         let kind = match stored.kind {
             2 => SpanKind::Server,
             3 => SpanKind::Client,
@@ -236,14 +226,15 @@ impl Collector {
             self.senders.insert(trace_id, u128::from_be_bytes(link.trace_id));
             self.new_bytes += 4 * size_of::<u128>();
         }
-        let http_status = attributes.first(&["http.response.status_code", "http.status_code"]);
-        let is_server_error = http_status.is_some_and(|code| code.len() == 3 && code.starts_with('5'));
+        let Description { http_status, peer, attributes } = self.describe(kind, row.metadata);
+        let is_server_error = matches!(http_status, Some(500..600));
         let is_failed = stored.status == STATUS_ERROR || (stored.status == STATUS_UNSET && is_server_error);
         let mut error = self.add_exception(source, &stored);
         if error.is_none() && is_failed {
             let message = Some(stored.status_message.as_str()).filter(|text| !text.is_empty());
-            let described = message
-                .or_else(|| attributes.first(&["error.type"]).filter(|text| Some(*text) != http_status));
+            let kind = Attributes::new(row.metadata).first(&["error.type"]);
+            let described =
+                message.or(kind.filter(|text| http_status.is_none() || text.parse().ok() != http_status));
             error = described.map(str::to_owned).or_else(|| http_status.map(|code| format!("HTTP {code}")));
         }
         let span = Span {
@@ -256,23 +247,34 @@ impl Collector {
             start_ns: stored.start_ns,
             duration_ns: stored.duration_ns.max(0),
             is_failed,
-            is_rejected: !is_failed && http_status.is_some_and(crate::requests::is_rejection),
+            is_rejected: !is_failed && matches!(http_status, Some(400..500)),
             weight,
             error: error.map(|text| self.name(&text)),
-            peer: attributes.peer(kind).map(|(kind, name)| (kind, self.name(&name))),
-            attributes: self.kept_attributes(&attributes),
+            peer,
+            attributes,
         };
         self.new_bytes += 2 * size_of::<Span>() + size_of_val(&*span.attributes);
         self.spans.push(span);
     }
 
-    fn kept_attributes(&mut self, attributes: &Attributes<'_>) -> Arc<[(Name, Name)]> {
-        let is_kept = |(name, value): &&(Cow<'_, str>, &str)| {
-            value.len() <= VALUE_BYTES_MAX && !IGNORED_ATTRIBUTES.iter().any(|start| name.starts_with(start))
+    fn describe(&mut self, kind: SpanKind, metadata: LabelsRef<'_>) -> Description {
+        let key = (kind, model::stream::fingerprint(metadata.bytes()));
+        if let Some(known) = self.descriptions.get(&key) {
+            return known.clone();
+        }
+        let all = Attributes::new(metadata);
+        let kept =
+            all.0.iter().filter(|(name, value)| value.len() <= VALUE_BYTES_MAX && !IGNORED.is_match(&**name));
+        let status = all.first(&["http.response.status_code", "http.status_code"]);
+        let description = Description {
+            http_status: status.and_then(|code| code.parse().ok()),
+            peer: all.peer(kind).map(|(kind, name)| (kind, self.name(&name))),
+            attributes: kept.take(ATTRIBUTES_MAX).map(|one| (self.name(&one.0), self.name(one.1))).collect(),
         };
-        let kept = attributes.0.iter().filter(is_kept).take(ATTRIBUTES_MAX);
-        let kept: Vec<(Name, Name)> = kept.map(|(name, value)| (self.name(name), self.name(value))).collect();
-        if kept.is_empty() { self.no_attributes.clone() } else { kept.into() }
+        if self.descriptions.len() >= DESCRIPTIONS_MAX {
+            self.descriptions.clear();
+        }
+        self.descriptions.entry(key).or_insert(description).clone()
     }
 
     /// Counts the last exception among the events of a span, and returns the title of its innermost cause.
@@ -283,7 +285,8 @@ impl Collector {
                 Value::String(text) => Some((name.as_str(), text.as_str())),
                 _ => None,
             }))?;
-        let (title, key) = (exception.innermost_title(), (source.service.clone(), exception.fingerprint()));
+        let (title, key) =
+            (exception.innermost_title(), (source.service.clone(), exception.fingerprint_with_host()));
         if self.exceptions.len() < EXCEPTIONS_MAX || self.exceptions.contains_key(&key) {
             let (message, traces) = self.exceptions.entry(key).or_insert_with(|| {
                 self.new_bytes += self.grid.steps * size_of::<f64>() + title.len();

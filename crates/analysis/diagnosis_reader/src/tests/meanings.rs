@@ -161,7 +161,7 @@ async fn only_a_few_counters_with_the_shape_of_served_requests_are_guessed() {
         world.counters(&[&format!("s{number}_requests_total{{job=s{number},code=200}}")]).await;
     }
     assert_eq!(world.rates().await.len(), 10);
-    assert!(world.observe().await.notes.concat().contains("Of 11 further metrics"));
+    assert!(world.observe().await.notes.concat().contains("were not examined: s9_requests_total."));
 }
 
 #[tokio::test]

@@ -125,7 +125,7 @@ async fn a_report_says_which_data_it_lacked() {
     assert_eq!(
         texts().await,
         [
-            "no request data for a, b, c and 2 other services",
+            "no request data for a, b, c and 2 more",
             "no logs for api",
             "no request durations for api",
             "no traces or mesh metrics"

@@ -1,4 +1,4 @@
-//! Shares an answer about data that is still arriving, such as a diagnosis, for a few seconds (`docs/internals/design/diagnosis-reader.md`).
+//! Shares an answer about data that is still arriving, such as a diagnosis, for a few seconds (`docs/internals/design/diagnosis.md`).
 
 use super::{CacheAccess, Dependencies, Key};
 use base::unit::{MINUTE_NS, SECOND_NS};
@@ -9,6 +9,8 @@ use std::sync::Arc;
 
 /// Longest time for which an answer is shared. For a short range, it is one of [`PARTS`] of that range.
 const AGE_NS_MAX: i64 = 30 * SECOND_NS;
+/// The same for rules, whose notifications must describe the present.
+const RULES_AGE_NS_MAX: i64 = 5 * SECOND_NS;
 /// An answer is stale once its range or the amount of its data has changed by one of this many parts.
 const PARTS: u32 = 100;
 /// Less data is read again each time, so that the first pushes of a new user show at once.
@@ -22,6 +24,8 @@ pub struct Question {
     pub range: TimeRange,
     pub now_ns: i64,
     pub memory: ByteBudget,
+    /// Rules ask in bursts and have deadlines. So they compute one at a time, and share an answer whatever the amount of data.
+    pub is_of_rules: bool,
 }
 
 struct Answer<T> {
@@ -45,7 +49,7 @@ impl CacheAccess {
         let Ok(Some((revision, stored_bytes))) = self.state_of_data(&question).await else {
             return Ok(compute.await?.0);
         };
-        let Question { tenants, parameters, range, now_ns, .. } = question;
+        let Question { tenants, parameters, range, now_ns, is_of_rules, .. } = question;
         let key = Key {
             tenants,
             view: format!("{}\n{}\n{parameters}", self.view, (range.length_ns() + SECOND_NS / 2) / SECOND_NS)
@@ -53,7 +57,8 @@ impl CacheAccess {
             end_ns: if now_ns - range.end_ns > MINUTE_NS { range.end_ns } else { 0 },
             ..Key::default()
         };
-        let age_ns_max = AGE_NS_MAX.min(range.length_ns() / i64::from(PARTS)).unsigned_abs();
+        let longest_ns = if is_of_rules { RULES_AGE_NS_MAX } else { AGE_NS_MAX };
+        let age_ns_max = longest_ns.min(range.length_ns() / i64::from(PARTS)).unsigned_abs();
         let recent = || {
             let known = self.cache.get_any(&key, revision)?.downcast::<Answer<T>>().ok()?;
             let is_fresh = known.time_ns.abs_diff(now_ns).max(known.end_ns.abs_diff(range.end_ns))
@@ -62,11 +67,11 @@ impl CacheAccess {
             is_fresh.then(|| known.value.clone())
         };
         let lock = self.lock_of(&key);
-        let turn = lock.try_lock();
-        if turn.is_err() {
+        let _turn = match lock.try_lock() {
+            Ok(turn) => Some(turn),
             // Readers who have waited in vain compute side by side, so that nobody waits for a chain of failures.
-            drop(lock.lock().await);
-        }
+            Err(_) => Some(lock.lock().await).filter(|_| is_of_rules),
+        };
         if let Some(value) = recent() {
             return Ok(value);
         }
@@ -109,6 +114,7 @@ impl CacheAccess {
             .iter()
             .filter(|one| one.bytes == 0)
             .try_fold(0_u64, |sum, one| Some(sum.wrapping_add(one.id?)));
-        Ok(revision.zip(Some(all.iter().map(|one| one.bytes).sum()).filter(|bytes| *bytes >= BYTES_MIN)))
+        let bytes = Some(all.iter().map(|one| one.bytes).sum()).filter(|bytes| *bytes >= BYTES_MIN);
+        Ok(revision.zip(if question.is_of_rules { Some(0) } else { bytes }))
     }
 }

@@ -5,7 +5,7 @@ use crate::group::GroupStats;
 use crate::services::{Source, text_bytes};
 use base::Result;
 use model::service::ServiceId;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 /// Groups of all slices of a range. Those that a search finds have as many again.
 const MERGED_GROUPS: Share = Share { guaranteed: 20, service_max: 2000, total: 20_000 };
@@ -17,6 +17,9 @@ pub struct Summary {
     groups: BTreeMap<u64, GroupStats>,
     sources: Vec<Source>,
     gaps: Gaps,
+    /// The minutes after the slice whose log lines were paired with its events, and their revision.
+    pub late_minutes: BTreeSet<i64>,
+    pub late_revision: Option<u64>,
 }
 
 impl Summary {
@@ -36,7 +39,13 @@ impl Summary {
             services.retain(|name| name == service);
         }
         let sources = self.sources.iter().filter(|source| source.service.name == service).cloned().collect();
-        Self { groups: groups.map(|(number, group)| (*number, group.clone())).collect(), sources, gaps }
+        Self {
+            groups: groups.map(|(number, group)| (*number, group.clone())).collect(),
+            sources,
+            gaps,
+            late_minutes: self.late_minutes.clone(),
+            late_revision: self.late_revision,
+        }
     }
 
     pub fn held_bytes(&self) -> usize {
@@ -48,6 +57,7 @@ impl Summary {
             .chain(self.sources.iter().map(Source::held_bytes))
             .chain(incomplete.iter().map(|id| 2 * size_of::<ServiceId>() + text_bytes(id)))
             .chain(texts.map(|text| 2 * size_of::<String>() + text.len()))
+            .chain([2 * size_of::<i64>() * self.late_minutes.len()])
             .sum()
     }
 }
@@ -58,14 +68,22 @@ impl Collector {
             group.users.keep(USERS_KEPT);
             group.users.shrink_to_fit();
         }
-        Summary { groups: self.groups, sources: Vec::from_iter(self.sources), gaps: self.gaps }
+        Summary {
+            groups: self.groups,
+            sources: Vec::from_iter(self.sources),
+            gaps: self.gaps,
+            late_minutes: self.late_minutes,
+            late_revision: None,
+        }
     }
 
     /// Adds the summary of a slice. Slices come newest first, so a group has the texts of its newest occurrence.
     ///
     /// # Errors
     /// The rejection of the memory budget.
-    pub fn add_summary(&mut self, Summary { groups, sources, gaps }: &Summary) -> Result<()> {
+    pub fn add_summary(&mut self, summary: &Summary) -> Result<()> {
+        let Summary { groups, sources, gaps, late_minutes, .. } = summary;
+        self.late_minutes.extend(late_minutes);
         let mut counts: HashMap<ServiceId, usize> = HashMap::new();
         self.groups.values().for_each(|group| *counts.entry(group.service.clone()).or_default() += 1);
         for (number, other) in groups {

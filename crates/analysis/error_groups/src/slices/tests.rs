@@ -331,3 +331,22 @@ async fn a_request_that_can_cache_nothing_promises_no_progress() {
     let notes = company.cached.list(&last(48), &Marks::new()).await.unwrap().notes;
     assert!(notes[0].ends_with("Choose a shorter range."), "{notes:?}");
 }
+
+#[tokio::test]
+async fn the_event_of_a_long_span_and_its_line_in_a_later_slice_count_once() {
+    let mut company = Company::new(u64::MAX).await;
+    let count = async |reader: &Reader| -> u64 {
+        reader.list(&last(12), &Marks::new()).await.unwrap().errors.iter().map(|one| one.count).sum()
+    };
+    let (border_ns, mut expected) = (NOW_NS - 6 * HOUR_NS, count(&company.cached).await);
+    for (id, seconds, line) in [(1, 30, "failed: no stock"), (2, 300, STACK), (3, 9000, "failed: no stock")] {
+        let (start_ns, event_ns) = (border_ns - 10 * MINUTE_NS, border_ns + seconds * SECOND_NS);
+        company.world.event_in_span((start_ns, event_ns), id, "exception.stacktrace", STACK).await;
+        company.depend_on(start_ns, start_ns);
+        expected += 1;
+        assert_eq!(count(&company.cached).await, expected);
+        company.world.line("shop", event_ns, line, &[("trace_id", &trace(id))]).await;
+        company.depend_on(event_ns, event_ns);
+        assert_eq!(count(&company.cached).await, expected, "{seconds} s after the border");
+    }
+}

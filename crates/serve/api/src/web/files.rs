@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-32e456dd8d95";
+pub const VERSION: &str = "v-721dc43c39c6";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[

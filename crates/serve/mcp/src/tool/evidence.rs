@@ -232,16 +232,17 @@ fn with_evidence(alert: &Value) -> Value {
 async fn of_service(call: &Call<'_>, service: &str, place: Place, range: TimeRange) -> ToolResult {
     let mut params = vec![("service", service.to_owned())];
     let mut found = call.get_in("/trefoil/api/v1/evidence", range, &params).await?;
-    let mut lines = search::query(service, "", "error");
+    let mut filters = String::new();
     if found["hasNamesakes"] == true && place != Place::default() {
         for (name, part) in [("namespace", PlacePart::Namespace), ("environment", PlacePart::Environment)] {
             params.push((name, place.get(part).unwrap_or_default().to_owned()));
         }
         found = call.get_in("/trefoil/api/v1/evidence", range, &params).await?;
-        lines += &namesakes::line_filters(&place);
+        filters = namesakes::line_filters(&place);
         call.note(format!("failedTraces covers all services named {service}"));
     }
-    let errors = search::groups(call, &lines, range, ERRORS_MAX).await;
+    let queries = search::queries(&search::selector(service, ""), "error", &filters);
+    let errors = search::groups(call, &queries, range, ERRORS_MAX).await;
     let failed = format!("{{ resource.service.name = {} && status = error }}", GoQuoted(service));
     let failed = ask::search_traces(call, &failed, range, TRACES_MAX).await;
     let short = |value: &Value| cut(text_of(value), 3 * VALUE_CHARS_MAX);

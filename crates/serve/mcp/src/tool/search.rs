@@ -6,6 +6,7 @@ use crate::answer::{VALUE_CHARS_MAX, cut, second_text, time_text};
 use crate::call::{Call, ToolError, ToolResult};
 use crate::parameter::{END, Kind, Parameter, SINCE, START, limit, optional};
 use crate::schema::{integer, list, object, text};
+use exceptions::{Evidence, Exception};
 use model::TimeRange;
 use model::labels::GoQuoted;
 use regex::{Captures, Regex};
@@ -80,17 +81,18 @@ pub fn group_schema() -> Value {
 async fn run(call: &Call<'_>) -> ToolResult {
     let range = call.range()?;
     let service = namesakes::resolve(call, call.text("service"), range).await?;
-    let mut query = query(&service.name, call.text("text"), call.text("level"));
-    query += &namesakes::line_filters(&service.place);
-    let (count, groups) = groups(call, &query, range, call.limit()).await?;
+    let lines = selector(&service.name, call.text("text"));
+    let (level, place) = (call.text("level"), namesakes::line_filters(&service.place));
+    let queries = queries(&lines, level, &place);
+    let (query, (count, groups)) = (&queries[0], groups(call, &queries, range, call.limit()).await?);
     if count == 0 {
         call.note("no line matches; try a longer range, and see the tool overview for the names of services");
     }
     Ok(json!({"query": query, "lines": count, "groups": groups}))
 }
 
-/// The search as LogQL. Each argument may be empty.
-pub fn query(service: &str, text: &str, level: &str) -> String {
+/// LogQL for the lines of all levels. Each argument may be empty.
+pub fn selector(service: &str, text: &str) -> String {
     let mut query = match service {
         "" => "{service_name=~\".+\"}".to_owned(),
         name => format!("{{service_name={}}}", GoQuoted(name)),
@@ -98,37 +100,73 @@ pub fn query(service: &str, text: &str, level: &str) -> String {
     if !text.is_empty() {
         query += &format!(" |~ {}", GoQuoted(&format!("(?i){}", regex::escape(text))));
     }
-    match level {
-        "error" => query + " | detected_level=~\"error|critical|fatal\"",
-        "warn" => query + " | detected_level=~\"warn|error|critical|fatal\"",
-        _ => query,
-    }
+    query
 }
 
-/// The number of the newest lines of `query`, and their `limit` largest groups.
-pub async fn groups(
-    call: &Call<'_>,
-    query: &str,
-    range: TimeRange,
-    limit: usize,
-) -> ToolResult<(usize, Vec<Value>)> {
+/// Queries that share no line. The first finds the `lines` with the detected `level`. The others find the candidates for errors with
+/// another level, as the tool `errors` does. One query for all would keep the store from skipping pages.
+pub fn queries(lines: &str, level: &str, place: &str) -> Vec<String> {
+    let levels = match level {
+        "error" => "error|critical|fatal",
+        "warn" => "warn|error|critical|fatal",
+        _ => return vec![format!("{lines}{place}")],
+    };
+    let texts = Vec::from_iter(exceptions::error_texts().map(|text| GoQuoted(text).to_string())).join(" or ");
+    let others = format!(r#"detected_level!~"{levels}"{place}"#);
+    vec![
+        format!(r#"{lines} | detected_level=~"{levels}"{place}"#),
+        format!(r#"{lines} | {others} | exception_type!="""#),
+        format!(r#"{lines} | {others} | exception_type="" | exception_message!="""#),
+        format!(r#"{lines} |= {texts} | {others} | exception_type="" | exception_message="""#),
+    ]
+}
+
+fn is_error(line: &Line<'_>) -> bool {
+    let is_given = |needed: Evidence| needed.is_given_by(&Exception::of_log(line.text, []));
+    ["exception_type", "exception_message"].iter().any(|name| !line.label(name).is_empty())
+        || Evidence::needed_by(line.text, line.label("detected_level")).is_some_and(is_given)
+}
+
+/// The response with the newest lines of `query`, and the limit on their number.
+async fn newest(call: &Call<'_>, query: &str, range: TimeRange) -> ToolResult<(Value, usize)> {
     let get = async |lines_max: usize| {
         let params = [("query", query.to_owned()), ("limit", lines_max.to_string())];
         call.get_in("/loki/api/v1/query_range", range, &params).await.map(|answer| (answer, lines_max))
     };
-    let (answer, lines_max) = match get(LINES_MAX[0]).await {
+    match get(LINES_MAX[0]).await {
         Err(error) if error.status == ToolError::TOO_LARGE || error.text.contains("max entries limit") => {
-            get(LINES_MAX[1]).await?
+            get(LINES_MAX[1]).await
         }
-        answer => answer?,
-    };
-    let lines = lines::newest_first(&answer["data"]["result"]);
-    if let Some(oldest) = lines.last().filter(|_| lines.len() >= lines_max) {
-        let since = second_text(oldest.ts_ns);
-        call.note(format!(
-            "only the newest {lines_max} lines, since {since}, are counted; count_over_time counts all"
-        ));
+        answer => answer,
     }
+}
+
+/// The number of the newest lines of [`queries`], and their `limit` largest groups.
+pub async fn groups(
+    call: &Call<'_>,
+    queries: &[String],
+    range: TimeRange,
+    limit: usize,
+) -> ToolResult<(usize, Vec<Value>)> {
+    let (mut answers, mut lines) = (Vec::new(), Vec::new());
+    for query in queries {
+        answers.push(newest(call, query, range).await?);
+    }
+    for (position, (answer, lines_max)) in answers.iter().enumerate() {
+        let mut own = lines::newest_first(&answer["data"]["result"]);
+        if let Some(oldest) = own.last().filter(|_| own.len() >= *lines_max) {
+            let since = second_text(oldest.ts_ns);
+            call.note(format!(
+                "only the newest {lines_max} lines, since {since}, are counted; count_over_time counts all"
+            ));
+        }
+        own.retain(|line| position == 0 || is_error(line));
+        if position > 0 && !own.is_empty() {
+            call.note(format!("errors with another detected level are included from {}", queries[position]));
+        }
+        lines.extend(own);
+    }
+    lines.sort_by_key(|line| std::cmp::Reverse(line.ts_ns));
     let mut groups = HashMap::<_, Vec<&Line<'_>>>::new();
     for line in &lines {
         groups.entry((line.label("service_name"), message_words(line.text))).or_default().push(line);

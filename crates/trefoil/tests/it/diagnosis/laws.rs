@@ -20,7 +20,7 @@ enum Sign {
 }
 
 const REFUSED: Sign = Sign::Line("ERROR dial tcp 10.0.0.5:5432: connection refused");
-const WITHOUT_LEVEL: Sign = Sign::Line("cannot reach stock:80: connection refused");
+const WITHOUT_LEVEL: Sign = Sign::Line("failed to process a job: the quota is used up");
 const SIGNS: [Sign; 9] = [
     Sign::AccessLog(503),
     Sign::AccessLog(401),
@@ -40,10 +40,12 @@ struct Service {
     environment: &'static str,
     sign: Sign,
     seconds: i64,
+    /// How many of each four moments show it.
+    quarters: i64,
 }
 
 fn shop(sign: Sign) -> Service {
-    Service { name: "shop", environment: "production", sign, seconds: 900 }
+    Service { name: "shop", environment: "production", sign, seconds: 900, quarters: 4 }
 }
 
 pub async fn post(client: &Client, path: &str, body: Value) {
@@ -59,10 +61,12 @@ impl Service {
     /// Pushes the hour before the same time some `days` ago, and for an earlier day also the minutes after it.
     async fn push(self, client: &Client, days: i64) {
         let moments = || {
-            (if days > 0 { -50 } else { 0 }..250)
-                .rev()
-                .map(|step| 15 * step + 7)
-                .map(|ago| (ago + days * DAY_SECONDS, self.seconds > 0 && ago < self.seconds))
+            (if days > 0 { -50 } else { 0 }..250).rev().map(|step| 15 * step + 7).map(|ago| {
+                (
+                    ago + days * DAY_SECONDS,
+                    self.seconds > 0 && ago < self.seconds && ago / 15 % 4 < self.quarters,
+                )
+            })
         };
         let resource = json!({"attributes": [attribute("service.name", self.name), attribute("deployment.environment.name", self.environment)]});
         let status = |code: u16, fails: bool| {
@@ -161,7 +165,7 @@ async fn other_names_healthy_services_and_an_unrelated_system_change_no_finding(
         assert_eq!(expected.len(), 1, "{sign:?}");
 
         let crowded = system(&server, &format!("crowded-{number}"), &[0]).await;
-        let staging = |name, sign| Service { name, environment: "staging", sign, seconds: 920 };
+        let staging = |name, sign| Service { name, environment: "staging", seconds: 920, ..shop(sign) };
         for service in [
             Service { name: "bazaar", ..shop(sign) },
             Service { name: "busy", seconds: 0, ..shop(Sign::Counter(500)) },
@@ -190,6 +194,57 @@ async fn a_longer_incident_is_still_found() {
             assert_eq!(incidents(&client, name).await.len(), 1, "{sign:?} for {seconds} s");
         }
     }
+}
+
+#[tokio::test]
+async fn a_worse_incident_is_still_found() {
+    let (_clock, server) = start().await;
+    for (number, sign) in SIGNS.into_iter().enumerate() {
+        let mut is_found = Vec::new();
+        for quarters in 1..=4 {
+            let client = server.member_of(&format!("worse-{number}-{quarters}")).await;
+            Service { quarters, ..shop(sign) }.push(&client, 0).await;
+            is_found.push(!incidents(&client, "shop").await.is_empty());
+            if quarters == 4 {
+                // The service also fails in a second way.
+                shop(SIGNS[(number + 3) % SIGNS.len()]).push(&client, 0).await;
+                is_found.push(!incidents(&client, "shop").await.is_empty());
+            }
+        }
+        assert!(is_found.is_sorted() && is_found[3], "{sign:?}: {is_found:?}");
+    }
+}
+
+#[tokio::test]
+async fn the_tool_search_finds_the_lines_that_count_as_errors() {
+    let (_clock, server) = start().await;
+    let client = server.member_of("acme").await;
+    let stack = "TypeError: no user info\n    at load (/app/user.js:1:40)";
+    let lines = [
+        "ERROR no stock",
+        "SEVERE: no disk",
+        "fail: Shop.Cart[0] no cart",
+        stack,
+        &format!("INFO {stack}"),
+        "it may fail: soon",
+    ];
+    let mut values = Vec::from_iter(lines.map(|line| json!([time(60), line])));
+    values.push(json!([time(60), "retrying", {"exception_type": "IOException"}]));
+    post(
+        &client,
+        "/loki/api/v1/push",
+        json!({"streams": [{"stream": {"service_name": "shop"}, "values": values}]}),
+    )
+    .await;
+    let ask = async |method, path: &str, body: &str| -> Value {
+        serde_json::from_str(
+            &client.send(method, &format!("/trefoil/api/v1/{path}"), body.to_owned()).await.1,
+        )
+        .unwrap()
+    };
+    assert_eq!(ask(Method::GET, "errors", "").await["errors"].as_array().unwrap().len(), 5);
+    let found = ask(Method::POST, "tools/search", r#"{"level": "error"}"#).await;
+    assert_eq!(found["lines"], 5, "{found}");
 }
 
 #[tokio::test]

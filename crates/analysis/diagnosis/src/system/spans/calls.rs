@@ -3,7 +3,7 @@
 use super::Owners;
 use super::ids::{EdgeId, NodeId, OperationId, SpanId};
 use super::load::{self, Event};
-use crate::observations::{PeerKind, SpanKind};
+use crate::observations::{PeerKind, Span, SpanKind};
 use crate::system::System;
 use crate::traces::Traces;
 use std::collections::HashMap;
@@ -31,6 +31,8 @@ struct Finder<'s, 'a> {
     owners: &'s Owners,
     /// The service that answered the calls of each likeness; `None` if several did.
     usual_servers: HashMap<Likeness<'a>, Option<NodeId>>,
+    /// The databases and queues that each caller names.
+    peers: HashMap<(Option<NodeId>, PeerKind, &'a str), Option<usize>>,
 }
 
 impl Call {
@@ -48,7 +50,7 @@ impl Call {
 
 /// Returns the calls of all spans, and adds their edges and peers to the system.
 pub fn find(system: &mut System<'_>, owners: &Owners) -> Vec<Call> {
-    let mut finder = Finder { system, owners, usual_servers: HashMap::new() };
+    let mut finder = Finder { system, owners, usual_servers: HashMap::new(), peers: HashMap::new() };
     // Answered calls come first, because they show where the others went.
     let mut calls: Vec<Call> =
         SpanId::all(&finder.system.traces).filter_map(|span| finder.answered_call(span)).collect();
@@ -65,6 +67,17 @@ fn ends_at_peer(traces: &Traces<'_>, span: SpanId) -> bool {
     let is_published = traces[span].kind == SpanKind::Producer && traces[span].peer.is_some();
     let continues_call = |child: SpanId| child.is_request(traces) || child.is_call(traces);
     span.is_call(traces) && (is_published || !span.children(traces).any(continues_call))
+}
+
+/// The only server of its product that logs, for a call that names just a schema. A name in the service graph stays.
+fn server_of_schema(system: &System<'_>, call: &Span, peer: &str) -> Option<usize> {
+    let has =
+        |start, value: &str| call.attributes.iter().any(|one| one.0.starts_with(start) && *one.1 == *value);
+    let caller = system.node_id(&call.source.service).filter(|id| !system.nodes[*id].is_in_graph)?;
+    let mut servers = system.services().filter(|(id, node)| {
+        has("db.system", &node.product) && !node.lines.is_empty() && !system.are_apart(*id, caller)
+    });
+    servers.next().filter(|_| has("db.name", peer) && servers.next().is_none()).map(|(id, _)| id)
 }
 
 impl<'a> Finder<'_, 'a> {
@@ -95,7 +108,12 @@ impl<'a> Finder<'_, 'a> {
                 let named = || system.service_at(peer).or_else(|| system.add_node(peer)).map(NodeId);
                 (PeerKind::Service, usual.or_else(named))
             }
-            Some((kind, peer)) => (*kind, system.add_node(peer).map(NodeId)),
+            Some((kind, peer)) => {
+                let find =
+                    || server_of_schema(system, &spans[span.index()], peer).or_else(|| system.add_node(peer));
+                let caller = self.owners.of(span);
+                (*kind, self.peers.entry((caller, *kind, peer)).or_insert_with(find).map(NodeId))
+            }
             None => (PeerKind::Service, usual),
         };
         let edge = self.add_edge(self.owners.of(span)?, callee?, kind)?;

@@ -6,7 +6,7 @@
 use super::{
     AccessLine, Certainty, Layout, MICROSECONDS, MILLISECONDS, NANOSECONDS, Outcome, SECONDS, Unit, route,
 };
-use crate::logs::expression::Expression;
+use crate::expression::Expression;
 use model::LabelsRef;
 use model::fields::append_key;
 use serde_json::Value;

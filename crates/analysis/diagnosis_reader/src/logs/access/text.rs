@@ -1,7 +1,7 @@
 //! The text formats of access logs. Each is a regular expression that LogQL reads too, so a query finds what was counted.
 
 use super::{AccessLine, Certainty, Layout, MICROSECONDS, MILLISECONDS, Outcome, SECONDS, Unit, route};
-use crate::logs::expression::{Expression, compile, group};
+use crate::expression::{Expression, compile, group};
 use regex::bytes::Regex;
 use std::sync::OnceLock;
 

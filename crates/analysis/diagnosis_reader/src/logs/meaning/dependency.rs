@@ -1,8 +1,9 @@
 //! Finds the other end that an error blames. The text must tell of a failure of the connection or of the server, and name a host or
 //! a product. Signs and markers are in lower case.
 
-use crate::logs::expression::{Expression, group};
+use crate::expression::{Expression, group};
 use diagnosis::observations::{Dependency, PeerKind};
+use diagnosis::signs::is_failed_call;
 use exceptions::Exception;
 
 const HOST_BYTES_MAX: usize = 253;
@@ -48,7 +49,7 @@ const PRODUCTS: [Product; 9] = [
             "permission denied for table",
             "server closed the connection unexpectedly",
             "connection to server at \"",
-            "connection to server on socket",
+            "server on socket",
             "connection terminated unexpectedly",
         ],
     },
@@ -65,9 +66,7 @@ const PRODUCTS: [Product; 9] = [
             "communications link failure",
             "--read-only option",
             "er_con_count_error",
-            "1040: too many connections",
-            "(08004): too many connections",
-            "[1040] too many connections",
+            "too many connections",
             "maximum statement execution time exceeded",
         ],
     },
@@ -75,21 +74,7 @@ const PRODUCTS: [Product; 9] = [
         name: "redis",
         kind: PeerKind::Database,
         ports: &[6379, 26379],
-        markers: &[
-            "redis.",
-            "redis:",
-            "redis ",
-            "redis/",
-            "redis-",
-            "redisco",
-            "redisex",
-            "redistime",
-            "ioredis",
-            "predis",
-            "jedis",
-            "lettuce",
-            "valkey",
-        ],
+        markers: &["redis", "ioredis", "predis", "jedis", "lettuce", "valkey"],
         errors: &[
             "command not allowed when used memory",
             "misconf ",
@@ -150,79 +135,17 @@ const PRODUCTS: [Product; 9] = [
 ];
 
 /// A name could not be resolved.
-const UNRESOLVED: &[&str] = &[
-    "no such host",
-    "server misbehaving",
-    "name or service not known",
-    "temporary failure in name resolution",
-    "nodename nor servname",
-    "no address associated with hostname",
-    "name does not resolve",
-    "could not translate host name",
-    "could not resolve host",
-    "could not be resolved (",
-    "host not found in ",
-    "failed to resolve '",
-    "unknownhostexception",
-    "unknown mysql server host",
-    "unknown server host",
-    "getaddrinfo",
-    "gaierror",
-    "dial tcp: lookup ",
-];
+static UNRESOLVED: Expression = Expression::new(concat!(
+    r"(?:no such|unknown|not resolve|not translate|no address)[a-z ]{0,20}host|host not found|name (?:resolution|or service|does not res)",
+    r"|not be resolved \(|to resolve '|server misbehaving|servname|getaddrinfo|gaierror|tcp: lookup ",
+));
 
-/// A connection was refused, timed out, broke or was not trusted, or its server could not serve it.
-const FAILURES: &[&str] = &[
-    "refused",
-    "timed out",
-    "timeout",
-    "timedout",
-    "deadline exceeded",
-    "unreachable",
-    "unreach ",
-    "no route to host",
-    "connection reset",
-    "econnreset",
-    "broken pipe",
-    "socket hang up",
-    "connection closed",
-    "closed connection",
-    "connection aborted",
-    "connection lost",
-    "lost connection",
-    "\": eof",
-    "connectionerror",
-    "connecterror",
-    "connectexception",
-    "connectionexception",
-    "connection error",
-    "connection failed",
-    "operationalerror",
-    "failed to connect",
-    "unable to connect",
-    "could not connect",
-    "cannot connect",
-    "can't connect",
-    "error connecting",
-    "too many connections",
-    "too many requests",
-    "unavailable",
-    "no space left",
-    "certificate",
-    "handshake",
-    "sslerror",
-    "no live upstreams",
-    "to upstream",
-    "from upstream",
-];
+/// Failures that are those of another end only if the text names one.
+static REMOTE_FAILURES: Expression =
+    Expression::new("operationalerror|too many requests|no space left|certificate|handshake|sslerror");
 
 /// The client has run out of something that a connection needs, so the other end is not at fault.
-const EXHAUSTIONS: &[&str] = &[
-    "worker_connections are not enough",
-    "too many open files",
-    "emfile",
-    "cannot assign requested address",
-];
+static EXHAUSTED: Expression = Expression::new("are not enough|too many open files|emfile|cannot assign");
 
 /// A status of 429 or from 500 to 599, beside a word that makes it one.
 static FAILED_STATUS: Expression = Expression::new(concat!(
@@ -270,22 +193,23 @@ const SOURCE_FILES: [&str; 10] = [".c", ".cc", ".go", ".py", ".js", ".ts", ".rb"
 pub fn find(exception: &Exception, text: &str) -> Option<Dependency> {
     let lower = &text.to_ascii_lowercase();
     let has_any = |signs: &[&str]| signs.iter().any(|sign| lower.contains(sign));
-    if has_any(EXHAUSTIONS) {
+    if EXHAUSTED.is_match(lower) {
         return None;
     }
-    if has_any(UNRESOLVED) {
+    if UNRESOLVED.is_match(lower) {
         let host = first_address(&NAMES, text).or_else(|| address(text));
         return Some(Dependency::Dns(host.unwrap_or_default().0.into()));
     }
     let of_error = PRODUCTS.iter().find(|product| has_any(product.errors));
-    if of_error.is_none() && !has_any(FAILURES) && !FAILED_STATUS.is_match(lower) {
+    let is_failed = is_failed_call(lower) || REMOTE_FAILURES.is_match(lower) || FAILED_STATUS.is_match(lower);
+    if of_error.is_none() && !is_failed {
         return None;
     }
     let (host, port) = address(text).unwrap_or_default();
     let of_port = || PRODUCTS.iter().find(|product| port.is_some_and(|port| product.ports.contains(&port)));
     // A proxy's line has the path of a request, in which any word may occur.
     let of_text = || marked(lower).filter(|_| !lower.contains("upstream: \""));
-    let product = of_error.or_else(of_port).or_else(of_text).or_else(|| of_frames(exception));
+    let product = of_port().or(of_error).or_else(of_text).or_else(|| of_frames(exception));
     let is_client = lower.contains("->") && port.is_some_and(|port| port >= CLIENT_PORT_MIN);
     (product.is_some() || !(host.is_empty() || is_client)).then(|| Dependency::Peer {
         kind: product.map_or(PeerKind::Service, |product| product.kind),

@@ -1,10 +1,11 @@
 //! The levels of servers whose words or signs the detection of levels does not know.
 
-use crate::logs::expression::{Expression, group};
+use crate::expression::{Expression, group};
 use diagnosis::observations::Level;
 
-/// Texts of which the severe lines of a busy web server have one.
-pub const SEVERE_TEXTS: [&str; 4] = ["crit] ", "alert] ", "emerg] ", "PANIC:  "];
+/// Texts of which the severe lines of a busy server have one.
+pub const SEVERE_TEXTS: [&str; 6] =
+    ["Killed process ", "Failed with result", "crit] ", "alert] ", "emerg] ", "PANIC:  "];
 
 /// Bytes at the start of a line in which its level stands.
 const PREFIX_BYTES_MAX: usize = 200;
@@ -57,4 +58,13 @@ pub fn read(line: &str) -> ServerLine {
         _ => (!web.is_empty()).then_some(Level::Error),
     };
     ServerLine { level, is_crash, is_of_database: web.is_empty() }
+}
+
+/// The report of the kernel or of systemd that another process has died, and the name of that process.
+pub fn reported_death(line: &str) -> Option<(&str, &str)> {
+    static DEATH: Expression = Expression::new(
+        r"(?P<all>(?:[Oo]ut of memory: )?Killed process \d+ \((?P<process>[\w-]+)[^)]*\)|(?P<unit>[\w-]+)\.service: Failed with result '[\w-]+')",
+    );
+    let groups = DEATH.captures(line.as_bytes())?;
+    Some((group(&groups, "all"), group(&groups, "process").max(group(&groups, "unit"))))
 }

@@ -1,7 +1,7 @@
 //! Slow statements in the logs of databases. They are warnings, grouped by the statement without its values.
 
 use super::{Meaning, TEXT_CHARS_MAX, word_filters};
-use crate::logs::expression::{Expression, group};
+use crate::expression::{Expression, group};
 use diagnosis::observations::{Level, Message};
 
 /// A database may log every statement with its duration, so only longer ones are slow.

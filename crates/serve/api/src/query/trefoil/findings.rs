@@ -176,9 +176,9 @@ pub(super) async fn diagnose(request: &QueryRequest, range: TimeRange) -> HttpRe
             let changes = Vec::from_iter(reader.changes.iter().map(|one| (&one.text, one.at_ns)));
             let parameters = format!("{:?}", (environment, namespace, expected, changes, &reader.limits));
             let (tenants, memory) = (reader.tenants.clone(), reader.memory.clone());
-            cache
-                .share(Question { tenants, parameters, range, now_ns: request.now_ns, memory }, compute)
-                .await?
+            let question =
+                Question { tenants, parameters, range, now_ns: request.now_ns, memory, is_of_rules: false };
+            cache.share(question, compute).await?
         }
         None => compute.await?.0,
     };

@@ -30,6 +30,9 @@ const ID_BYTES_MAX: usize = 256;
 /// Time that a query waits for marks. A diagnosis is needed most while something is down, which may be the bucket.
 const READ_TIMEOUT: Duration = Duration::from_secs(3);
 
+const ONLY_OWN_TEAMS: &str =
+    r#"299 - "This applies only to your own teams. The pages and alerts of other teams do not change.""#;
+
 /// Body of a request that sets a mark.
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -72,7 +75,7 @@ pub async fn set_expected(
     store(&context, &tenants)?
         .set(tenants.single()?, Subject::Finding, &id, MarkState::Expected, &comment)
         .await?;
-    changed(format!("the finding {id} is expected"))
+    changed(&tenants, format!("the finding {id} is expected"))
 }
 
 /// `DELETE /trefoil/api/v1/findings/expected/{id}`
@@ -83,7 +86,7 @@ pub async fn remove_expected(
 ) -> HttpResult {
     check_id(&id)?;
     store(&context, &tenants)?.remove(tenants.single()?, Subject::Finding, &id).await?;
-    changed(format!("the finding {id} is no longer expected"))
+    changed(&tenants, format!("the finding {id} is no longer expected"))
 }
 
 /// `PUT /trefoil/api/v1/errors/{id}/state`
@@ -112,7 +115,7 @@ pub async fn set_error_state(
             None => store.remove(tenant, Subject::Error, &id).await?,
         }
     }
-    changed(format!("the error {id} is {state}"))
+    changed(&tenants, format!("the error {id} is {state}"))
 }
 
 /// `POST /trefoil/api/v1/errors/{id}/merge`
@@ -126,7 +129,7 @@ pub async fn merge_errors(
     for store in error_stores(&context, &tenants)? {
         store.merge(tenants.single()?, &id, &ids).await?;
     }
-    changed(format!("the errors {} are merged into {id}", ids.join(", ")))
+    changed(&tenants, format!("the errors {} are merged into {id}", ids.join(", ")))
 }
 
 /// `DELETE /trefoil/api/v1/errors/{id}/merge`
@@ -145,7 +148,7 @@ pub async fn unmerge_errors(
         }
     }
     outcome.transpose()?;
-    changed(format!("the errors that were merged with {id} are separate"))
+    changed(&tenants, format!("the errors that were merged with {id} are separate"))
 }
 
 /// Stores the states that a list has `settled`. Errors are ignored: the response is correct anyway, and the next list tries
@@ -274,6 +277,12 @@ fn error_stores(context: &Context, tenants: &Tenants) -> HttpResult<Vec<MarkStor
     Ok(once(own.clone()).chain(others.into_iter().map(|id| own.of_team(id))).collect())
 }
 
-fn changed(text: String) -> HttpResult {
-    Ok((StatusCode::NO_CONTENT, Extension(Change(text))).into_response())
+/// An id does not tell whose error it is. So a caller who reads more than their teams' data is warned that others are not affected.
+fn changed(tenants: &Tenants, text: String) -> HttpResult {
+    let tenant = tenants.single()?;
+    let read = tenants.principal().and_then(|principal| principal.scope(tenant, Permission::Read));
+    let edited = tenants.policy(tenant).without_hidden_fields();
+    let reads_more = read.is_some_and(|read| !edited.may_access(&read.policy.without_hidden_fields()));
+    let warning = reads_more.then_some([(http::header::WARNING, ONLY_OWN_TEAMS)]);
+    Ok((StatusCode::NO_CONTENT, warning, Extension(Change(text)), ()).into_response())
 }

@@ -130,6 +130,19 @@ impl Server {
         headers: &[(&str, &str)],
         body: &str,
     ) -> (u16, String) {
+        let response = self.response(caller, call, headers, body).await;
+        let status = response.status().as_u16();
+        let body = axum::body::to_bytes(response.into_body(), usize::MAX).await.unwrap();
+        (status, String::from_utf8_lossy(&body).into_owned())
+    }
+
+    pub async fn response(
+        &self,
+        caller: &str,
+        call: &str,
+        headers: &[(&str, &str)],
+        body: &str,
+    ) -> axum::response::Response {
         let (method, path) = call.split_once(' ').unwrap();
         let mut request = Request::builder().method(method).uri(path);
         for (name, value) in
@@ -147,11 +160,7 @@ impl Server {
         };
         let request =
             request.extension(ClientAddress(([127, 0, 0, 1], 1).into())).extension(Entrance::MainPort);
-        let response =
-            self.service.clone().oneshot(request.body(Body::from(body.to_owned())).unwrap()).await.unwrap();
-        let status = response.status().as_u16();
-        let body = axum::body::to_bytes(response.into_body(), usize::MAX).await.unwrap();
-        (status, String::from_utf8_lossy(&body).into_owned())
+        self.service.clone().oneshot(request.body(Body::from(body.to_owned())).unwrap()).await.unwrap()
     }
 
     /// Sends `call`, checks its status, and returns the text.

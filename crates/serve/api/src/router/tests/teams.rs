@@ -126,3 +126,18 @@ async fn saving_a_group_that_keeps_a_narrower_policy_gives_a_warning() {
         assert_eq!(text.contains("keeps its access policy"), has_warning, "{caller}: {text}");
     }
 }
+
+#[tokio::test]
+async fn a_person_who_sees_the_errors_of_other_teams_is_warned_that_a_mark_does_not_reach_them() {
+    let (server, call) = (server().await, "PUT /trefoil/api/v1/errors/0000000000000001/state");
+    for (caller, is_warned) in
+        [("shop,viewer", true), ("shop", false), ("shop,bank", false), ("editor", false)]
+    {
+        let response = server.response(caller, call, &[], r#"{"state": "ignored"}"#).await;
+        assert_eq!(
+            (response.status().as_u16(), response.headers().contains_key("warning")),
+            (204, is_warned),
+            "{caller}"
+        );
+    }
+}

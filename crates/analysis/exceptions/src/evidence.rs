@@ -1,0 +1,58 @@
+//! Decides whether a log line is an error although its detected level is another one.
+
+use crate::{CRASH_TEXTS, Exception, has_error_level, may_be_crash};
+
+/// Texts of which an error with another level has one: those of frames, of [`has_error_level`], and of crashes.
+pub fn error_texts() -> impl Iterator<Item = &'static str> {
+    ["\tat ", "   at ", "\"level\":50,", "\"level\":60,", "SEVERE", "fail: ", "crit: "]
+        .into_iter()
+        .chain(CRASH_TEXTS)
+}
+
+/// The evidence that a report needs to count as an error.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Evidence {
+    /// Its level or its attributes say so.
+    None,
+    /// Its logger states no level.
+    StackTrace,
+    /// It has another level, which may be that of the line to which a crash was joined.
+    Crash,
+}
+
+impl Evidence {
+    /// The evidence that a line needs whose detected `level` is no error. `None` if the line cannot be an error.
+    pub fn needed_by(line: &str, level: &str) -> Option<Self> {
+        let is_field = level == "info" && line.starts_with('{');
+        if !is_field && has_error_level(line) {
+            Some(Self::None)
+        } else if !is_level_stated(line, level) {
+            Some(Self::StackTrace)
+        } else {
+            may_be_crash(line).then_some(Self::Crash)
+        }
+    }
+
+    pub fn is_given_by(self, exception: &Exception) -> bool {
+        match self {
+            Self::None => true,
+            Self::StackTrace => exception.language.is_some(),
+            Self::Crash => exception.is_crash(),
+        }
+    }
+}
+
+/// Whether the logger has given `line` its `level`, in a label or before the exception. Otherwise the level is unknown, or was taken
+/// from a word of the exception, as from "no user info" or .NET's "End of stack trace".
+fn is_level_stated(line: &str, level: &str) -> bool {
+    let line = line.trim_start();
+    let first_word = line.split_whitespace().find(|word| word.starts_with(char::is_alphabetic)).unwrap_or("");
+    let is_bare =
+        !line.starts_with(['{', '[']) && ["Exception:", "Error:"].iter().any(|end| first_word.ends_with(end));
+    let start = if is_bare { line.find(first_word) } else { line.find('\n') };
+    let (prefix, exception) = line.split_at(start.unwrap_or(line.len()));
+    let mut words = exception.split(|c: char| !c.is_alphanumeric() && !"_./-".contains(c));
+    let is_level =
+        |word: &str| word.trim_end_matches('.').trim_end_matches("ing").eq_ignore_ascii_case(level);
+    !matches!(level, "" | "unknown") && (prefix.to_ascii_lowercase().contains(level) || !words.any(is_level))
+}
