@@ -1,4 +1,4 @@
-# Publishes a release for a tag such as v0.1.0. A manual run only tests and builds. See docs/internals/design/releases.md.
+# Publishes a release for a tag such as v0.1.0. A manual run only tests and builds. See docs/internals/design/build.md#publish-a-release.
 name: release
 
 on:

@@ -1,4 +1,4 @@
-# Runs .ci/run and the tests of Docker for pushes and pull requests, and for the workflow `release`. See docs/internals/design/releases.md.
+# Runs .ci/run and the tests of Docker for pushes and pull requests, and for the workflow `release`. See docs/internals/design/build.md#publish-a-release.
 name: tests
 
 on:

@@ -1,6 +1,6 @@
 {{- /*
 The pods expand variables in their configuration, for the chart's own and for secrets from the environment. This template escapes
-every other dollar sign, so that passwords, patterns and replacements stay as the user wrote them. docs/internals/design/chart.md has the rule.
+every other dollar sign, so that passwords, patterns and replacements stay as the user wrote them. docs/internals/design/compatibility.md#the-helm-chart has the rule.
 
 Expects config, env (entries of a container's `env`) and hasEnvFrom, which is true if the pods have variables whose names the chart
 cannot see. Returns YAML.

@@ -4,7 +4,7 @@
     python measure_joins.py PROGRAM --ids text   # the same, with trace ids in the text of lines
     python measure_joins.py PROGRAM --demo       # only the questions, over `trefoil demo`
 
-Needs Linux. docs/internals/design/joins.md explains the output.
+Needs Linux. docs/internals/design/queries.md#joins explains the output.
 """
 
 import argparse

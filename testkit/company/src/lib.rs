@@ -1,4 +1,4 @@
-//! Generates the metrics, logs and traces of the reference company, at any scale. docs/internals/design/reference-company.md describes it.
+//! Generates the metrics, logs and traces of the reference company, at any scale. docs/internals/design/testing.md#the-reference-company describes it.
 //!
 //! Every row is a function of the seed, the scale and its time, so a test can ask what was pushed without keeping it.
 //! Times are Unix seconds unless their names say otherwise.

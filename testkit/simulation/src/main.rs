@@ -1,4 +1,4 @@
-//! Runs random histories of whole servers in simulated time. `docs/internals/design/simulation.md` has the design.
+//! Runs random histories of whole servers in simulated time. `docs/internals/design/testing.md#the-simulation` has the design.
 //!
 //! | modules | contain |
 //! |---|---|

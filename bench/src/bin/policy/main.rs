@@ -1,6 +1,6 @@
 //! Benchmark of access policies: the server's CPU time for the same answers without a policy, with selectors, and with hidden fields.
 //!
-//! `cargo x bench --policy`; see `docs/internals/design/access-by-label.md`. With `--usage` it measures the recording of reads instead.
+//! `cargo x bench --policy`; see `docs/internals/design/access.md#access-by-label`. With `--usage` it measures the recording of reads instead.
 
 use anyhow::{Result, ensure};
 use bench::policy::{Fixture, HIDDEN_FIELDS, WORKLOADS};

@@ -1,4 +1,4 @@
-//! Sign-in of people, and their sessions and personal tokens on all nodes (`docs/internals/design/sign-in.md`).
+//! Sign-in of people, and their sessions and personal tokens on all nodes (`docs/internals/design/access.md#sign-in`).
 //!
 //! [`SignIn`] is the place to begin reading. It turns a cookie, a token or a proxy's header into a [`Proof`], and a proof into the
 //! permissions that its person has now.

@@ -1,4 +1,4 @@
-//! The alerts of integrations as rules, and their state among the rules of a tenant. `docs/internals/design/integrations.md` has the reasons.
+//! The alerts of integrations as rules, and their state among the rules of a tenant. `docs/internals/design/alerts.md#integrations` has the reasons.
 
 mod setting;
 

@@ -1,5 +1,5 @@
 //! Blind selectors: they matched steadily for a day and have stopped, while their service goes on sending. Everything is read from
-//! the stores, so the result survives restarts and is the same for rules and dashboards. `docs/internals/design/blind-rules.md` has the reasons.
+//! the stores, so the result survives restarts and is the same for rules and dashboards. `docs/internals/design/alerts.md#blind-rules` has the reasons.
 
 mod pauses;
 mod reader;

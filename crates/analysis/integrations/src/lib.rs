@@ -1,5 +1,5 @@
 //! Integrations are data files about the metrics of one program: how they are recognised, a dashboard, alerts, and what they mean.
-//! `docs/internals/design/integrations.md` has the reasons.
+//! `docs/internals/design/alerts.md#integrations` has the reasons.
 
 mod alert;
 mod catalog;

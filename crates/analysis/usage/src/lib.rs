@@ -1,7 +1,7 @@
 //! Usage: the volume of each service, team, metric and log pattern, and the last time that it was read.
 //!
 //! Volumes come from the indexes of the stores. Queries only record their selectors, which a report matches with the streams.
-//! `docs/internals/design/usage.md` has the reasons.
+//! `docs/internals/design/ingest-rules.md#usage-reports` has the reasons.
 
 mod attribution;
 mod document;

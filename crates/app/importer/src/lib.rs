@@ -1,4 +1,4 @@
-//! Plans and runs the import of Loki's and Tempo's buckets. docs/internals/design/import.md has the reasons.
+//! Plans and runs the import of Loki's and Tempo's buckets. docs/internals/design/backup.md#imports has the reasons.
 //!
 //! ```text
 //! location ─▶ loki, tempo ─▶ plan and jobs ─▶ workers ─▶ output ─▶ server

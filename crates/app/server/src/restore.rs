@@ -25,7 +25,7 @@ use forms::Step;
 use model::{Signal, Tenant, TenantLimits};
 use std::time::Duration;
 
-/// Times within which running servers apply a document that a command has written, with a margin (`docs/internals/design/idle-cost.md`).
+/// Times within which running servers apply a document that a command has written, with a margin (`docs/internals/design/tenant-state.md#changes-by-others`).
 const DIRECTORY_NOTICE: Duration = Duration::from_secs(4);
 const OBJECT_STORE_NOTICE: Duration = Duration::from_secs(70);
 

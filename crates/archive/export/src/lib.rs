@@ -1,4 +1,4 @@
-//! Writes log lines, samples and spans as Parquet, on request and daily (`docs/internals/design/export.md`).
+//! Writes log lines, samples and spans as Parquet, on request and daily (`docs/internals/design/backup.md#exports`).
 //!
 //! ```text
 //! store ─▶ reader: runs, piece by piece ─▶ lines | samples | spans ─▶ table: row groups ─▶ Sink

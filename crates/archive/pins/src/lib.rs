@@ -1,4 +1,4 @@
-//! Pins keep the data of a time range beyond retention. People and firing alerts create them; see `docs/internals/design/pins.md`.
+//! Pins keep the data of a time range beyond retention. People and firing alerts create them; see `docs/internals/design/retention.md#pins`.
 
 mod alert_links;
 mod alerts;

@@ -200,7 +200,7 @@ impl Batch {
         self.bytes.len() + self.compressed.as_ref().map_or(0, Bytes::len)
     }
 
-    /// The encoded batch in its smallest form. A large one is compressed on `pool`, unless it has arrived compressed.
+    /// The encoded batch, compressed if that is smaller. A large one is compressed on `pool`, unless it has arrived compressed.
     ///
     /// # Errors
     /// Errors of [`Pool::run`].

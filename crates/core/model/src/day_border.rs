@@ -1,4 +1,4 @@
-//! Times at which label aggregation cuts series at midnight UTC (`docs/internals/design/label-aggregation.md`).
+//! Times at which label aggregation cuts series at midnight UTC (`docs/internals/design/retention.md#label-aggregation`).
 //!
 //! Scraped samples have whole milliseconds, so these times identify a cut. They are stored and must never change.
 

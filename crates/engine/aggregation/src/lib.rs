@@ -1,5 +1,5 @@
 //! The arithmetic of the rewrites of old metrics. Label aggregation sums the series that differ only in some labels, for one day at a
-//! time (`docs/internals/design/label-aggregation.md`), and [`downsample`] removes samples of one series (`docs/internals/design/downsampling.md`). Both
+//! time (`docs/internals/design/retention.md#label-aggregation`), and [`downsample`] removes samples of one series (`docs/internals/design/retention.md#downsampling`). Both
 //! take the type of a series from `metric_type`.
 //!
 //! [`Rules`] give the labels of the sum that a series belongs to. A [`Sum`] takes these series one after the other, so its memory

@@ -1,7 +1,7 @@
 //! Whether this node is worse off than its peers, and which roles it gives up then.
 //!
 //! Each node judges only itself, and publishes the result in its record. It takes the roles that it gives up out of
-//! [`Member::roles`], so every node computes the same owners, whatever its release. `docs/internals/design/fitness.md` has the reasons.
+//! [`Member::roles`], so every node computes the same owners, whatever its release. `docs/internals/design/outages.md#fitness` has the reasons.
 
 mod bucket_trial;
 mod clock_vote;

@@ -6,7 +6,7 @@
 //! ```
 //!
 //! A trace is kept or removed as a whole. The span metrics were made before, and the traces of the share
-//! record their probability for TraceQL metrics (`docs/internals/design/sampling.md`).
+//! record their probability for TraceQL metrics (`docs/internals/design/ingest.md#weights-of-sampled-spans`).
 
 mod references;
 mod sampler;

@@ -2,7 +2,7 @@
 //! filters cannot match.
 //!
 //! `text` masks one text, `masker` applies that to labels and rows, and `select` puts it between a store and the query
-//! engines. `docs/internals/design/hidden-fields.md` has the reasons.
+//! engines. `docs/internals/design/access.md#hidden-fields` has the reasons.
 
 mod field_name;
 mod known_labels;

@@ -1,4 +1,4 @@
-//! Makes room on the disk of the blocks, as far as the settings allow it (`docs/internals/design/disk.md`).
+//! Makes room on the disk of the blocks, as far as the settings allow it (`docs/internals/design/storage.md#disk-space`).
 //!
 //! The disk of the bucket has blocks of all signals. So they are chosen together, those with the oldest rows first.
 

@@ -1,4 +1,4 @@
-//! Division of maintenance among the compactors of a cluster (`docs/internals/design/maintenance.md`).
+//! Division of maintenance among the compactors of a cluster (`docs/internals/design/storage.md#maintenance-in-a-cluster`).
 //!
 //! Ownership only saves work. Each job commits only if the catalogue still lists its inputs, so two owners do no harm.
 

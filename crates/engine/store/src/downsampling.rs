@@ -1,4 +1,4 @@
-//! Downsampling: rewrites old blocks of metrics with fewer samples (`docs/internals/design/downsampling.md`).
+//! Downsampling: rewrites old blocks of metrics with fewer samples (`docs/internals/design/retention.md#downsampling`).
 //!
 //! ```text
 //! blocks that are old enough for a rule ─▶ copy the samples that are needed into new blocks ─▶ replace the old ones

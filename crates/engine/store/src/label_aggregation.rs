@@ -1,4 +1,4 @@
-//! Label aggregation: replaces old series by their sums, one day at a time (`docs/internals/design/label-aggregation.md`).
+//! Label aggregation: replaces old series by their sums, one day at a time (`docs/internals/design/retention.md#label-aggregation`).
 //!
 //! ```text
 //! find the groups ─▶ add them up ─▶ put the sums ─▶ copy the blocks without their members ─▶ one catalogue entry

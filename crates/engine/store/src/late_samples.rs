@@ -1,4 +1,4 @@
-//! Keeps a late sample out of the store if a rewrite has already put something in its place (`docs/internals/design/downsampling.md`).
+//! Keeps a late sample out of the store if a rewrite has already put something in its place (`docs/internals/design/retention.md#downsampling`).
 //!
 //! Elsewhere a repeated row equals a stored one, and counts once. Downsampling and label aggregation remove that stored row, and
 //! record instead which times of which series their results stand for. Samples at all other times are stored, and rewritten later.

@@ -1,4 +1,4 @@
-//! Decodes Elasticsearch's `_bulk`, JSON lines and Splunk HEC, without I/O. docs/internals/design/log-protocols.md has the reasons.
+//! Decodes Elasticsearch's `_bulk`, JSON lines and Splunk HEC, without I/O. docs/internals/design/ingest.md#elasticsearch-json-lines-and-splunk-hec has the reasons.
 //!
 //! A request is a list of *items*. The decoder of its protocol passes each to a [`DocumentsBuilder`], which makes a log line of it by a
 //! [`FieldMapping`], or notes in [`Rejections`] why it cannot. [`RepeatTracker`] then gives equal lines distinct times.

@@ -1,5 +1,5 @@
 //! Stores the metric groups of the Pushgateway API, and writes their samples periodically.
-//! `docs/internals/design/pushgateway.md` has the reasons.
+//! `docs/internals/design/ingest.md#pushgateway-groups` has the reasons.
 //!
 //! | step | module |
 //! |---|---|

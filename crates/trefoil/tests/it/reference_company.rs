@@ -1,4 +1,4 @@
-//! The reference company with 13 months of history and default settings, both scaled down. docs/internals/design/reference-company.md has the
+//! The reference company with 13 months of history and default settings, both scaled down. docs/internals/design/testing.md#the-reference-company has the
 //! reasons for the scale.
 
 mod answer;

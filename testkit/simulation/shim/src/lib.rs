@@ -1,5 +1,5 @@
 //! The library that the simulator preloads into each server. It replaces the functions of the C library through which a process
-//! meets time, randomness, threads, the network and the durability of its disk. `docs/internals/design/simulation.md` has the design.
+//! meets time, randomness, threads, the network and the durability of its disk. `docs/internals/design/testing.md#the-simulation` has the design.
 //!
 //! | module | contains |
 //! |---|---|

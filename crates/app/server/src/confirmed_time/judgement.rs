@@ -1,4 +1,4 @@
-//! Decides which time is confirmed, from readings of the clocks and from evidence. It does no I/O. `docs/internals/design/time.md` has the reasons.
+//! Decides which time is confirmed, from readings of the clocks and from evidence. It does no I/O. `docs/internals/design/retention.md#the-confirmed-time` has the reasons.
 
 use base::clock::{Reading, TOLERANCE_NS};
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, Period};

@@ -1,4 +1,4 @@
-//! Decides which of the places in which a name was seen belong to one service. `docs/internals/design/service-identity.md` has the rules.
+//! Decides which of the places in which a name was seen belong to one service. `docs/internals/design/diagnosis.md#the-identity-of-a-service` has the rules.
 
 use super::{Place, PlacePart};
 use std::collections::{BTreeMap, BTreeSet};

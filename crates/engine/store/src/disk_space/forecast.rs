@@ -1,4 +1,4 @@
-//! Estimates how the blocks will grow, from the catalogue alone (`docs/internals/design/disk.md`).
+//! Estimates how the blocks will grow, from the catalogue alone (`docs/internals/design/storage.md#disk-space`).
 //!
 //! ```text
 //! growth after n days = daily intake × n, for at most the retention period − the blocks that expire until then

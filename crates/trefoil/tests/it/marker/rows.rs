@@ -114,7 +114,7 @@ impl Customer {
         [("shop", server), ("shop", client), ("bank", server)].into_iter().enumerate().map(span).collect()
     }
 
-    /// The selections with which `docs/guide/manage/retention.md` deletes a user, each with its signal.
+    /// The selections with which `docs/guide/manage/delete.md` deletes a user, each with its signal.
     pub fn selections(&self) -> [(&'static str, String); 5] {
         let id = &self.id;
         [

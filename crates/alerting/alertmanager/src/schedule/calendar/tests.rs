@@ -150,7 +150,7 @@ fn a_line_may_be_folded_within_a_character() {
     assert_eq!(syntax::unfold(b"j\xc3\r\n \xb6rg\r\n"), "jörg\n");
 }
 
-/// Calendars that Trefoil reads differently on purpose. `docs/internals/design/on-call.md` has the reasons.
+/// Calendars that Trefoil reads differently on purpose. `docs/internals/design/alerts.md#on-call` has the reasons.
 const KNOWN_DIFFERENCES: [&str; 3] =
     ["friday13-NOT.ics", "google_aus_holidays.ics", "issue_75_range_parameter.ics"];
 

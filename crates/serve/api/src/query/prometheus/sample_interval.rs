@@ -1,4 +1,4 @@
-//! Measures the time between the samples of the slowest series of a selector. `docs/internals/design/rate-window.md` has the reasons.
+//! Measures the time between the samples of the slowest series of a selector. `docs/internals/design/queries.md#the-rate-window` has the reasons.
 
 use base::unit::{DAY_NS, MINUTE_NS, SECOND_NS};
 use base::{ErrorKind, Result};

@@ -1,4 +1,4 @@
-//! The bounds that `docs/guide/manage/retention.md` promises, checked against the samples that were sent.
+//! The bounds that `docs/reference/retention.md` promises, checked against the samples that were sent.
 
 use super::*;
 use crate::MetricType;
