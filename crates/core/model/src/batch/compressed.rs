@@ -19,7 +19,7 @@ const STREAMS_BYTES_MAX: usize = 256 << 20;
 /// A frame must save this fraction of the streams, or decompressing it would not be worth its time.
 const SAVED_SHARE_MIN: usize = 8;
 
-/// What the compression of a batch saves most.
+/// The resource that the compression of a batch saves most.
 #[derive(Clone, Copy, Debug)]
 pub enum Compression {
     /// CPU time, for a batch that only the local write-ahead log gets.

@@ -230,12 +230,19 @@ impl Prefilter {
             Some(hashes) => cache.memo.lookup(group, hashes),
             None => vec![None; rows.shared_contents()],
         };
+        let has_failed = |result: &Option<bool>| *result == Some(false);
+        if !results.is_empty() && results.iter().all(has_failed) {
+            return ranks;
+        }
         for (at, rank) in candidates {
+            let content = rows.content(at);
+            if results.get(content).is_some_and(has_failed) {
+                continue;
+            }
             if ranks.len() >= self.limit || is_cancelled() {
                 break;
             }
             let mut evaluate = || pipeline.line(&mut scratch, rows.row(at)).is_some();
-            let content = rows.content(at);
             let passes = match results.get_mut(content) {
                 Some(Some(passes)) => *passes,
                 Some(result) => {

@@ -27,6 +27,9 @@ use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::atomic::Ordering;
 
+/// Rows of a run that are skipped together if no wanted time lies between their first and their last one.
+const TIMES_TESTED_TOGETHER: usize = 16;
+
 /// Returns the rows of `runs` that match `request`, by the position of their run. Runs without such rows are left out.
 ///
 /// # Errors
@@ -186,7 +189,7 @@ impl PageScan {
         }
         let mut matching = self.visible_rows(request);
         let ranges = self.candidate_ranges();
-        self.filter_by_times(request, &ranges, &mut matching);
+        self.filter_by_times(request, &mut matching);
         // Keys in columns come next, because few rows have a key.
         let mut remaining_keys = Vec::new();
         for key in request.conditions().iter().filter_map(Condition::key) {
@@ -233,15 +236,19 @@ impl PageScan {
         ranges
     }
 
-    fn filter_by_times(&self, request: &ScanRequest, ranges: &[Range<usize>], matching: &mut Bitmap) {
+    fn filter_by_times(&self, request: &ScanRequest, matching: &mut Bitmap) {
         for condition in request.conditions() {
             if let Condition::Times(times) = condition {
                 let mut with_time = matching.to_empty();
-                let rows = ranges
-                    .iter()
-                    .flat_map(Clone::clone)
-                    .filter(|row| self.ts_ns.get(*row).is_some_and(|ts_ns| times.contains(*ts_ns)));
-                rows.for_each(|row| with_time.insert(row));
+                for CandidateRun { rows, .. } in &self.candidates {
+                    let chunks = self.ts_ns.get(rows.clone()).unwrap_or(&[]).chunks(TIMES_TESTED_TOGETHER);
+                    for (first_row, chunk) in rows.clone().step_by(TIMES_TESTED_TOGETHER).zip(chunks) {
+                        if times.overlaps(chunk[0], chunk[chunk.len() - 1]) {
+                            let rows = (first_row..).zip(chunk).filter(|(_, ts_ns)| times.contains(**ts_ns));
+                            rows.for_each(|(row, _)| with_time.insert(row));
+                        }
+                    }
+                }
                 matching.intersect_with(&with_time);
             }
         }

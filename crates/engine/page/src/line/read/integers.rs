@@ -3,6 +3,9 @@
 use super::positions::{Positions, select};
 use crate::line::layout::integers::IntegerLayout;
 
+/// If fewer than one number in this many is needed, the deltas between them are only summed.
+const SPARSE_ONE_IN: usize = 16;
+
 /// Byte planes, one or two, of a column without deltas. Equal numbers have equal bytes, so they can be
 /// compared without being decoded.
 #[derive(Clone, Copy, Debug)]
@@ -52,6 +55,9 @@ impl IntegerLayout {
 
     /// Decodes only the numbers at `positions`. Otherwise like [`IntegerLayout::decode`].
     pub fn decode_selected(&self, planes: &[u8], count: usize, positions: Positions<'_>) -> Vec<u64> {
+        if let Some(few) = positions.filter(|few| self.is_delta && few.len() * SPARSE_ONE_IN < count) {
+            return self.sum_deltas(planes, count, few);
+        }
         let Some(selected) = positions.filter(|_| !self.is_delta) else {
             return select(self.decode(planes, count).into(), positions).into_owned();
         };
@@ -68,6 +74,27 @@ impl IntegerLayout {
         numbers
     }
 
+    /// The numbers at `positions` of a column with deltas. The lowest plane has the signs, so each plane can be summed by itself.
+    fn sum_deltas(&self, planes: &[u8], count: usize, positions: &[u32]) -> Vec<u64> {
+        let mut higher = planes.chunks_exact(self.stored_count(count).max(1)).take(8);
+        let lowest = higher.next().unwrap_or_default();
+        let (mut number, mut summed) = (self.base, 0);
+        let number_at = |at: &u32| {
+            let between = std::mem::replace(&mut summed, *at as usize)..*at as usize;
+            let lowest = lowest.get(between.clone())?;
+            let deltas = lowest.iter().map(|byte| i64::from((byte >> 1) as i8 ^ -((byte & 1) as i8)));
+            number = number.wrapping_add_signed(deltas.sum());
+            for (plane, bytes) in (1..).zip(higher.clone()) {
+                let signed =
+                    |(low, byte): (&u8, &u8)| i64::from(i16::from(*byte) * (1 - 2 * i16::from(low & 1)));
+                let sum: i64 = lowest.iter().zip(bytes.get(between.clone())?).map(signed).sum();
+                number = number.wrapping_add_signed(sum << (8 * plane - 1));
+            }
+            Some(number)
+        };
+        positions.iter().map_while(number_at).collect()
+    }
+
     /// The planes of `count` numbers, if there are one or two without deltas.
     pub fn narrow_planes<'p>(&self, planes: &'p [u8], count: usize) -> Option<NarrowPlanes<'p>> {
         let (low, high) =
@@ -79,4 +106,26 @@ impl IntegerLayout {
 
 fn unzigzag(stored: u64) -> u64 {
     (stored >> 1) ^ (stored & 1).wrapping_neg()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    proptest! {
+        #[test]
+        fn summed_deltas_equal_the_decoded_numbers(
+            bytes in prop::collection::vec(any::<u8>(), 0..400),
+            (base, plane_count) in (any::<u64>(), 1u8..=8),
+            positions in prop::collection::btree_set(0u32..60, 0..9),
+        ) {
+            let layout = IntegerLayout { base, is_delta: true, plane_count, fixed_digits: 0 };
+            let count = bytes.len() / usize::from(plane_count) + 1;
+            let (planes, positions) = (&bytes[..layout.planes_len(count)], Vec::from_iter(positions));
+            let all = layout.decode(planes, count);
+            let expected: Vec<u64> = positions.iter().filter_map(|at| all.get(*at as usize).copied()).collect();
+            prop_assert_eq!(layout.sum_deltas(planes, count, &positions), expected);
+        }
+    }
 }

@@ -4,8 +4,8 @@
 //! texts before it. With the templates `GET <0> <1>` and `POST <0>`, and the rows GET, POST, GET, row 2 has
 //! value 2 of column 0 but value 1 of column 1.
 //!
-//! Counting slots row by row always works but is slow, so simple cases are answered faster: all rows; a
-//! single template, where positions are row numbers; columns that belong to one slot, where positions are
+//! Counting slots row by row always works but is slow, so simple cases are answered faster: all rows; columns
+//! that each template uses once, where positions are row numbers; columns that belong to one slot, where positions are
 //! ranks among the rows of its template; and few rows, where the templates between them are only counted. Most
 //! other cases need one pass for each group of columns, see [`groups`].
 
@@ -73,6 +73,8 @@ struct ColumnUsage {
     is_projected: bool,
     /// Whether some slot is not projected.
     has_other_slots: bool,
+    /// Whether some template has several slots.
+    is_repeated: bool,
     value_count: u32,
     slot_count: u32,
     /// Template of the last slot.
@@ -95,6 +97,7 @@ impl SlotProjection {
                 if let Some(usage) = columns.get_mut(slot.column as usize) {
                     usage.is_projected |= slot.is_projected;
                     usage.has_other_slots |= !slot.is_projected;
+                    usage.is_repeated |= usage.slot_count > 0 && usage.template == template;
                     usage.slot_count += 1;
                     usage.template = template;
                 }
@@ -172,12 +175,12 @@ impl SlotProjection {
         Some(positions)
     }
 
-    /// Whether row `n` has value `n` of each projected column: there is one template, and its slots have
-    /// different columns.
+    /// Whether row `n` has value `n` of each projected column: each template has exactly one slot in it, which is projected.
     fn has_values_at_row_positions(&self) -> bool {
-        let columns = || self.slots.slots.iter().map(|slot| slot.column);
-        let is_first = |(at, column): (usize, u32)| columns().take(at).all(|previous| previous != column);
-        self.slots.ends.len() == 1 && columns().enumerate().all(is_first)
+        let is_in_each_template = |usage: &ColumnUsage| {
+            usage.slot_count as usize == self.slots.ends.len() && !usage.is_repeated && !usage.has_other_slots
+        };
+        self.columns.iter().filter(|usage| usage.is_projected).all(is_in_each_template)
     }
 
     /// Gives `positions` for each projected column, and an empty list for the others.
@@ -193,28 +196,29 @@ impl SlotProjection {
     fn positions_of_few_rows(&self, template_ids: &[u32], rows: &[u32]) -> Vec<Vec<u32>> {
         let mut positions: Vec<Vec<u32>> = vec![Vec::new(); self.columns.len()];
         let mut texts_by_template = vec![0u32; self.slots.ends.len()];
+        let mut next_values = vec![0u32; self.columns.len()];
         let mut counted = 0;
-        for row in rows {
-            let between = template_ids.get(counted..*row as usize).unwrap_or(&[]);
+        for row in rows.iter().map(|row| *row as usize) {
+            let Some((own, between)) = template_ids.get(counted..=row).and_then(<[u32]>::split_last) else {
+                break;
+            };
+            counted = row + 1;
             for template in between {
                 if let Some(texts) = texts_by_template.get_mut(*template as usize) {
                     *texts += 1;
                 }
             }
-            counted = counted.max(*row as usize);
-            let Some(template) = template_ids.get(counted) else { break };
-            let row_slots = self.slots.get(*template);
-            for (at, slot) in row_slots.iter().enumerate().filter(|(_, slot)| slot.is_projected) {
-                let has_column = |other: &&Slot| other.column == slot.column;
-                let values_before = |(template, texts): (u32, &u32)| {
-                    *texts * self.slots.get(template).iter().filter(has_column).count() as u32
-                };
-                let templates = (0u32..).zip(&texts_by_template).filter(|(_, texts)| **texts > 0);
-                let in_texts_before: u32 = templates.map(values_before).sum();
-                let in_this_text = row_slots.iter().take(at).filter(has_column).count() as u32;
-                if let Some(positions) = positions.get_mut(slot.column as usize) {
-                    positions.push(in_texts_before + in_this_text);
+            for (template, texts) in (0u32..).zip(&mut texts_by_template).filter(|(_, texts)| **texts > 0) {
+                for slot in self.slots.get(template) {
+                    let next = &mut next_values[slot.column as usize];
+                    *next = next.wrapping_add(*texts);
                 }
+                *texts = 0;
+            }
+            for slot in self.slots.get(*own) {
+                let next = &mut next_values[slot.column as usize];
+                positions[slot.column as usize].extend(slot.is_projected.then_some(*next));
+                *next = next.wrapping_add(1);
             }
         }
         positions

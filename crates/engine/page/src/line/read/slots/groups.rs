@@ -66,6 +66,9 @@ impl ColumnGroup {
             (slots.start, slots.count) = (at - slots.count, slots.count + 1);
         }
         match rows {
+            Some(rows) if templates.iter().all(|slots| slots.count == 1 && slots.projected_count == 1) => {
+                rows.to_vec()
+            }
             None => self.select(&templates, template_ids, 0..template_ids.len()),
             Some(rows) => {
                 let end = rows.last().map_or(0, |last| template_ids.len().min(*last as usize + 1));
