@@ -45,8 +45,7 @@ pub fn scan(
     if request.filters_rows() {
         let matching = matching.get_or_insert_with(|| page.candidate_rows());
         matching.intersect_with(&page.visible_rows(request));
-        let ranges = page.candidate_ranges();
-        page.filter_by_times(request, &ranges, matching);
+        page.filter_by_times(request, matching);
         for condition in request.conditions() {
             if let Condition::Metadata(matcher) = condition {
                 page.filter_by_metadata(matcher, matching);
