@@ -167,7 +167,7 @@ pub fn figure<'a>(system: &'a System<'_>, subject: Subject, sign: Kind) -> Figur
     (edge.client, words, sums, weights)
 }
 
-fn query_of(
+pub fn query_of(
     system: &System<'_>,
     subject: Subject,
     sign: Kind,

@@ -2,7 +2,7 @@
 
 use crate::cause;
 use crate::change::SIGNIFICANCE_STRONG;
-use crate::describe::split;
+use crate::describe::{self, split};
 use crate::distinction::distinction;
 use crate::explain::can_overload;
 use crate::novelty;
@@ -476,16 +476,19 @@ fn commonest(system: &System<'_>, symptom: &Symptom) -> Option<Evidence> {
         _ => format!("error in {}", system.name(symptom.node)),
     };
     let mut counts = BTreeMap::new();
-    for span in split(system, symptom.subject, symptom.sign, &symptom.episode).0.into_iter().take(1_000) {
-        let span = &system.traces.spans[span];
+    for index in split(system, symptom.subject, symptom.sign, &symptom.episode).0.into_iter().take(1_000) {
+        let span = &system.traces.spans[index];
         let text = if symptom.sign == Kind::Latency { Some(&span.name) } else { span.error.as_ref() };
         if let Some(text) = text.filter(|text| !text.trim().is_empty()) {
-            counts.entry(text).or_insert((0.0, span.trace_id)).0 += 1.0;
+            counts.entry(text).or_insert((0.0, index)).0 += 1.0;
         }
     }
-    let ((text, id), _) = largest(counts.into_iter().map(|(text, (count, id))| ((text, id), count)))?;
+    let ((text, example), _) =
+        largest(counts.into_iter().map(|(text, (count, span))| ((text, span), count)))?;
     let text = format!("The most frequent {what} is {}.", quote(text));
-    Some(Evidence { text, trace_id: Some(format!("{id:032x}")), ..evidence_of(system, symptom) })
+    let trace_id = Some(format!("{:032x}", system.traces.spans[example].trace_id));
+    let query = describe::query_of(system, symptom.subject, symptom.sign, &symptom.episode, Some(example));
+    Some(Evidence { text, time_ms: None, query, trace_id })
 }
 
 /// A URL-safe id. A name that had to be changed or cut is followed by its FNV-1a hash, so that ids stay distinct.

@@ -212,6 +212,7 @@ async fn errors_are_found_whose_level_was_not_detected() {
         ("trace", dotnet),
         ("unknown", r#"{"level":50,"msg":"pino"}"#),
         ("unknown", "02-Jan-2026 03:04:05.678 SEVERE [main] org.Tomcat.run tomcat"),
+        ("unknown", "PANIC:  postgres"),
         ("unknown", "a SEVEREd cable will fail: soon"),
         ("warn", &format!("WARN retrying\n{STACK}")),
         ("debug", STACK),
@@ -223,7 +224,7 @@ async fn errors_are_found_whose_level_was_not_detected() {
     }
     let mut found: Vec<String> = world.counts(&last_hour()).await.into_iter().map(|(text, _)| text).collect();
     found.sort();
-    assert_eq!(found, ["disk", "no user info", "pino", "tomcat"]);
+    assert_eq!(found, ["disk", "no user info", "pino", "postgres", "tomcat"]);
 }
 
 #[tokio::test]

@@ -4,7 +4,7 @@ use crate::{CRASH_TEXTS, Exception, has_error_level, may_be_crash};
 
 /// Texts of which an error with another level has one: those of frames, of [`has_error_level`], and of crashes.
 pub fn error_texts() -> impl Iterator<Item = &'static str> {
-    ["\tat ", "   at ", "\"level\":50,", "\"level\":60,", "SEVERE", "fail: ", "crit: "]
+    ["\tat ", "   at ", "\"level\":50,", "\"level\":60,", "SEVERE", "fail: ", "crit: ", "PANIC:  "]
         .into_iter()
         .chain(CRASH_TEXTS)
 }

@@ -16,13 +16,14 @@ pub(crate) const DATE_WORDS: [&str; 23] = [
 /// Most words and brackets before a message.
 const PREFIX_TOKENS_MAX: usize = 24;
 
-/// Whether `line` has an error level that the detection of levels does not know: that of pino, of `java.util.logging`, or of
-/// the console logger of .NET.
+/// Whether `line` has an error level that the detection of levels does not know: that of pino, of `java.util.logging`, of
+/// the console logger of .NET, or of PostgreSQL.
 pub fn has_error_level(line: &str) -> bool {
     let is_numbered = |level| line.starts_with('{') && line.contains(level);
     ["\"level\":50,", "\"level\":60,"].into_iter().any(is_numbered)
         || line.starts_with("fail: ")
         || line.starts_with("crit: ")
+        || line.lines().take(1).any(|line| line.contains("PANIC:  "))
         || line.lines().take(2).any(|line| line.starts_with("SEVERE: "))
         || line.split_whitespace().take(3).skip(1).any(|word| word == "SEVERE")
 }

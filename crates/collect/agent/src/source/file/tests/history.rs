@@ -19,7 +19,7 @@ async fn an_edit_of_a_job_skips_only_the_rotated_files_of_its_new_patterns() {
     let mut logs = Logs::new();
     logs.expect_run("b*.log", &[]).await;
     let since = unix_ns(SystemTime::now() - 2 * HOUR).to_string();
-    let positions = logs.outbox.positions("").into_iter().map(|(key, _)| (key, since.clone())).collect();
+    let positions = logs.outbox.positions("").into_keys().map(|key| (key, since.clone())).collect();
     logs.context.intake.store(Delivery { positions, ..Delivery::default() }).await;
     for name in ["a.log.1", "a.log", "b.log.1", "b.log"] {
         logs.append(name, format!("{name}\n"));
