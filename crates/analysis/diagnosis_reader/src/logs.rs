@@ -17,6 +17,7 @@ mod sample;
 mod streams;
 mod traffic;
 mod variants;
+mod writer;
 
 use crate::context::Context;
 use crate::inventory::Inventory;
@@ -57,7 +58,8 @@ pub async fn read_within(context: &Context<'_>, inventory: &Inventory, share: f6
     let Some(counter) = counted.flatten() else { return Ok(Logs::default()) };
     context.keep(counter.memory);
     let reads = Reads { context, streams: &streams, counts: &counter.counts, share };
-    let (groups, levels) = reads.messages(&|_| true).await?;
+    let (mut groups, levels) = reads.messages(&|_| true).await?;
+    writer::name_writers(&mut groups);
     Ok(Logs { counts: counter.counts, instances: counter.instances, groups, levels, share })
 }
 

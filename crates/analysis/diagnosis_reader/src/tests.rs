@@ -441,3 +441,20 @@ async fn a_death_that_the_host_reports_is_a_crash_of_the_named_service() {
         assert_eq!((&*crash.service, crash.level), expected);
     }
 }
+
+#[tokio::test]
+async fn an_error_of_one_host_names_it() {
+    let world = World::new();
+    let lines = |host: &str, level: &str, text: &str| {
+        let metadata = labels(&[("detected_level", level), ("host_name", host)]);
+        (0..20).map(|minute| (START_NS + minute * MINUTE_NS, text.into(), metadata.clone())).collect()
+    };
+    for (host, level, text, expected) in [
+        ("a", "error", "disk failed", "disk failed"),
+        ("b", "info", "done", "disk failed (on a)"),
+        ("b", "error", "disk failed", "disk failed"),
+    ] {
+        world.append(Signal::Line, &[("service_name", "worker")], lines(host, level, text)).await;
+        assert_eq!(world.observe().await.messages[0].text, expected);
+    }
+}

@@ -216,9 +216,7 @@ fn describe(system: &System<'_>, node: usize, what: &str, counts: &[f64], episod
         ..1.0 => "which used to be rare".to_owned(),
         count => format!("where {count:.0} would be usual"),
     };
-    let place =
-        only_writer(system, node, counts, &episode).map(|one| format!(" on {one}")).unwrap_or_default();
-    let text = format!("{name} {what}{place} {}, {comparison}", window(timeline, &episode.steps));
+    let text = format!("{name} {what} {}, {comparison}", window(timeline, &episode.steps));
     let values = counts.iter().map(|count| count / timeline.step_seconds).collect();
     let baseline = Some(usual / timeline.step_seconds);
     let chart = chart(timeline, format!("Error logs of {name}"), Unit::PerSecond, values, baseline);
@@ -242,15 +240,4 @@ fn describe(system: &System<'_>, node: usize, what: &str, counts: &[f64], episod
         query: Some(queries::error_lines(system, name)),
         ..Symptom::new(node, Kind::NewErrors, episode, text, chart)
     }
-}
-
-/// The one among several active instances of a node that has written nearly all the errors in `counts`.
-fn only_writer<'a>(system: &System<'a>, node: usize, counts: &[f64], episode: &Episode) -> Option<&'a str> {
-    let (node, all) = (&system.nodes[node], &system.observations.instances);
-    let instances = node.processes.values().filter_map(|one| all.get(one.instance?));
-    let logs = instances.filter_map(|one| Some((&*one.name, one.logs.as_ref()?)));
-    let ((name, logs), own) = largest(logs.map(|one| (one, episode.during(&one.1.errors))))?;
-    let (count, others) = (episode.during(counts), episode.during(&node.error_lines) - own);
-    let has_peers = episode.during(&logs.lines) < episode.during(&node.lines);
-    (has_peers && own >= 0.9 * count && others <= 0.1 * count).then_some(name)
 }

@@ -4,6 +4,7 @@ use super::meaning::{dependency, word_filters};
 use super::sample::{Lines, ServiceLines, fair_share};
 use super::streams::level_matcher;
 use super::variants::Variant;
+use super::writer::Writer;
 use crate::examples::Examples;
 use crate::grid;
 use base::Result;
@@ -25,6 +26,7 @@ const WORDINGS_MAX: usize = 4;
 /// A message, with what is known about its lines.
 pub struct MessageGroup {
     pub message: Message,
+    pub(super) writer: Writer,
     /// Whether its lines are those of an access log, and neither errors nor warnings.
     pub(super) is_access_log: bool,
 }
@@ -32,7 +34,7 @@ pub struct MessageGroup {
 impl MessageGroup {
     /// An exception in the events of spans.
     pub fn of_spans(message: Message) -> Self {
-        Self { message, is_access_log: false }
+        Self { message, writer: Writer::default(), is_access_log: false }
     }
 
     /// Equal for the same error of one service. Patterns have none.
@@ -92,7 +94,7 @@ fn members(lines: &ServiceLines) -> Vec<Members<'_>> {
 /// Returns `None` if a sample has fewer than `lines_min` of its lines.
 fn message(lines: &ServiceLines, members: &Members<'_>, lines_min: usize) -> Option<MessageGroup> {
     let mut count = vec![0.0; lines.stored.len()];
-    let (mut traces, mut wordings) = (Examples::default(), BTreeMap::new());
+    let (mut traces, mut writer, mut wordings) = (Examples::default(), Writer::default(), BTreeMap::new());
     for variant in &members.variants {
         let text = &variant.meaning.message.text;
         let mut own = (variant.meaning.filters.is_some() && wordings.len() < WORDINGS_MAX).then(|| {
@@ -105,6 +107,7 @@ fn message(lines: &ServiceLines, members: &Members<'_>, lines_min: usize) -> Opt
             own.iter_mut().for_each(|own| own.1[step] += lines.weight(step));
         }
         traces.merge(&variant.traces);
+        writer.merge(&variant.writer);
     }
     let (is_crash, read) = (members.is_crash(), members.lines());
     let is_reliable = is_crash || read >= lines_min || grid::total(&count) <= read as f64;
@@ -120,7 +123,7 @@ fn message(lines: &ServiceLines, members: &Members<'_>, lines_min: usize) -> Opt
     if first.meaning.filters.is_none() && !first.is_request {
         message.dependency = dependency::find(&exceptions::Exception::default(), &message.text);
     }
-    Some(MessageGroup { is_access_log: first.is_request && first.meaning.filters.is_none(), message })
+    Some(MessageGroup { is_access_log: first.is_request && first.meaning.filters.is_none(), message, writer })
 }
 
 /// Returns the messages, and the services of which some messages were left out. The rare messages of a sample are kept for the
@@ -161,6 +164,7 @@ pub fn merge_equal(groups: Vec<MessageGroup>) -> Vec<MessageGroup> {
         };
         grid::add(&mut known.message.count, &group.message.count);
         known.message.is_crash |= group.message.is_crash;
+        known.writer.merge(&group.writer);
     }
     merged
 }

@@ -2,6 +2,7 @@
 
 use super::access::{AccessLine, Outcome};
 use super::meaning::{Meaning, is_slow_statement};
+use super::writer::Writer;
 use crate::examples::Examples;
 use diagnosis::observations::Level;
 use hashbrown::HashMap;
@@ -35,6 +36,7 @@ pub struct Variant {
     /// Step of each line.
     pub steps: Vec<u16>,
     pub traces: Examples,
+    pub writer: Writer,
 }
 
 #[derive(Default)]
@@ -74,10 +76,11 @@ impl Variants {
             let outcome = outcome.or_else(|| Some(line.request()?.outcome));
             let meaning = Meaning::of_line(&text, row.metadata, line.level, outcome);
             bytes += VARIANT_BYTES + meaning.message.text.capacity();
-            let (steps, traces) = Default::default();
-            Variant { meaning, is_request: outcome.is_some(), steps, traces }
+            let (steps, traces, writer) = Default::default();
+            Variant { meaning, is_request: outcome.is_some(), steps, traces, writer }
         });
         variant.steps.push(line.step as u16);
+        variant.writer.add(line.instance);
         let trace_id = || {
             let labelled =
                 trace_id::LABELS.iter().find_map(|name| trace_id::parse(row.metadata.get(name)?.as_bytes()));
