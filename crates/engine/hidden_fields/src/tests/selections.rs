@@ -191,9 +191,12 @@ async fn columns_that_a_query_does_not_name_have_no_hidden_value() {
         for (store, has_secrets) in [(&store, true), (&view, false)] {
             let found = rows(&**store, &selection).await;
             assert_eq!(found.len(), 240);
-            for secret in ["secret", "10.77", "7777"] {
+            for secret in ["secret", "10.77"] {
                 assert_eq!(found.iter().any(|(_, span)| span.contains(secret)), has_secrets, "{secret}");
             }
+            // Pseudonyms and fingerprints have 16 or more random digits, which can contain the number by chance.
+            let mut numbers = found.iter().flat_map(|(_, span)| span.split(|c: char| !c.is_ascii_hexdigit()));
+            assert_eq!(numbers.any(|number| number.len() < 16 && number.contains("7777")), has_secrets);
         }
     }
 }
