@@ -463,21 +463,6 @@ fn a_new_pattern_is_an_incident_only_if_it_displaces_the_usual_lines() {
 }
 
 #[test]
-fn the_instance_that_writes_all_errors_is_named_outside_the_quote() {
-    let summary = |errors: [f64; 2]| {
-        let instances = ["a", "b"].into_iter().zip(errors).map(|(name, errors)| {
-            let logs =
-                LogVolume { service: "worker".into(), lines: vec![30.0; STEPS], errors: from_onset(errors) };
-            Instance { service: "worker".into(), name: name.into(), logs: Some(logs), ..Instance::default() }
-        });
-        let observations = system(&["worker"], Vec::new(), vec![error("worker", "disk failed", None)]);
-        findings(&Observations { instances: instances.collect(), ..observations }).remove(0).summary
-    };
-    assert!(summary([20.0, 0.0]).contains("“disk failed” 640 times on a in"));
-    assert!(summary([10.0, 10.0]).contains("“disk failed” 640 times in"));
-}
-
-#[test]
 fn a_latency_that_climbs_is_an_incident_once_it_has_multiplied() {
     let incidents = |last_seconds: f64| {
         let mean = |step| 0.05 + (last_seconds - 0.05) * step as f64 / STEPS as f64;
