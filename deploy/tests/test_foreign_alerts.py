@@ -210,7 +210,18 @@ def test_idle_server_with_a_broken_file(tmp_path: Path) -> None:
     with prometheus(tmp_path, [{"alert": "Never", "expr": "orders"}], alerting=nowhere) as server:
         write(tmp_path / "prometheus.yml", {"global": {"scrape_interval": "often"}})
         alerts = ("PrometheusBadConfig", "PrometheusNotIngestingSamples", "PrometheusNotConnectedToAlertmanagers")
-        expect_alerts(server, lambda: server.process.send_signal(signal.SIGHUP), tmp_path, *alerts)
+
+        def evaluations() -> float:
+            counter = "prometheus_rule_evaluations_total"
+            return sum(float(value) for name, value in server.metrics().items() if name.startswith(counter))
+
+        def reload_and_evaluate() -> None:
+            """Each evaluation stores its time, which must not count as ingestion."""
+            before = evaluations()
+            server.process.send_signal(signal.SIGHUP)
+            wait_for("two evaluations", lambda: evaluations() >= before + 2)
+
+        expect_alerts(server, reload_and_evaluate, tmp_path, *alerts)
 
 
 def test_alertmanager(peer: str, tmp_path: Path) -> None:

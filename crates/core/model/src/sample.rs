@@ -9,6 +9,20 @@ use crate::varint::{self, unzigzag, zigzag};
 /// Bits of the NaN with which Prometheus marks the end of a series (`value.StaleNaN`).
 pub const STALE_BITS: u64 = 0x7ff0_0000_0000_0002;
 
+/// Label that holds the name of a metric.
+pub const METRIC_NAME: &str = "__name__";
+
+/// Schema of native histograms with custom buckets, as in Prometheus.
+pub const CUSTOM_SCHEMA: i32 = -53;
+
+/// Metric that gets a sample from each evaluation of a rule group, also on a server without any other data.
+pub const GROUP_EVALUATION: &str = "trefoil_rule_group_last_evaluation_timestamp_seconds";
+
+/// Whether Prometheus' conventions give this name to a counter, or to a part of a histogram or summary that only grows.
+pub fn has_counter_suffix(name: &str) -> bool {
+    ["_total", "_count", "_sum", "_bucket"].iter().any(|suffix| name.ends_with(suffix))
+}
+
 /// Length of a body that is a float.
 pub const FLOAT_BODY_BYTES: usize = 9;
 
