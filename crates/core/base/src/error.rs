@@ -30,12 +30,22 @@ pub enum ErrorKind {
     Bug,
 }
 
+/// Cause of an error, for callers that treat it differently from others of its kind. It is not sent to other nodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ErrorReason {
+    /// A query has more series than its tenant may get.
+    TooManySeries,
+    /// A query reads more bytes than its tenant may read.
+    TooManyBytes,
+}
+
 /// An error with its kind, a message and, optionally, the error that caused it.
 ///
 /// Messages are lower case, have no full stop and contain the offending value.
 #[derive(Debug)]
 pub struct Error {
     kind: ErrorKind,
+    reason: Option<ErrorReason>,
     message: String,
     source: Option<Box<dyn std::error::Error + Send + Sync>>,
 }
@@ -46,7 +56,18 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 impl Error {
     /// Makes an error of `kind` with `message`.
     pub fn new(kind: ErrorKind, message: impl Into<String>) -> Self {
-        Self { kind, message: message.into(), source: None }
+        Self { kind, reason: None, message: message.into(), source: None }
+    }
+
+    /// Lets callers recognise the error without reading its message.
+    #[must_use]
+    pub fn with_reason(self, reason: ErrorReason) -> Self {
+        Self { reason: Some(reason), ..self }
+    }
+
+    /// The reason, if the error was given one.
+    pub fn reason(&self) -> Option<ErrorReason> {
+        self.reason
     }
 
     /// Attaches the error that caused this one.

@@ -29,7 +29,7 @@ mod warning;
 pub use backoff::Backoff;
 pub use budget::{ByteBudget, Lease};
 pub use clock::Clock;
-pub use error::{Error, ErrorKind, Result};
+pub use error::{Error, ErrorKind, ErrorReason, Result};
 pub use file::replace_file;
 pub use opaque_arc::OpaqueArc;
 pub use pool::Pool;

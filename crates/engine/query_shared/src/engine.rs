@@ -1,16 +1,13 @@
 //! Parts that the engines of all languages share: the memory of a query, its statistics, and the division of its time range.
 
 use super::syntax::byte_size;
-use base::{ByteBudget, Error, Result};
+use base::{ByteBudget, Error, ErrorReason, Result};
 use model::{Limits, ScanCounts, ScanStats, TimeRange};
 use serde::Serialize;
 use std::sync::atomic::Ordering;
 
 /// Most bytes of a shard in Loki, by default. Loki divides each larger split into shards.
 const SHARD_BYTES_MAX: u64 = 600 << 20;
-
-/// First words of the error for `max_querier_bytes_read`.
-pub const SPLIT_TOO_LARGE: &str = "query too large to execute on a single querier";
 
 /// Most slices of a range; a longer range gets longer slices. Hours suffice for 400 days.
 const SLICES_MAX: u64 = 10_000;
@@ -103,11 +100,11 @@ pub fn split_bytes_max(limits: &Limits) -> Option<u64> {
 pub fn check_split_bytes(bytes: u64, limits: &Limits) -> Result<()> {
     let Some(limit) = split_bytes_max(limits).filter(|limit| bytes > *limit) else { return Ok(()) };
     Err(Error::limit(format!(
-        "{SPLIT_TOO_LARGE}: (query: {}, limit: {}); consider adding more specific \
+        "query too large to execute on a single querier: (query: {}, limit: {}); consider adding more specific \
          stream selectors, reduce the time range of the query, or raise max_querier_bytes_read",
         byte_size::write(bytes),
         byte_size::write(limit)
-    )))
+    )).with_reason(ErrorReason::TooManyBytes))
 }
 
 #[cfg(test)]

@@ -5,21 +5,14 @@ use super::RangeQuery;
 use super::result_stages::ResultStages;
 use crate::plan::{Leaf, MetricPlan, Plan};
 use base::unit::{Period, go_duration_text};
-use base::{Error, ErrorKind, Result};
+use base::{Error, ErrorKind, ErrorReason, Result};
 use logql_syntax::ast::Stage;
 use model::limits::BlockedQuery;
 use model::{Limits, Matcher, TimeRange};
-use query_shared::engine::SPLIT_TOO_LARGE;
 use query_shared::syntax::byte_size;
 
 /// Most steps of a range query.
 const STEPS_MAX: i64 = 11_000;
-
-/// First words of the error for `max_query_series`.
-const TOO_MANY_SERIES: &str = "maximum number of series";
-
-/// First words of the error for `max_query_bytes_read`.
-const TOO_MANY_BYTES: &str = "the query would read too many bytes";
 
 /// Rejects a range query whose step is not positive or that has too many steps.
 ///
@@ -209,18 +202,17 @@ pub fn fnv1(text: &str) -> u32 {
 /// Error of a metric query with more series than `max_query_series`.
 pub fn too_many_series(limit: usize) -> Error {
     Error::limit(format!(
-        "{TOO_MANY_SERIES} ({limit}) reached for a single query; consider reducing query cardinality by \
+        "maximum number of series ({limit}) reached for a single query; consider reducing query cardinality by \
          adding more specific stream selectors, reducing the time range, or aggregating results with functions \
          like sum(), count() or topk()"
-    ))
+    )).with_reason(ErrorReason::TooManySeries)
 }
 
 /// Whether `error` may be a lack of memory. Stores and joins have their own texts for that, so this holds for every limit but those
 /// on series and on bytes to read. The other limits are checked before the first attempt.
 pub(super) fn may_lack_memory(error: &Error) -> bool {
-    let is_other_limit = [TOO_MANY_SERIES, TOO_MANY_BYTES, SPLIT_TOO_LARGE]
-        .iter()
-        .any(|text| error.message().starts_with(text));
+    let is_other_limit =
+        matches!(error.reason(), Some(ErrorReason::TooManySeries | ErrorReason::TooManyBytes));
     error.kind() == ErrorKind::Limit && !is_other_limit
 }
 
@@ -234,11 +226,12 @@ pub fn check_bytes_to_read(limits: &Limits, bytes: u64) -> Result<()> {
         return Ok(());
     }
     Err(Error::limit(format!(
-        "{TOO_MANY_BYTES} (query: {}, limit: {}); consider adding more specific stream \
+        "the query would read too many bytes (query: {}, limit: {}); consider adding more specific stream \
          selectors or reduce the time range of the query",
         byte_size::write(bytes),
         byte_size::write(limit)
-    )))
+    ))
+    .with_reason(ErrorReason::TooManyBytes))
 }
 
 /// Number of parts into which Loki splits a query of `range`, at least 1.
