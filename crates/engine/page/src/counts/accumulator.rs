@@ -15,16 +15,31 @@ pub struct CountAccumulator {
     needs_levels: bool,
     /// Level of each content, if the request needs levels.
     levels: Vec<Option<String>>,
-    /// Position in `cells` by merge group and end of the cell.
-    positions: HashMap<(u32, i64), usize, foldhash::fast::RandomState>,
-    /// Key that was used last, and its position. Consecutive counts often belong to one cell.
-    last: Option<((u32, i64), usize)>,
-    /// Merge group of each cell, and the time of its newest row in Unix nanoseconds.
-    cells: Vec<(u32, i64)>,
-    /// Sums of each cell, one for each content.
+    positions: HashMap<CellKey, CellIndex, foldhash::fast::RandomState>,
+    /// Consecutive counts often belong to one cell, which then needs no lookup.
+    last_used: Option<(CellKey, CellIndex)>,
+    cells: Vec<Cell>,
+    /// Row counts of all cells, with one for each content of a cell.
     sums: Vec<u64>,
-    /// Number of sums per cell.
-    stride: usize,
+    sums_per_cell: usize,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct CellKey {
+    group: u32,
+    end_ns: i64,
+}
+
+/// Position in [`CountAccumulator::cells`].
+#[derive(Clone, Copy, Debug)]
+struct CellIndex(usize);
+
+#[derive(Debug)]
+struct Cell {
+    group: u32,
+    newest_ns: i64,
+    /// Start of its counts in [`CountAccumulator::sums`].
+    first_sum: usize,
 }
 
 impl CountAccumulator {
@@ -35,10 +50,10 @@ impl CountAccumulator {
             needs_levels,
             levels: Vec::new(),
             positions: HashMap::default(),
-            last: None,
+            last_used: None,
             cells: Vec::new(),
             sums: Vec::new(),
-            stride: if needs_levels { CONTENTS_MAX } else { 1 },
+            sums_per_cell: if needs_levels { CONTENTS_MAX } else { 1 },
         }
     }
 
@@ -63,23 +78,10 @@ impl CountAccumulator {
         last_ns: i64,
         rows: impl IntoIterator<Item = (usize, u64)>,
     ) {
-        let key = (group, end_ns);
-        let position = match self.last {
-            Some((last, position)) if last == key => position,
-            _ => {
-                let position = *self.positions.entry(key).or_insert(self.cells.len());
-                if position == self.cells.len() {
-                    self.cells.push((group, last_ns));
-                    self.sums.resize(self.sums.len() + self.stride, 0);
-                }
-                position
-            }
-        };
-        self.last = Some((key, position));
-        if let Some((_, newest_ns)) = self.cells.get_mut(position) {
-            *newest_ns = last_ns.max(*newest_ns);
-        }
-        let sums = self.sums.get_mut(position * self.stride..).unwrap_or(&mut []);
+        let CellIndex(index) = self.find_or_add(CellKey { group, end_ns });
+        let cell = &mut self.cells[index];
+        cell.newest_ns = cell.newest_ns.max(last_ns);
+        let sums = &mut self.sums[cell.first_sum..];
         for (content, count) in rows {
             if let Some(sum) = sums.get_mut(content) {
                 *sum += count;
@@ -87,26 +89,39 @@ impl CountAccumulator {
         }
     }
 
+    fn find_or_add(&mut self, key: CellKey) -> CellIndex {
+        if let Some((last_key, index)) = self.last_used
+            && last_key == key
+        {
+            return index;
+        }
+        let index = *self.positions.entry(key).or_insert_with(|| {
+            let first_sum = self.sums.len();
+            self.sums.resize(first_sum + self.sums_per_cell, 0);
+            self.cells.push(Cell { group: key.group, newest_ns: i64::MIN, first_sum });
+            CellIndex(self.cells.len() - 1)
+        });
+        self.last_used = Some((key, index));
+        index
+    }
+
     /// Rows of each merge group, groups ascending: one row for each cell and content, with the number of stored rows as its
     /// count. `None` if a count exceeds `u32`.
-    pub fn into_rows(self) -> Option<Vec<(u32, ReducedRows)>> {
-        let cells = self.cells.iter().enumerate();
-        let mut order: Vec<(u32, i64, usize)> =
-            cells.map(|(position, (group, ts_ns))| (*group, *ts_ns, position)).collect();
-        order.sort_unstable();
+    pub fn into_rows(mut self) -> Option<Vec<(u32, ReducedRows)>> {
+        self.cells.sort_unstable_by_key(|cell| (cell.group, cell.newest_ns, cell.first_sum));
         let (metadata, metadata_ends) = self.metadata();
         let mut groups = Vec::new();
-        for cells in order.chunk_by(|a, b| a.0 == b.0) {
+        for cells in self.cells.chunk_by(|one, next| one.group == next.group) {
             let (mut ts_ns, mut contents, mut counts) = (Vec::new(), Vec::new(), Vec::new());
-            for (_, newest_ns, position) in cells {
-                let sums = self.sums.get(position * self.stride..(position + 1) * self.stride)?;
+            for cell in cells {
+                let sums = &self.sums[cell.first_sum..][..self.sums_per_cell];
                 for (content, sum) in (0u32..).zip(sums).filter(|(_, sum)| **sum > 0) {
-                    ts_ns.push(*newest_ns);
+                    ts_ns.push(cell.newest_ns);
                     contents.push(content);
                     counts.push(u32::try_from(*sum).ok()?);
                 }
             }
-            let Some((group, ..)) = cells.first().filter(|_| !ts_ns.is_empty()) else { continue };
+            let Some(Cell { group, .. }) = cells.first().filter(|_| !ts_ns.is_empty()) else { continue };
             // Without metadata there is nothing to share.
             let contents = (!metadata_ends.is_empty()).then_some(contents);
             let content_count = if contents.is_some() { metadata_ends.len() } else { ts_ns.len() };
