@@ -1,4 +1,4 @@
-//! Fetches a page of log lines in steps, for stores whose requests are cheap.
+//! Fetches a page in steps, for stores whose requests are cheap.
 //!
 //! Which columns a count needs is known only from the templates of the page, and a column of ids may be half of its bytes. So
 //! large sections are left out at first. A scan that needs one fails with an error that names it, and runs again when it is
@@ -29,6 +29,11 @@ impl Page {
         mut runs: impl Iterator<Item = RunStats>,
     ) -> Option<Vec<Range<u64>>> {
         let reduction = request.reduction()?;
+        if request.span_fields().is_some_and(|fields| fields.distinct_values) {
+            let covered = runs.filter(|run| request.range.covers(run.min_ns, run.max_ns));
+            let is_whole = covered.count() == self.run_rows.len() && !request.filters_rows();
+            return is_whole.then(|| self.ranges_of_distinct_values(request));
+        }
         let returns_whole_lines = request.projection.body && reduction.fields.is_none();
         if returns_whole_lines || !self.sections.iter().any(|section| crate::line::is_section(section.tag)) {
             return None;
@@ -42,6 +47,14 @@ impl Page {
             large.map(|section| section.tag).filter(|tag| *tag != TIMES_TAG || !reads_times).collect();
         let is_first = |tag: Tag| rows::is_needed(tag, request) == Some(true) && !deferred.contains(&tag);
         (!deferred.is_empty()).then(|| section::ranges(&self.sections, is_first))
+    }
+
+    /// The distinct values of a whole page of spans are in its dictionaries.
+    fn ranges_of_distinct_values(&self, request: &ScanRequest) -> Vec<Range<u64>> {
+        let needs = self.needs(request);
+        section::ranges(&self.sections, |tag| {
+            needs(tag) && tag != TIMES_TAG && !crate::span::is_only_for_rows(tag)
+        })
     }
 
     /// Byte range of the section for lack of which a scan has failed with `error`. `None` if it had another cause.

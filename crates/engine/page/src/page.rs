@@ -139,7 +139,7 @@ impl Page {
     }
 
     /// Tells whether `request` needs a section. Without a summary, the names of the metadata columns are unknown.
-    fn needs(&self, request: &ScanRequest) -> impl Fn(Tag) -> bool {
+    pub(crate) fn needs(&self, request: &ScanRequest) -> impl Fn(Tag) -> bool {
         let columns = self.summary.as_ref().map_or(u64::MAX, |summary| summary.needed_columns(request));
         let restores_from_metadata = self.kind == PageKind::LineReferences && request.reads_bodies();
         move |tag| {

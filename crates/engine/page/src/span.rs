@@ -64,6 +64,11 @@ pub fn is_needed_for_fields(tag: Tag, fields: SpanFields) -> Option<bool> {
     }
 }
 
+/// Whether section `tag` only tells which trace or form each row has, so that lists of distinct values do not need it.
+pub fn is_only_for_rows(tag: Tag) -> bool {
+    matches!(tag, TRACES_TAG | TRACE_NUMBERS_TAG | FORM_NUMBERS_TAG)
+}
+
 /// Parents refer to the ids of other spans.
 fn needs_span_ids(fields: SpanFields) -> bool {
     !fields.ignores_span_ids || fields.parents

@@ -180,7 +180,7 @@ pub fn distinct_columns(
     (attributes, attribute_sets): (AttributeColumns, usize),
     fields: SpanFields,
 ) -> Result<SpanColumns> {
-    let (forms, details) = (each_value(forms(body, rows)?), each_value(details(body, rows, fields)?));
+    let (forms, details) = (distinct_forms(body, rows)?, each_value(details(body, rows, fields)?));
     let count = forms.values.len().max(details.values.len()).max(attribute_sets).max(1);
     let starts_ns = Arc::new(vec![start_ns; count]);
     Ok(SpanColumns { starts_ns, forms, details, attributes, ..SpanColumns::default() })
@@ -193,11 +193,20 @@ fn each_value<T>(dictionary: Dictionary<T>) -> Dictionary<T> {
 }
 
 fn forms(body: &PageBody<'_>, rows: usize) -> Result<Dictionary<SpanForm>> {
-    // A row that is not a valid span has an empty form, and its body as its extra. It must not hide the others.
-    dictionary(body, (FORMS_TAG, FORM_NUMBERS_TAG), rows, |form| match form {
-        [] => Some(SpanForm::default()),
-        form => SpanForm::decode(form),
-    })
+    dictionary(body, (FORMS_TAG, FORM_NUMBERS_TAG), rows, decode_form)
+}
+
+/// The forms with a row for each, which needs no section that grows with the rows.
+fn distinct_forms(body: &PageBody<'_>, rows: usize) -> Result<Dictionary<SpanForm>> {
+    let cached = body.get_or_decode(CacheKey::DistinctValues(FORMS_TAG), || {
+        decode_values(Texts::read_values(section(body, FORMS_TAG)?, rows)?, decode_form)
+    })?;
+    Ok(each_value(cached.dictionary.clone()))
+}
+
+/// A row that is not a valid span has an empty form, and its body as its extra. It must not hide the others.
+fn decode_form(form: &[u8]) -> Option<SpanForm> {
+    if form.is_empty() { Some(SpanForm::default()) } else { SpanForm::decode(form) }
 }
 
 fn details(body: &PageBody<'_>, rows: usize, fields: SpanFields) -> Result<Dictionary<SpanDetails>> {
@@ -212,11 +221,12 @@ fn details(body: &PageBody<'_>, rows: usize, fields: SpanFields) -> Result<Dicti
 /// Details with only the trace state, which spares decoding and caching events. Empty if no span has a trace state.
 fn trace_states(body: &PageBody<'_>, rows: usize) -> Result<Dictionary<SpanDetails>> {
     let cached = body.get_or_decode(CacheKey::Spans(EXTRA_NUMBERS_TAG), || {
-        let extras = Texts::read(section(body, EXTRAS_TAG)?, &section(body, EXTRA_NUMBERS_TAG)?, rows)?;
+        let extras = Texts::read_values(section(body, EXTRAS_TAG)?, rows)?;
         let value_bytes: usize = extras.values().map(|extra| SpanDetails::trace_state_of(extra).len()).sum();
         if value_bytes == 0 {
             return Ok(CachedDictionary { dictionary: Dictionary::default(), value_bytes });
         }
+        let extras = extras.with_rows(&section(body, EXTRA_NUMBERS_TAG)?, rows)?;
         let details = |extra| SpanDetails {
             trace_state: SpanDetails::trace_state_of(extra).to_owned(),
             ..SpanDetails::default()
@@ -246,14 +256,16 @@ fn dictionary<T: Clone + Send + Sync + 'static>(
     decode: impl Fn(&[u8]) -> Option<T>,
 ) -> Result<Dictionary<T>> {
     let cached = body.get_or_decode(CacheKey::Spans(tags.0), || {
-        let raw = section(body, tags.0)?;
-        // Names and attributes become strings of their own, which take about twice their length.
-        let value_bytes = 2 * raw.len();
-        let texts = Texts::read(raw, &section(body, tags.1)?, rows)?;
-        let values = texts.values().map(decode).collect::<Option<Vec<T>>>();
-        let values = Arc::new(values.ok_or_else(|| Error::corrupt("a span cannot be read"))?);
-        let dictionary = Dictionary { values, numbers: Arc::new(texts.into_numbers()) };
-        Ok(CachedDictionary { dictionary, value_bytes })
+        decode_values(Texts::read(section(body, tags.0)?, &section(body, tags.1)?, rows)?, decode)
     })?;
     Ok(cached.dictionary.clone())
+}
+
+fn decode_values<T>(texts: Texts, decode: impl Fn(&[u8]) -> Option<T>) -> Result<CachedDictionary<T>> {
+    // Names and attributes become strings of their own, which take about twice their length.
+    let value_bytes = texts.values().map(|text| 2 * text.len()).sum();
+    let values = texts.values().map(decode).collect::<Option<Vec<T>>>();
+    let values = Arc::new(values.ok_or_else(|| Error::corrupt("a span cannot be read"))?);
+    let dictionary = Dictionary { values, numbers: Arc::new(texts.into_numbers()) };
+    Ok(CachedDictionary { dictionary, value_bytes })
 }

@@ -56,21 +56,16 @@ impl Dictionary {
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
     pub fn read(raw: Vec<u8>, codes: &[u8], rows: usize) -> Result<Self> {
-        let corrupt = || Error::corrupt("spans: wrong values");
-        let mut numbers = planes::decode(codes, rows)?;
-        let mut count = 0;
-        for number in &mut numbers {
-            *number = match *number {
-                0 => count,
-                code if code <= count => code - 1,
-                _ => return Err(corrupt()),
-            };
-            count += u32::from(*number == count);
-        }
-        let mut rest = raw.as_slice();
-        let mut end = 0u32;
-        let mut spans = Vec::with_capacity(count as usize);
-        for _ in 0..count {
+        Self::read_values(raw, rows)?.with_rows(codes, rows)
+    }
+
+    /// Decodes only the distinct values of `rows` rows. Their number is not stored: the lengths end where they add up to the rest.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`].
+    pub fn read_values(raw: Vec<u8>, rows: usize) -> Result<Self> {
+        let (mut rest, mut end, mut spans) = (raw.as_slice(), 0u32, Vec::new());
+        while rest.len() > end as usize && spans.len() < rows {
             let length = varint::take(&mut rest).and_then(|length| u32::try_from(length).ok());
             let start = end;
             end = length.and_then(|length| end.checked_add(length)).ok_or_else(corrupt)?;
@@ -81,7 +76,25 @@ impl Dictionary {
         }
         let values_start = (raw.len() - rest.len()) as u32;
         spans.iter_mut().for_each(|span| *span = (span.0 + values_start, span.1 + values_start));
-        Ok(Self { raw, spans, numbers })
+        Ok(Self { raw, spans, numbers: Vec::new() })
+    }
+
+    /// Adds the value of each row to the result of [`Dictionary::read_values`].
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`].
+    pub fn with_rows(self, codes: &[u8], rows: usize) -> Result<Self> {
+        let mut numbers = planes::decode(codes, rows)?;
+        let mut count = 0;
+        for number in &mut numbers {
+            let code = *number;
+            if code > count {
+                return Err(corrupt());
+            }
+            *number = code.checked_sub(1).unwrap_or(count);
+            count += u32::from(code == 0);
+        }
+        if count as usize == self.spans.len() { Ok(Self { numbers, ..self }) } else { Err(corrupt()) }
     }
 
     /// Distinct values.
@@ -100,4 +113,8 @@ impl Dictionary {
         let span = self.numbers.get(row).and_then(|number| self.spans.get(*number as usize));
         span.and_then(|(start, end)| self.raw.get(*start as usize..*end as usize)).unwrap_or(&[])
     }
+}
+
+fn corrupt() -> Error {
+    Error::corrupt("spans: wrong values")
 }

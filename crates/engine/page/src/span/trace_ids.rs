@@ -64,17 +64,17 @@ impl TraceIds {
     pub fn read(ids: Vec<u8>, codes: &[u8], rows: usize) -> Result<Self> {
         let corrupt = || Error::corrupt("spans: wrong trace ids");
         let mut numbers = planes::decode(codes, rows)?;
-        let (mut count, mut last) = (0, 0);
+        let (mut count, mut last) = (0i64, 0i64);
         for number in &mut numbers {
-            *number = match *number {
-                0 => count,
-                code => {
-                    let number = i64::from(last) + unzigzag(u64::from(code - 1));
-                    u32::try_from(number).ok().filter(|number| *number < count).ok_or_else(corrupt)?
-                }
-            };
-            last = *number;
-            count += u32::from(last == count);
+            let is_new = *number == 0;
+            let known = last + unzigzag(u64::from(number.wrapping_sub(1)));
+            // New and known traces alternate at random.
+            last = std::hint::select_unpredictable(is_new, count, known);
+            count += i64::from(is_new);
+            if !(0..count).contains(&last) {
+                return Err(corrupt());
+            }
+            *number = last as u32;
         }
         if ids.len() != TRACE_ID_BYTES * count as usize {
             return Err(corrupt());
