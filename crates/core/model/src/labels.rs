@@ -206,7 +206,10 @@ pub struct GoQuoted<'a>(pub &'a str);
 impl fmt::Display for GoQuoted<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("\"")?;
-        for c in self.0.chars() {
+        let is_plain = |byte: &u8| matches!(byte, b' '..=b'~') && !matches!(byte, b'"' | b'\\');
+        let (plain, rest) = self.0.split_at(self.0.bytes().take_while(is_plain).count());
+        f.write_str(plain)?;
+        for c in rest.chars() {
             match c {
                 '"' => f.write_str("\\\"")?,
                 '\\' => f.write_str("\\\\")?,

@@ -24,6 +24,9 @@ pub struct Reduction {
     /// Rows are spans, and may be returned as [`crate::SpanRows`] with these fields. They then may overlap others of their
     /// stream, and contain several versions of a span.
     pub spans: Option<SpanFields>,
+    /// Whether runs of a stream may overlap and repeat a row. A store can find duplicates only in complete rows, so this lets it
+    /// reduce the rows of sources that overlap, too. Never set it together with `grid`.
+    pub tolerates_duplicates: bool,
 }
 
 impl Reduction {

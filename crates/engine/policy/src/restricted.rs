@@ -64,7 +64,8 @@ impl RestrictedSelect {
 fn keep_to_own_rows(selection: &mut Selection) {
     let Some(reduction) = &mut selection.reduction else { return };
     // Every field is named, so that a new kind of reduction needs a decision here.
-    let Reduction { spans, fields: _, names: _, grid: _, can_use_floats: _ } = **reduction;
+    let Reduction { spans, fields: _, names: _, grid: _, can_use_floats: _, tolerates_duplicates: _ } =
+        **reduction;
     let Some(spans) = spans else { return };
     // Distinct values come only from pages of which all spans are selected, but names come from any page.
     let SpanFields {

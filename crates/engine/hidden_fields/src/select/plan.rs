@@ -150,6 +150,7 @@ fn stored_reduction(
         names,
         can_use_floats: wanted.can_use_floats,
         spans: wanted.spans,
+        tolerates_duplicates: false,
     }
 }
 

@@ -1,7 +1,7 @@
 //! Prefilter of log queries: finds the times of lines that may pass the pipeline, so that only these lines
 //! are read whole.
 //!
-//! It runs the pipeline itself on reduced rows ([`model::Reduction`]), which hold just the fields that the
+//! It runs the pipeline itself on reduced rows ([`Reduction`]), which hold just the fields that the
 //! filters read. A line that it keeps may still be dropped when it is read whole; a line that it drops cannot
 //! pass.
 //!
@@ -15,7 +15,7 @@ use super::pipeline::{Pipeline, Scratch};
 use base::pool::is_cancelled;
 use base::{Lease, Result};
 use model::filter::TimeSet;
-use model::{Direction, Projection, RowsRef, RunRows, Selection, TimeRange};
+use model::{Direction, Projection, Reduction, RowsRef, RunRows, Selection, TimeRange};
 use parking_lot::Mutex;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -59,7 +59,8 @@ pub(super) async fn prefilter(
     let Some((mut range, direction)) = selections.first().map(|first| (first.range, first.direction)) else {
         return Ok(None);
     };
-    let reduction = Arc::new(reduction.clone());
+    // A duplicate takes the place of another time, so the caller finds fewer lines than it needs, and reads on.
+    let reduction = Arc::new(Reduction { tolerates_duplicates: true, ..reduction.clone() });
     for selection in &mut selections {
         selection.projection = Projection { body: reduction.fields.is_some(), metadata: true };
         selection.reduction = Some(reduction.clone());

@@ -375,6 +375,10 @@ impl Scan {
             Err(exceeded) => return Err(exceeded),
         };
         let Some(task) = self.tasks.pop() else { return Ok(false) };
+        if self.selection.reduction.as_ref().is_some_and(|reduction| reduction.tolerates_duplicates) {
+            self.spawn(task, self.plan.request.clone(), false, lease);
+            return Ok(true);
+        }
         let source = task.source;
         // Rows in a time grid need no order, so those of a block are merged only at the times that another source has, too.
         // Otherwise a run could be merged with its neighbour, and both need all columns.

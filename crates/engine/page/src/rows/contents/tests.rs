@@ -215,8 +215,7 @@ proptest! {
             fields: fields.clone().map(|names| FieldProjection { number, ..FieldProjection::new(LineFormat::Json, names) }),
             names: names.clone(),
             grid,
-            can_use_floats: false,
-            spans: None,
+            ..Reduction::default()
         };
         let request = ScanRequest::new(range, &predicates, Projection { body, metadata });
         let request = request.with_reduction(Some(Arc::new(reduction)));
@@ -328,7 +327,7 @@ proptest! {
         let grid = grid.map(|width_ns| TimeGrid { edge_ns: -1, width_ns });
         let fields = FieldProjection::new(LineFormat::Json, vec!["ms".to_owned()]);
         let fields = Some(FieldProjection { number: Some("ms".to_owned()), ..fields });
-        let reduction = Reduction { fields, names: Some(Vec::new()), grid, can_use_floats: false, spans: None };
+        let reduction = Reduction { fields, names: Some(Vec::new()), grid, ..Reduction::default() };
         let request = ScanRequest::all().with_reduction(Some(Arc::new(reduction)));
         let merge_group = |run: u32| runs[run as usize].1;
         let summaries = summaries(&sealed, &selected, merge_group);
