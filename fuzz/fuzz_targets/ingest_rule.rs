@@ -5,7 +5,7 @@ use ingest_rules::{HashKey, RuleSet};
 use model::{BatchBuilder, Labels, Limits, RowRef, Signal, Tenant};
 
 libfuzzer_sys::fuzz_target!(|body: &[u8]| {
-    ingest_rule_store::parse_untrusted_query(&String::from_utf8_lossy(body));
+    ingest_rule_preview::parse_untrusted_query(&String::from_utf8_lossy(body));
     let Ok(rules) = ingest_rule_store::text::parse_rules(body, true) else { return };
     let Ok(set) = RuleSet::compile(&rules, &HashKey::placeholder()) else { return };
     let labels = Labels::from_pairs([("app", "shop")]);

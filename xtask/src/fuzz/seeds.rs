@@ -59,7 +59,9 @@ fn origins(target: &str) -> &'static [Origin] {
         "grafana_alerting" => &[Tests("crates/app/migrate/src/grafana")],
         "hidden_fields" => &[Files("crates/engine/hidden_fields/src/tests", ".txt")],
         "incident_file" => &[Files("crates/archive/incident/src/file", ".trefoil")],
-        "ingest_rule" => &[Tests("crates/ingestion/ingest_rule_store"), Manual],
+        "ingest_rule" => {
+            &[Tests("crates/ingestion/ingest_rule_store"), Tests("crates/serve/ingest_rule_preview"), Manual]
+        }
         "key_index" => &[
             Files("crates/engine/index/src/keys", ".manifest"),
             Files("crates/engine/index/src/keys", ".keys"),

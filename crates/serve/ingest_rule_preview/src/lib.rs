@@ -1,5 +1,7 @@
 //! The preview of ingest rules: stored rows go through the engine of pushes, and the results are compared with them.
 
+#![deny(missing_docs)]
+
 mod collisions;
 mod dependents;
 mod example;
@@ -8,13 +10,13 @@ mod trial;
 
 pub use dependents::parse_untrusted_query;
 
-use crate::store::TEXT_BYTES;
 use base::{ByteBudget, Error, Lease, Pool, Result};
 use collisions::Collisions;
 use dashboards::TenantDashboards;
 use dependents::Dependents;
 use example::Example;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
+use ingest_rule_store::TEXT_BYTES;
 use ingest_rules::{HashKey, IngestRule, RuleSet};
 use model::attribute::TextType;
 use model::time::rfc3339;

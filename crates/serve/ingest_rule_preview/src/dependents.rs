@@ -11,9 +11,9 @@ mod variables;
 
 pub use spans::{is_span_metric, resource_matchers};
 
-use crate::preview::Preview;
-use crate::preview::example::shortened;
-use crate::preview::trial::Trial;
+use crate::Preview;
+use crate::example::shortened;
+use crate::trial::Trial;
 use base::{Error, Lease, Result};
 use dashboards::{Entry, TenantDashboards};
 use effect::{Effect, Finding};

@@ -4,7 +4,7 @@
 
 use super::selectors::{RowFilter, Selector, check_metric_is_known};
 use super::{awaited, spans};
-use crate::preview::trial::Trial;
+use crate::trial::Trial;
 use base::Result;
 use base::pool::check_cancelled;
 use model::span::SpanHead;

@@ -1,5 +1,5 @@
 use super::*;
-use crate::preview::tests::{labels, preview, push, push_lines, push_series, report};
+use crate::tests::{labels, preview, push, push_lines, push_series, report};
 use dashboards::{Author, DashboardStore};
 use model::RowRef;
 use model::memory_store::MemoryStore;

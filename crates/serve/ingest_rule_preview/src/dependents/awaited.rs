@@ -3,7 +3,7 @@
 
 use super::selectors::Selector;
 use super::spans::is_span_metric;
-use crate::preview::trial::Trial;
+use crate::trial::Trial;
 use base::Result;
 use base::pool::check_cancelled;
 use model::log_fields::LEVEL_LABELS;
