@@ -4,11 +4,11 @@ use crate::sources::Sources;
 use crate::stores::Stores;
 use anyhow::Result;
 use api::context::Context;
-use api::push::kafka::KafkaReceiver;
 use config::Role;
 use config::kafka::KafkaConsumerConfig;
 use kafka::Consumer;
 use model::Tenant;
+use push_pipeline::kafka::KafkaReceiver;
 use std::sync::Arc;
 use stopped_sources::{Feed, Report, Source, SourceKind};
 use store::Phase;
@@ -35,7 +35,8 @@ impl Consumers {
                 (source(&consumer, settings, !config.has_default_tenant()), Arc::new(consumer));
             let reporting = consumer.clone();
             sources.add(move || vec![Report { source: source.clone(), failure: reporting.stall() }]);
-            let receiver = KafkaReceiver { context: context.clone(), labels: settings.labels.clone() };
+            let receiver =
+                KafkaReceiver { context: context.pushes().clone(), labels: settings.labels.clone() };
             let (mut progress, mut stop) = (stores.startup_progress(), stop.subscribe());
             task::spawn("kafka_consumer", async move {
                 while progress.phase() != Phase::Ready {

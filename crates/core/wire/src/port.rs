@@ -15,7 +15,7 @@ pub mod paths;
 
 pub use answer::{Answer, AnswerBody, AnswerFormat, PushOutcome, SampleCounts};
 pub use decode::{lines, spans};
-pub use error::PushError;
+pub use error::{PushError, PushErrorReason, status_of};
 pub use format::{BodyFormat, MessageFormat, compression, unpack};
 
 use model::Signal;

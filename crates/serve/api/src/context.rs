@@ -25,8 +25,10 @@ use fleet::targets::TargetRegistry;
 use ingest_rules::AdmittedAppend;
 use log_protocols::RepeatTracker;
 use model::{Append, Follow, Operate, PerSignal, Select, Tenant, TenantLimits};
+use policy::Policy;
 use push_admission::AdmissionState;
 use push_admission::delta_sums::{DeltaSumParts, DeltaSums};
+use push_pipeline::{PushContext, PushParts};
 use quota::Quotas;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -166,8 +168,7 @@ pub struct Context(OpaqueArc<Inner>);
 struct Inner {
     parts: ContextParts,
     stores: PerSignal<GuardedStore>,
-    delta_sums: AdmittedAppend,
-    push_memory: ByteBudget,
+    pushes: PushContext,
     repeats: RepeatTracker,
     agents: Arc<AgentRegistry>,
     targets: Arc<TargetRegistry>,
@@ -176,13 +177,39 @@ struct Inner {
     reports: Reports,
 }
 
+fn push_context(parts: &ContextParts, metrics: &GuardedStore) -> PushContext {
+    let ContextParts { core, access, services, .. } = parts;
+    let own_changes = services.own_changes.clone();
+    PushContext::new(PushParts {
+        config: core.config.clone(),
+        limits: core.limits.clone(),
+        tenancy: access.tenancy.clone(),
+        clock: core.clock.clone(),
+        registry: core.registry.clone(),
+        pool: core.pool.clone(),
+        memory: ByteBudget::new("push", core.config.memory_plan().push_bytes),
+        admission: core.admission.clone(),
+        tenant_rules: services.tenant_rules.clone(),
+        stores: core.stores.clone().map(|store| AdmittedAppend::new(store.append)),
+        delta_sums: AdmittedAppend::new(core.delta_sums.clone()),
+        stored_samples: metrics.select(&Policy::unrestricted(), &core.pool),
+        query_memory: core.query_memory.clone(),
+        span_metrics: services.span_metrics.clone(),
+        on_rejection: Box::new(move |tenant, signal, limit| {
+            if let Some(changes) = &own_changes {
+                changes.add_rejection(tenant, signal, limit);
+            }
+        }),
+    })
+}
+
 impl Context {
     /// Makes the context of a server.
     pub fn new(parts: ContextParts) -> Self {
+        let stores = parts.core.stores.clone().map(GuardedStore::from);
         Self(OpaqueArc::new(Inner {
-            stores: parts.core.stores.clone().map(GuardedStore::from),
-            delta_sums: AdmittedAppend::new(parts.core.delta_sums.clone()),
-            push_memory: ByteBudget::new("push", parts.core.config.memory_plan().push_bytes),
+            pushes: push_context(&parts, &stores.metrics),
+            stores,
             repeats: RepeatTracker::new(parts.core.clock.now_ns(), rand::random()),
             targets: Arc::new(TargetRegistry::new(
                 parts.core.quotas.clone(),
@@ -207,11 +234,6 @@ impl Context {
     /// See [`Core::stores`].
     pub fn stores(&self) -> &PerSignal<GuardedStore> {
         &self.0.stores
-    }
-
-    /// See [`Core::delta_sums`].
-    pub(crate) fn delta_sums(&self) -> &AdmittedAppend {
-        &self.0.delta_sums
     }
 
     /// See [`Core::limits`].
@@ -269,9 +291,9 @@ impl Context {
         &self.0.parts.process
     }
 
-    /// Memory for the bodies of all pushes.
-    pub(crate) fn push_memory(&self) -> &ByteBudget {
-        &self.0.push_memory
+    /// The parts of the server that store pushes.
+    pub fn pushes(&self) -> &PushContext {
+        &self.0.pushes
     }
 
     /// Tells repeated documents from retries.
@@ -282,16 +304,6 @@ impl Context {
     /// Scrape targets that agents report to this process.
     pub(crate) fn targets(&self) -> &TargetRegistry {
         &self.0.targets
-    }
-
-    /// Notes that a limit has rejected data, which may explain a finding.
-    pub(crate) fn note_rejection(
-        &self,
-        tenant: &model::Tenant,
-        signal: model::Signal,
-        limit: crate::own_changes::LimitKind,
-    ) {
-        self.services().own_changes.iter().for_each(|changes| changes.add_rejection(tenant, signal, limit));
     }
 
     /// Agents that report to this process.

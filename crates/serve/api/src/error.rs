@@ -1,10 +1,11 @@
-//! Errors as HTTP responses. This is the only place that maps a [`ErrorKind`] to a status. Bodies are plain text as from
-//! Go's `http.Error`, because clients of Loki match these texts.
+//! Errors as HTTP responses. Bodies are plain text as from Go's `http.Error`, because clients of Loki match these texts.
 
 pub mod json;
 
+pub use wire::port::status_of;
+
 use axum::response::{IntoResponse, Response};
-use base::{Error, ErrorKind};
+use base::Error;
 use dashboards::WriteError;
 use http::{HeaderValue, StatusCode, header};
 
@@ -45,20 +46,6 @@ impl HttpError {
     /// Text without a line end.
     pub fn text(&self) -> &str {
         &self.text
-    }
-}
-
-/// HTTP status of errors of `kind`.
-pub fn status_of(kind: ErrorKind) -> StatusCode {
-    match kind {
-        ErrorKind::Invalid | ErrorKind::Limit => StatusCode::BAD_REQUEST,
-        ErrorKind::Rate => StatusCode::TOO_MANY_REQUESTS,
-        ErrorKind::Missing => StatusCode::NOT_FOUND,
-        ErrorKind::Conflict => StatusCode::CONFLICT,
-        ErrorKind::Unavailable | ErrorKind::Busy => StatusCode::SERVICE_UNAVAILABLE,
-        // The status of nginx for "client closed request", which Loki's dashboards know too.
-        ErrorKind::Cancelled => StatusCode::from_u16(499).unwrap_or(StatusCode::REQUEST_TIMEOUT),
-        ErrorKind::Corrupt | ErrorKind::Bug => StatusCode::INTERNAL_SERVER_ERROR,
     }
 }
 

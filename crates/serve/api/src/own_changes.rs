@@ -9,6 +9,7 @@ use ingest_rule_store::IngestRuleStore;
 use model::service::first_value;
 use model::{Labels, Signal, Tenant};
 use parking_lot::Mutex;
+use push_pipeline::LimitKind;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use stopped_sources::Stops;
@@ -28,14 +29,6 @@ pub struct OwnChanges {
     clock: base::Clock,
     /// Oldest first.
     rejections: Mutex<VecDeque<Rejections>>,
-}
-
-/// The kind of a limit that rejects data.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum LimitKind {
-    Rate,
-    /// The number of streams or series.
-    Cardinality,
 }
 
 /// A period in which this process has rejected data.

@@ -1,29 +1,21 @@
-//! Endpoints that receive data. All protocols and signals go the same way: [`receive`] reads the body within its limits, [`store`]
-//! decodes and admits it and appends the rows, and [`AnswerFormat`] writes the answer of the protocol. What differs between signals is
-//! in `lines`, `samples` and `spans`.
+//! Endpoints that receive data. All protocols and signals go the same way: [`receive`] reads the body within its limits,
+//! [`push_pipeline`] decodes and admits it and appends the rows, and [`AnswerFormat`] writes the answer of the protocol.
 //!
 //! The status of the response tells agents how to continue: they repeat a push after 5xx, most also after 429, and drop it after any
 //! other 4xx. docs/guide/operate/rejected-requests.md lists the clients.
 
 mod backfill;
 pub(crate) mod body;
-mod deleted_rows;
 pub mod deployment;
 mod documents;
 pub(crate) mod elasticsearch;
-mod headroom;
 pub mod import;
 pub mod influx;
 pub(crate) mod jaeger_udp;
 pub(crate) mod json_lines;
-pub mod kafka;
-pub mod lines;
 mod options;
 pub(crate) mod pushgateway;
-mod samples;
-mod spans;
 pub(crate) mod splunk;
-mod store;
 pub mod upload;
 
 pub use documents::check_document_fields;
@@ -84,7 +76,7 @@ async fn receive(
     let (format, message) = protocol.read(&parts.headers, body.bytes)?;
     body.bytes = message;
     let policy = named_policy(&parts.headers);
-    store::store(context, protocol.signal(), tenant, format, body, is_backfill, policy).await
+    push_pipeline::store(context.pushes(), protocol.signal(), tenant, format, body, is_backfill, policy).await
 }
 
 /// Logs `error` if it is a failure of the server.

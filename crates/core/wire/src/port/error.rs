@@ -14,12 +14,21 @@ pub struct PushError {
     code: Option<Code>,
     /// Text without a line end. It may quote the body, so it need not be UTF-8.
     pub text: Vec<u8>,
+    /// The reason, if callers react to it and the status does not tell it.
+    pub reason: Option<PushErrorReason>,
+}
+
+/// A reason for a [`PushError`] to which callers react.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PushErrorReason {
+    /// Some log lines are older than the tenant's limits allow. They may be accepted as a backfill.
+    LinesTooOld,
 }
 
 impl PushError {
     /// An error with `text`, which has no line end.
     pub fn new(status: StatusCode, text: impl Into<Vec<u8>>) -> Self {
-        Self { status, code: None, text: text.into() }
+        Self { status, code: None, text: text.into(), reason: None }
     }
 
     /// 400: the request is wrong.
@@ -40,6 +49,26 @@ impl PushError {
     /// The text for logs.
     pub fn message(&self) -> String {
         String::from_utf8_lossy(&self.text).into_owned()
+    }
+}
+
+/// HTTP status of errors of `kind`.
+pub fn status_of(kind: ErrorKind) -> StatusCode {
+    match kind {
+        ErrorKind::Invalid | ErrorKind::Limit => StatusCode::BAD_REQUEST,
+        ErrorKind::Rate => StatusCode::TOO_MANY_REQUESTS,
+        ErrorKind::Missing => StatusCode::NOT_FOUND,
+        ErrorKind::Conflict => StatusCode::CONFLICT,
+        ErrorKind::Unavailable | ErrorKind::Busy => StatusCode::SERVICE_UNAVAILABLE,
+        // The status of nginx for "client closed request", which Loki's dashboards know too.
+        ErrorKind::Cancelled => StatusCode::from_u16(499).unwrap_or(StatusCode::REQUEST_TIMEOUT),
+        ErrorKind::Corrupt | ErrorKind::Bug => StatusCode::INTERNAL_SERVER_ERROR,
+    }
+}
+
+impl From<base::Error> for PushError {
+    fn from(error: base::Error) -> Self {
+        Self::new(status_of(error.kind()), error.to_string())
     }
 }
 

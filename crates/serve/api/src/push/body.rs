@@ -1,154 +1,13 @@
-//! Reads the bodies of pushes within their limits. All bodies in memory share one budget.
+//! Reads the bodies of pushes within their limits.
 
 use crate::context::Context;
-use crate::push::{BodyFormat, PushError, headroom};
-use axum::body::{Body, Bytes, HttpBody as _};
-use base::{ByteBudget, Lease};
+use axum::body::{Body, HttpBody as _};
 use http::StatusCode;
 use http_body_util::BodyExt as _;
+use push_pipeline::body::{BodyLease, PushBody};
 use std::error::Error;
 use std::io;
-use wire::decode_budget::DECODED_BYTES_PER_BYTE;
-
-/// Text of the response, 503, when the budget is used up. Clients repeat the push.
-const BUSY_TEXT: &str = "The server cannot accept more requests at this time.";
-
-/// Part of the budget, as a divisor, that one body may take after decompression.
-const BODIES_AT_ONCE: u64 = 4;
-
-/// Part of the budget, as a divisor, that bodies may take as they were sent. The rest is for their rows: if new bodies could
-/// take it, no push of a burst would ever end.
-const SENT_SHARE: u64 = 2;
-
-/// Part of the budget, as a divisor, that pushes take without a look at the memory of the process.
-const UNCHECKED_SHARE: u64 = 16;
-
-/// Body of a push with its part of the budget.
-pub struct PushBody {
-    /// The body as sent.
-    pub bytes: Bytes,
-    /// Returns its bytes to the budget when it is dropped.
-    pub lease: BodyLease,
-}
-
-/// Part of the budget for bodies.
-pub struct BodyLease {
-    lease: Lease,
-    budget: ByteBudget,
-    /// Bytes that another lease holds for the same push.
-    sibling_bytes: u64,
-}
-
-impl BodyLease {
-    /// Makes an empty lease.
-    fn new(context: &Context) -> Result<Self, PushError> {
-        let budget = context.push_memory().clone();
-        let lease = budget.lease(0).map_err(|_| busy())?;
-        Ok(Self { lease, budget, sibling_bytes: 0 })
-    }
-
-    /// Makes an empty lease for the same push. A push for which both together can never fit gets 413, and is not repeated in vain.
-    pub(super) fn sibling(&self) -> Result<Self, PushError> {
-        let lease = self.budget.lease(0).map_err(|_| busy())?;
-        Ok(Self { lease, budget: self.budget.clone(), sibling_bytes: self.lease.bytes() })
-    }
-
-    /// Takes from the budget what a body of `bytes` needs as it was sent.
-    ///
-    /// # Errors
-    /// 413 for a body that can never fit, 503 while other pushes take too much of the budget.
-    pub(super) fn reserve_body(&mut self, bytes: u64) -> Result<(), PushError> {
-        let Some(more) = bytes.checked_sub(self.lease.bytes()).filter(|more| *more > 0) else {
-            return Ok(());
-        };
-        let share_bytes = self.budget.limit_bytes() / SENT_SHARE;
-        if bytes > share_bytes {
-            return Err(never_fits(bytes, share_bytes));
-        }
-        let all_bytes = self.budget.used_bytes() + more;
-        // The memory of the process is not checked for the only push in progress. Otherwise a process whose memory never shrinks
-        // would reject every push.
-        let is_burst = all_bytes > bytes && all_bytes > self.budget.limit_bytes() / UNCHECKED_SHARE;
-        if all_bytes > share_bytes || (is_burst && !headroom::fits(all_bytes)) {
-            return Err(busy());
-        }
-        self.grow(more)
-    }
-
-    /// Most bytes that the body may have after decompression. They are taken from the budget only when the size is known,
-    /// so bodies that are decompressed at the same time must fit into it together.
-    pub fn decompressed_bytes_max(&self) -> u64 {
-        let bytes_max = self.budget.limit_bytes() / BODIES_AT_ONCE;
-        bytes_max.saturating_sub(self.lease.bytes())
-    }
-
-    /// Takes `bytes` more from the budget.
-    ///
-    /// # Errors
-    /// 413 when the whole budget is too small, 503 when it has fewer left.
-    pub fn grow(&mut self, bytes: u64) -> Result<(), PushError> {
-        let needed_bytes = (self.lease.bytes() + self.sibling_bytes).saturating_add(bytes);
-        if needed_bytes > self.budget.limit_bytes() {
-            return Err(never_fits(needed_bytes, self.budget.limit_bytes()));
-        }
-        self.lease.grow(bytes).map_err(|_| busy())
-    }
-
-    /// Decompresses `body`, up to `bytes_max`. A message that `is_decoded_whole` can take many times its size in memory, which is taken
-    /// from the budget, too.
-    ///
-    /// # Errors
-    /// 400 for a damaged body, 413 for one that is too large, 503 when the budget is used up.
-    pub fn unpack(
-        &mut self,
-        format: &BodyFormat,
-        body: &Bytes,
-        bytes_max: u64,
-        is_decoded_whole: bool,
-    ) -> Result<Bytes, PushError> {
-        let bytes_max = bytes_max.min(self.decompressed_bytes_max());
-        if !is_decoded_whole {
-            return format.unpack(body, bytes_max);
-        }
-        let bytes_per_byte = DECODED_BYTES_PER_BYTE as u64;
-        let left_bytes = self.budget.limit_bytes().saturating_sub(self.lease.bytes());
-        let message = format.unpack(body, bytes_max.min(left_bytes / bytes_per_byte))?;
-        self.grow(message.len() as u64 * bytes_per_byte)?;
-        Ok(message)
-    }
-
-    /// Makes the lease as large as a body of `body_bytes` and its decoded rows. Memory for decoding them is returned.
-    ///
-    /// # Errors
-    /// The errors of [`BodyLease::grow`].
-    pub fn hold_rows(&mut self, body_bytes: u64, row_bytes: u64) -> Result<(), PushError> {
-        let needed_bytes = body_bytes + row_bytes;
-        self.lease.shrink(self.lease.bytes().saturating_sub(needed_bytes));
-        self.grow(needed_bytes - self.lease.bytes())
-    }
-}
-
-fn busy() -> PushError {
-    PushError::new(StatusCode::SERVICE_UNAVAILABLE, BUSY_TEXT)
-}
-
-fn never_fits(bytes: u64, limit_bytes: u64) -> PushError {
-    let text = format!(
-        "the push needs {bytes} bytes of memory, more than the {limit_bytes} bytes that one may take; send smaller batches, \
-         give the server more memory, or raise distributor.max_inflight_bytes"
-    );
-    PushError::new(StatusCode::PAYLOAD_TOO_LARGE, text)
-}
-
-/// The body of a push that arrived in one piece, such as a packet.
-///
-/// # Errors
-/// 503 when the budget is used up.
-pub fn complete(context: &Context, bytes: Bytes) -> Result<PushBody, PushError> {
-    let mut lease = BodyLease::new(context)?;
-    lease.reserve_body(bytes.len() as u64)?;
-    Ok(PushBody { bytes, lease })
-}
+use wire::port::PushError;
 
 /// Reads the whole `body`.
 ///
@@ -161,7 +20,7 @@ pub async fn read(context: &Context, mut body: Body) -> Result<PushBody, PushErr
     if content_length > bytes_max {
         return Err(too_large(content_length, bytes_max));
     }
-    let mut lease = BodyLease::new(context)?;
+    let mut lease = BodyLease::new(context.pushes())?;
     lease.reserve_body(content_length)?;
     let mut bytes = Vec::new();
     while let Some(frame) = body.frame().await {

@@ -3,7 +3,7 @@
 
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
-use crate::push::{BodyFormat, MessageFormat, body, store};
+use crate::push::{BodyFormat, MessageFormat};
 use crate::tenant::Tenants;
 use alert_analysis::service::deployments::{EVENT, EVENT_LABEL, VERSION_LABEL};
 use axum::body::Bytes;
@@ -53,8 +53,8 @@ pub async fn report(State(context): State<Context>, tenants: Tenants, body: Byte
     let format = BodyFormat { compression: None, message: MessageFormat::LokiJson };
     let tenant = tenants.single()?;
     let outcome = async {
-        let body = body::complete(&context, push.to_string().into())?;
-        store::store(&context, Signal::Line, tenant, format, body, false, None).await
+        let body = push_pipeline::body::complete(context.pushes(), push.to_string().into())?;
+        push_pipeline::store(context.pushes(), Signal::Line, tenant, format, body, false, None).await
     };
     match outcome.await.map_or_else(Some, |outcome| outcome.error) {
         None => Ok(StatusCode::NO_CONTENT.into_response()),

@@ -1,7 +1,7 @@
 //! The part that Elasticsearch's `_bulk`, JSON lines and Splunk HEC share: stores documents, and finds out which were rejected.
 
 use super::upload::Upload;
-use super::{PushError, TenantsResult, lines, options};
+use super::{PushError, TenantsResult, options};
 use crate::context::Context;
 use crate::error::HttpError;
 use crate::params::Params;
@@ -12,6 +12,7 @@ use http::{StatusCode, header};
 use log_protocols::{Arrival, Documents, DocumentsBuilder, FieldMapping, PendingLines, Rejections};
 use model::{Limits, Signal};
 use push_admission::lines::{LineAdmission, LineRejectReason, LineTotals, count_discarded};
+use push_pipeline::lines;
 use std::sync::Arc;
 use wire::WireError;
 
@@ -106,7 +107,7 @@ impl DocumentPush {
         let find = move || -> base::Result<Rejections> {
             for stream in &documents.streams {
                 for line in &stream.lines {
-                    let mut admission = lines::admission(&context_of_job, &push, 0);
+                    let mut admission = lines::admission(context_of_job.pushes(), &push, 0);
                     admission.add(&documents.push(stream, std::slice::from_ref(line)), None)?;
                     let admitted = push.admit(&admission.finish())?;
                     let rejected = &admitted.outcome().rejected;

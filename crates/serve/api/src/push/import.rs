@@ -3,15 +3,14 @@
 
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
-use crate::push::deleted_rows::DeletedRows;
-use crate::push::store::{Push, store_push};
-use crate::push::{BodyFormat, MessageFormat, PushError, backfill, body};
+use crate::push::{BodyFormat, MessageFormat, PushError, body};
 use crate::tenant::Tenants;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse as _, Response};
 use base::unit::{ByteSize, MS_NS};
 use http::{StatusCode, Uri, header};
 use model::{Deletions, Limits, Signal, Tenant};
+use push_pipeline::{DeletedRows, Push, store_push};
 use serde_json::{Value, json};
 use std::sync::{Arc, Mutex, PoisonError};
 use wire::decompress::Encoding;
@@ -111,7 +110,7 @@ pub async fn receive(State(context): State<Context>, tenants: Tenants, request: 
     push.deleted_rows = deleted.clone();
     push.input_bytes = content.bytes.len();
     push.body = content.bytes;
-    let outcome = store_push(&context, signal, push, content.lease).await.map_err(http_error)?;
+    let outcome = store_push(context.pushes(), signal, push, content.lease).await.map_err(http_error)?;
     match outcome.error {
         Some(error) if error.status != StatusCode::BAD_REQUEST => Err(http_error(error)),
         error => {
@@ -155,8 +154,8 @@ async fn begin(context: &Context, signal: Signal, tenant: &Tenant) -> HttpResult
         }
         Signal::Line => BodyFormat { compression: None, message: MessageFormat::LokiProto },
     };
-    let push = Push::new(context, signal, tenant, format, None).await.map_err(http_error)?;
-    let is_backfill = backfill::allows_backfill(context, tenant);
+    let push = Push::new(context.pushes(), signal, tenant, format, None).await.map_err(http_error)?;
+    let is_backfill = context.pushes().allows_backfill(tenant);
     // Live pushes accept old samples by default, so metrics can also be imported within the limits of those.
     if !is_backfill && signal != Signal::Sample {
         return Err(HttpError::new(StatusCode::CONFLICT, backfill_advice(&push)));

@@ -85,7 +85,7 @@ async fn write(context: &Context, tenants: TenantsResult, request: Request) -> R
             })
         });
         let (outcome, ()) = stored.await?;
-        super::lines::check_burst(&outcome)?;
+        push_pipeline::lines::check_burst(&outcome)?;
         match outcome.error {
             Some(error) if outcome.rate_limited_bytes > 0 || error.status.is_server_error() => {
                 return Err(error);

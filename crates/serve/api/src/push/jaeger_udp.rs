@@ -2,7 +2,7 @@
 //! packets are counted and logged. Packets name no tenant: they belong to the only one.
 
 use crate::context::Context;
-use crate::push::{BodyFormat, body, store};
+use crate::push::BodyFormat;
 use base::metrics::Metric;
 use bytes::Bytes;
 use connect::receive_packets;
@@ -44,8 +44,9 @@ impl PacketReceiver {
 
 async fn store_packet(context: Context, packet: Bytes) {
     let outcome = async {
-        let (tenant, body) = (Tenant::single(), body::complete(&context, packet)?);
-        store::store(&context, Signal::Span, &tenant, BodyFormat::PACKET, body, false, None).await
+        let (tenant, body) = (Tenant::single(), push_pipeline::body::complete(context.pushes(), packet)?);
+        push_pipeline::store(context.pushes(), Signal::Span, &tenant, BodyFormat::PACKET, body, false, None)
+            .await
     };
     let error = outcome.await.map_or_else(Some, |outcome| outcome.error.filter(|_| outcome.stored == 0));
     let name = if error.is_none() { "stored" } else { "refused" };

@@ -76,7 +76,7 @@ pub async fn push(State(context): State<Context>, tenants: Tenants, request: Req
         replaces_group: parts.method == Method::PUT,
         is_protobuf,
         body: upload.message.clone(),
-        received: context.registry().counter(&super::samples::SAMPLES_RECEIVED, &[tenant.as_str()]),
+        received: context.registry().counter(&push_pipeline::SAMPLES_RECEIVED, &[tenant.as_str()]),
     };
     let reserve = move |bytes: u64| {
         // The series are in memory before and after admission.

@@ -1,3 +1,7 @@
+mod lines;
+mod samples;
+mod spans;
+
 use crate::context::Context;
 use axum::body::{Body, HttpBody as _};
 use base::{Clock, Pool};

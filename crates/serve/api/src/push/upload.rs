@@ -1,8 +1,6 @@
 //! Pushes whose handler brings its own decoder. They pass the same admission, ingest rules and limits as all others.
 
-use super::body::{self, BodyLease, PushBody};
-use super::store::{self, INLINE_BYTES_MAX, Push};
-use super::{BodyFormat, MessageFormat, PushError, backfill, named_policy};
+use super::{BodyFormat, MessageFormat, PushError, backfill, body, named_policy};
 use crate::context::Context;
 use crate::error::HttpError;
 use axum::body::{Body, Bytes};
@@ -11,20 +9,12 @@ use http::{HeaderMap, HeaderValue, StatusCode, header};
 use model::{Limits, Signal, Tenant};
 use parking_lot::Mutex;
 use push_admission::lines::LineAdmission;
+use push_pipeline::body::{BodyLease, PushBody};
+use push_pipeline::{Decoder, INLINE_BYTES_MAX, Push};
 use std::sync::Arc;
 use wire::WireError;
 use wire::port::PushOutcome;
 use wire::series::SeriesVisitor;
-
-type LineDecoder = dyn Fn(&mut LineAdmission<'_>) -> Result<(), WireError> + Send + Sync;
-type SampleDecoder = dyn Fn(&mut dyn SeriesVisitor) -> Result<(), WireError> + Send + Sync;
-
-/// Passes the rows of an [`Upload`] to admission.
-#[derive(Clone)]
-pub enum Decoder {
-    Lines(Arc<LineDecoder>),
-    Samples(Arc<SampleDecoder>),
-}
 
 /// A decompressed body with its part of the memory budget.
 pub struct Upload {
@@ -77,7 +67,7 @@ impl Upload {
 
     /// Most memory that a decoder may hold. The rows need as much again, and both must fit into the budget beside the message.
     pub fn decoded_bytes_max(&self) -> u64 {
-        self.context.push_memory().limit_bytes() / 4
+        self.context.pushes().memory().limit_bytes() / 4
     }
 
     /// Takes `bytes` from the budget until the upload is dropped.
@@ -104,7 +94,7 @@ impl Upload {
     /// Stores the log lines that `decode` finds in the message. It runs again if the clock of the server turns out to be behind.
     ///
     /// # Errors
-    /// The errors of `decode` and of [`store::store`].
+    /// The errors of `decode` and of [`push_pipeline::store`].
     pub async fn store_lines<T: Send + 'static>(
         &self,
         decode: impl Fn(&[u8], &mut LineAdmission<'_>) -> Result<T, WireError> + Send + Sync + 'static,
@@ -120,7 +110,7 @@ impl Upload {
     /// Like [`Upload::store_lines`], for samples.
     ///
     /// # Errors
-    /// The errors of `decode` and of [`store::store`].
+    /// The errors of `decode` and of [`push_pipeline::store`].
     pub async fn store_samples<T: Send + 'static>(
         &self,
         decode: impl Fn(&[u8], &mut dyn SeriesVisitor) -> Result<T, WireError> + Send + Sync + 'static,
@@ -136,14 +126,15 @@ impl Upload {
     /// The push for the rows of `signal`. It has no body, because the upload holds the message and its memory.
     pub(super) async fn push(&self, signal: Signal) -> Result<Push, PushError> {
         let format = BodyFormat { compression: None, message: MessageFormat::Unknown(String::new()) };
-        let push = Push::new(&self.context, signal, &self.tenant, format, self.policy.as_deref()).await?;
+        let push =
+            Push::new(self.context.pushes(), signal, &self.tenant, format, self.policy.as_deref()).await?;
         Ok(Push { is_backfill: self.is_backfill, input_bytes: self.message.len(), ..push })
     }
 
     async fn store(&self, signal: Signal, decoder: Decoder) -> Result<PushOutcome, PushError> {
         let push = Push { decoder: Some(decoder), ..self.push(signal).await? };
         let lease = self.lease.sibling()?;
-        Box::pin(store::store_push(&self.context, signal, push, lease)).await
+        push_pipeline::store_push(self.context.pushes(), signal, push, lease).await
     }
 }
 

@@ -5,11 +5,11 @@ mod overwrites;
 
 pub use decode::DecodedSamples;
 
-use crate::context::Context;
-use crate::own_changes::LimitKind;
-use crate::push::body::BodyLease;
-use crate::push::store::{self, AdmittedRows, Push, append};
-use crate::push::{PushError, body};
+use crate::body::{self, BodyLease};
+use crate::context::{LimitKind, PushContext};
+use crate::push::Push;
+use crate::rows::AdmittedRows;
+use crate::steps::{self, append};
 use base::metrics::Metric;
 use http::StatusCode;
 use ingest_rules::{AdmittedAppend, CheckedRows};
@@ -20,9 +20,10 @@ use push_admission::samples::{
 };
 use push_admission::{AdmissionState, RateLimit};
 use std::sync::Arc;
-use wire::port::PushOutcome;
+use wire::port::{PushError, PushOutcome};
 
-pub(super) static SAMPLES_RECEIVED: Metric = Metric::counter(
+/// Counts the samples of all protocols, including those that bypass this pipeline.
+pub static SAMPLES_RECEIVED: Metric = Metric::counter(
     "cortex_distributor_received_samples_total",
     "Samples and native histograms in requests, before any check.",
     &["user"],
@@ -56,7 +57,7 @@ impl CheckedRows for DecodedSamples {
 impl AdmittedRows for DecodedSamples {
     const SIGNAL: Signal = Signal::Sample;
 
-    fn decode(context: &Context, push: &Push, lease: &mut BodyLease) -> Result<Self, PushError> {
+    fn decode(context: &PushContext, push: &Push, lease: &mut BodyLease) -> Result<Self, PushError> {
         decode::decode(context, push, lease)
     }
 
@@ -64,8 +65,8 @@ impl AdmittedRows for DecodedSamples {
         self.admitted.candidate.as_ref()
     }
 
-    fn destination<'c>(&self, context: &'c Context) -> &'c AdmittedAppend {
-        if self.admitted.has_deltas { context.delta_sums() } else { &context.stores().metrics.append }
+    fn destination<'c>(&self, context: &'c PushContext) -> &'c AdmittedAppend {
+        if self.admitted.has_deltas { &context.parts().delta_sums } else { &context.parts().stores.metrics }
     }
 
     fn future_ns(&self) -> Option<i64> {
@@ -76,7 +77,7 @@ impl AdmittedRows for DecodedSamples {
         self.admitted.batch = batch;
     }
 
-    fn count(&self, context: &Context, push: &Push) {
+    fn count(&self, context: &PushContext, push: &Push) {
         let (registry, tenant, admitted) = (context.registry(), &push.tenant, &self.admitted);
         let (received, labels) = (admitted.received, [tenant.as_str()]);
         registry.counter(&SAMPLES_RECEIVED, &labels).add((received.samples + received.histograms) as f64);
@@ -98,7 +99,7 @@ impl AdmittedRows for DecodedSamples {
         RateLimit::of_samples(limits).map(|limit| (limit, self.remaining()))
     }
 
-    fn above_rate(&self, context: &Context, push: &Push) -> PushError {
+    fn above_rate(&self, context: &PushContext, push: &Push) -> PushError {
         let (samples, reason) = (self.remaining(), SampleRejectReason::RateLimited);
         count_discarded(context.registry(), &push.tenant, reason, samples);
         context.note_rejection(&push.tenant, Signal::Sample, LimitKind::Rate);
@@ -113,7 +114,7 @@ impl AdmittedRows for DecodedSamples {
         PushError::new(StatusCode::TOO_MANY_REQUESTS, text)
     }
 
-    async fn finish(self, context: &Context, push: &Push, ack: &Ack) -> Result<PushOutcome, PushError> {
+    async fn finish(self, context: &PushContext, push: &Push, ack: &Ack) -> Result<PushOutcome, PushError> {
         let removed = self.admitted.admitted.total() - self.remaining();
         let Self { admitted, untranslatable } = self;
         let AdmittedSamples { batch, mut rejections, metadata, duplicates, replica, .. } = admitted;
@@ -158,17 +159,17 @@ impl AdmittedRows for DecodedSamples {
 }
 
 /// Stores the requests that `replica` has sent while another one was still chosen, but silent.
-fn fill_gap<'a>(context: &'a Context, push: &'a Push, replica: &'a RequestReplica) -> BoxFuture<'a, ()> {
+fn fill_gap<'a>(context: &'a PushContext, push: &'a Push, replica: &'a RequestReplica) -> BoxFuture<'a, ()> {
     let store = async |body| {
         let body = body::complete(context, body)?;
         let push = Arc::new(Push { input_bytes: body.bytes.len(), body: body.bytes, ..push.clone() });
-        let (mut decoded, _lease) = store::decode::<DecodedSamples>(context, &push, body.lease).await?;
+        let (mut decoded, _lease) = steps::decode::<DecodedSamples>(context, &push, body.lease).await?;
         decoded.rows.admitted.replica = None;
         append(context, &push, decoded).await
     };
     // Boxed, because storing a request may fill a gap.
     Box::pin(async move {
-        let AdmissionState { ha_tracker, standby, .. } = &**context.admission();
+        let AdmissionState { ha_tracker, standby, .. } = context.admission();
         let silent_since_ns = ha_tracker.predecessor_ns(&push.tenant, &replica.cluster);
         for body in standby.take(&push.tenant, replica, silent_since_ns) {
             if let Err(error) = store(body).await {
@@ -191,6 +192,3 @@ fn rejected_samples(batch: &Batch, ack: &Ack) -> SampleCounts {
     }
     counts
 }
-
-#[cfg(test)]
-mod tests;

@@ -1,11 +1,10 @@
 //! Tells senders of InfluxDB and Splunk that a sample has not replaced the stored one of its time, as they would expect.
 
-use crate::context::Context;
+use crate::context::PushContext;
 use base::Result;
 use futures_util::TryStreamExt as _;
 use model::sample::decode_float;
 use model::{Batch, Matcher, PartialResponse, Selection, Signal, TimeRange};
-use policy::Policy;
 use std::collections::HashMap;
 use std::time::Duration;
 
@@ -13,7 +12,7 @@ use std::time::Duration;
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Counts and describes the samples of the stored `batch` to which queries prefer another value.
-pub async fn find_ignored(context: &Context, batch: &Batch) -> Option<(u64, String)> {
+pub async fn find_ignored(context: &PushContext, batch: &Batch) -> Option<(u64, String)> {
     let error = match tokio::time::timeout(TIMEOUT, compare(context, batch)).await {
         Ok(Ok(ignored)) => return ignored,
         Ok(Err(error)) => error.to_string(),
@@ -23,7 +22,7 @@ pub async fn find_ignored(context: &Context, batch: &Batch) -> Option<(u64, Stri
     None
 }
 
-async fn compare(context: &Context, batch: &Batch) -> Result<Option<(u64, String)>> {
+async fn compare(context: &PushContext, batch: &Batch) -> Result<Option<(u64, String)>> {
     let mut pushed = HashMap::new();
     for stream in batch.streams() {
         pushed.extend(
@@ -38,9 +37,9 @@ async fn compare(context: &Context, batch: &Batch) -> Result<Option<(u64, String
     let selection = Selection {
         matchers: Matcher::covering(batch.streams().map(|stream| stream.labels))?,
         completeness: PartialResponse::default().completeness(),
-        ..Selection::new(batch.tenant().clone(), Signal::Sample, range, context.query_memory().clone())
+        ..Selection::new(batch.tenant().clone(), Signal::Sample, range, context.parts().query_memory.clone())
     };
-    let mut runs = context.stores().metrics.select(&Policy::unrestricted(), context.pool()).select(selection);
+    let mut runs = context.parts().stored_samples.select(selection);
     let (mut count, mut example) = (0, None);
     while let Some(run) = runs.try_next().await? {
         for row in run.rows.into_plain().rows() {

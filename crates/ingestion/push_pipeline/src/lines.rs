@@ -2,32 +2,21 @@
 
 mod metrics;
 
-use push_admission::lines::{AdmissionContext, LineAdmission, LinePush, decode};
-
-use crate::context::Context;
-use crate::error::HttpError;
-use crate::own_changes::LimitKind;
-use crate::push::PushError;
-use crate::push::body::BodyLease;
-use crate::push::store::{AdmittedRows, Push, scaled_bytes};
-use crate::push::upload::Decoder;
+use crate::body::BodyLease;
+use crate::context::{LimitKind, PushContext};
+use crate::push::{Decoder, Push, mapped_policies};
+use crate::rows::{AdmittedRows, scaled_bytes};
 use http::StatusCode;
 use model::{Ack, Batch, IngestionPolicies, Limits, RejectReason, Signal};
 use push_admission::RateLimit;
 use push_admission::lines::{
-    AdmittedLines, LineRejectReason, LineTotals, NO_STREAM_TEXT, count_discarded, rate_limit,
-    rate_limit_error, store_error, totals_by_policy,
+    AdmissionContext, AdmittedLines, LineAdmission, LinePush, LineRejectReason, LineRejections, LineTotals,
+    NO_STREAM_TEXT, count_discarded, decode, rate_limit, rate_limit_error, store_error, totals_by_policy,
 };
-use wire::port::PushOutcome;
-
-/// The ingestion policies that `limits` assign by labels.
-pub(super) fn mapped_policies(signal: Signal, limits: &Limits) -> Result<IngestionPolicies, PushError> {
-    IngestionPolicies::new(signal, limits, &::query::parse_row_selector)
-        .map_err(|error| HttpError::from(error).into())
-}
+use wire::port::{PushError, PushErrorReason, PushOutcome};
 
 /// Counts the lines of a push that exceeds a rate limit.
-pub(super) fn count_rate_limited(context: &Context, push: &Push, batch: &Batch) {
+pub(crate) fn count_rate_limited(context: &PushContext, push: &Push, batch: &Batch) {
     context.note_rejection(&push.tenant, Signal::Line, LimitKind::Rate);
     for (policy, totals) in totals_by_policy(batch, &push.policies) {
         count_discarded(context.registry(), &push.tenant, policy, LineRejectReason::RateLimited, totals);
@@ -38,7 +27,7 @@ pub(super) fn count_rate_limited(context: &Context, push: &Push, batch: &Batch) 
 ///
 /// # Errors
 /// 413 for a stream that exceeds its burst.
-pub(super) fn check_burst(outcome: &PushOutcome) -> Result<(), PushError> {
+pub fn check_burst(outcome: &PushOutcome) -> Result<(), PushError> {
     let (bytes, burst_bytes) = (outcome.rate_limited_bytes, outcome.burst_bytes);
     if bytes > burst_bytes {
         let text = format!(
@@ -50,7 +39,7 @@ pub(super) fn check_burst(outcome: &PushOutcome) -> Result<(), PushError> {
 }
 
 /// Begins the admission of lines of `push` whose batch will have about `batch_bytes`.
-pub(super) fn admission<'a>(context: &'a Context, push: &'a Push, batch_bytes: usize) -> LineAdmission<'a> {
+pub fn admission<'a>(context: &'a PushContext, push: &'a Push, batch_bytes: usize) -> LineAdmission<'a> {
     let context = AdmissionContext {
         tenant: &push.tenant,
         limits: &push.limits,
@@ -62,10 +51,19 @@ pub(super) fn admission<'a>(context: &'a Context, push: &'a Push, batch_bytes: u
     LineAdmission::new(context, batch_bytes)
 }
 
+/// The error about the lines that admission has rejected, if there are any.
+fn rejection_error(rejections: &LineRejections) -> Option<PushError> {
+    let (status, text) = rejections.response()?;
+    let has_old_lines = rejections.discarded().any(|(_, reason, _)| reason == LineRejectReason::TooOld);
+    let mut error = PushError::new(status, text);
+    error.reason = has_old_lines.then_some(PushErrorReason::LinesTooOld);
+    Some(error)
+}
+
 impl AdmittedRows for AdmittedLines {
     const SIGNAL: Signal = Signal::Line;
 
-    fn decode(context: &Context, push: &Push, lease: &mut BodyLease) -> Result<Self, PushError> {
+    fn decode(context: &PushContext, push: &Push, lease: &mut BodyLease) -> Result<Self, PushError> {
         if let Some(Decoder::Lines(decode)) = &push.decoder {
             let mut admission = admission(context, push, push.input_bytes);
             decode(&mut admission)?;
@@ -95,7 +93,7 @@ impl AdmittedRows for AdmittedLines {
         self.batch = batch;
     }
 
-    fn count(&self, context: &Context, push: &Push) {
+    fn count(&self, context: &PushContext, push: &Push) {
         metrics::count(context.registry(), &push.tenant, self);
     }
 
@@ -103,12 +101,12 @@ impl AdmittedRows for AdmittedLines {
         Some((rate_limit(limits), self.bytes))
     }
 
-    fn above_rate(&self, context: &Context, push: &Push) -> PushError {
+    fn above_rate(&self, context: &PushContext, push: &Push) -> PushError {
         count_rate_limited(context, push, &self.batch);
-        HttpError::from(rate_limit_error(&push.tenant, &push.limits, self)).into()
+        PushError::from(rate_limit_error(&push.tenant, &push.limits, self))
     }
 
-    async fn finish(self, context: &Context, push: &Push, ack: &Ack) -> Result<PushOutcome, PushError> {
+    async fn finish(self, context: &PushContext, push: &Push, ack: &Ack) -> Result<PushOutcome, PushError> {
         let mut stored = self.batch.row_count();
         // A stream that exceeds its burst ranks first, because no retry can help it.
         let mut rate_limited = (false, 0_u64, 0_u64);
@@ -144,11 +142,9 @@ impl AdmittedRows for AdmittedLines {
         let (_, rate_limited_bytes, burst_bytes) = rate_limited;
         let of_admission = || match self.received.streams {
             0 => Some(PushError::new(StatusCode::UNPROCESSABLE_ENTITY, NO_STREAM_TEXT)),
-            _ => self.rejections.response().map(|(status, text)| PushError::new(status, text)),
+            _ => rejection_error(&self.rejections),
         };
-        let error = store_error(&self.batch, ack, &policies)
-            .map(|error| HttpError::from(error).into())
-            .or_else(of_admission);
+        let error = store_error(&self.batch, ack, &policies).map(PushError::from).or_else(of_admission);
         Ok(PushOutcome {
             stored,
             rejected: self.received.lines - stored,
@@ -159,6 +155,3 @@ impl AdmittedRows for AdmittedLines {
         })
     }
 }
-
-#[cfg(test)]
-mod tests;

@@ -140,5 +140,5 @@ async fn invalid_and_too_large_exports_are_rejected() {
     let many: Vec<u8> = (1..=100).collect();
     let (status, _, answer) = post_to(&context, "/v1/traces", &[PROTO], export_of(&many)).await;
     assert_eq!(status, 413, "{}", String::from_utf8_lossy(&answer));
-    assert_eq!(context.push_memory().used_bytes(), 0, "the budget is returned");
+    assert_eq!(context.pushes().memory().used_bytes(), 0, "the budget is returned");
 }

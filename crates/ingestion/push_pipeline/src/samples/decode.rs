@@ -1,16 +1,15 @@
 //! Turns the body of a push into a batch: decompresses, decodes and admits it.
 
-use crate::context::Context;
-use crate::push::body::BodyLease;
-use crate::push::store::Push;
-use crate::push::upload::Decoder;
-use crate::push::{MessageFormat, PushError};
+use crate::body::BodyLease;
+use crate::context::PushContext;
+use crate::push::{Decoder, Push};
 use model::{LabelsRef, Limits};
 use push_admission::samples::{AdmittedSamples, SampleAdmission};
 use std::cell::Cell;
 use wire::decompress::{Encoding, snappy};
 use wire::otlp::metrics::translate::{RejectedPoints, TranslationOptions, to_series};
 use wire::otlp::metrics::{json, proto};
+use wire::port::{MessageFormat, PushError};
 
 /// Largest batch of one request, in bytes. Its record in the write-ahead log may take twice as much.
 const BATCH_BYTES_MAX: u64 = 128 << 20;
@@ -34,7 +33,11 @@ pub struct DecodedSamples {
 ///
 /// # Errors
 /// 400 for an invalid body, 413 for one that is too large after decompression.
-pub fn decode(context: &Context, push: &Push, lease: &mut BodyLease) -> Result<DecodedSamples, PushError> {
+pub fn decode(
+    context: &PushContext,
+    push: &Push,
+    lease: &mut BodyLease,
+) -> Result<DecodedSamples, PushError> {
     let (config, state) = (&context.config().distributor, context.admission());
     let batch_bytes_max = BATCH_BYTES_MAX.min(lease.decompressed_bytes_max()) as usize;
     let is_repaired = |labels: LabelsRef<'_>| push.intake.repairs_series(&push.tenant, labels, &push.limits);

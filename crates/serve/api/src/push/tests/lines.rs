@@ -235,7 +235,7 @@ async fn sizes_are_bounded() {
     let answer = post(&context, path, &zipped, gzip(json_push(&"x".repeat(5000)).as_bytes())).await;
     assert_eq!(answer.status, 413);
     assert!(answer.text.contains("decompressed size too large than max (4001 vs 4000)"), "{}", answer.text);
-    let budget = context.push_memory();
+    let budget = context.pushes().memory();
     assert_eq!(budget.used_bytes(), 0, "the budget is returned");
     let _others = budget.lease(31_990).unwrap();
     let answer = post(&context, path, &[JSON], json_push("x")).await;
@@ -287,7 +287,7 @@ async fn new_bodies_leave_room_for_the_rows_of_those_that_were_read() {
         let answer = push(4500, has_length).await;
         assert_eq!(answer.status, 413, "sending it again would not help");
         assert!(answer.text.contains("more than the 4000 bytes that one may take"), "{}", answer.text);
-        let _others = context.push_memory().lease(2000).unwrap();
+        let _others = context.pushes().memory().lease(2000).unwrap();
         assert_eq!(push(3000, has_length).await.status, 503);
         assert_eq!(push(1500, has_length).await.status, 204);
     }

@@ -1,18 +1,16 @@
 //! Pushes of spans: OTLP, Jaeger and Zipkin.
 
-use crate::context::Context;
-use crate::error::HttpError;
-use crate::own_changes::LimitKind;
-use crate::push::PushError;
-use crate::push::body::BodyLease;
-use crate::push::store::{AdmittedRows, INLINE_BYTES_MAX, Push, scaled_bytes};
+use crate::body::BodyLease;
+use crate::context::{LimitKind, PushContext};
+use crate::push::{INLINE_BYTES_MAX, Push};
+use crate::rows::{AdmittedRows, scaled_bytes};
 use base::metrics::{Metric, Registry};
 use http::StatusCode;
 use model::{Ack, Batch, Limits, RejectReason, Signal, Tenant};
 use push_admission::RateLimit;
 use push_admission::samples::{CachedMetadata, MetadataByMetric};
 use push_admission::spans::{AdmittedSpans, admit};
-use wire::port::{self, PushOutcome};
+use wire::port::{self, PushError, PushOutcome};
 use wire::series::MetricType;
 
 static SPANS_RECEIVED: Metric = Metric::counter(
@@ -36,7 +34,7 @@ static ATTRIBUTES_TRUNCATED: Metric = Metric::counter(
 impl AdmittedRows for AdmittedSpans {
     const SIGNAL: Signal = Signal::Span;
 
-    fn decode(context: &Context, push: &Push, lease: &mut BodyLease) -> Result<Self, PushError> {
+    fn decode(context: &PushContext, push: &Push, lease: &mut BodyLease) -> Result<Self, PushError> {
         let bytes_max = context.config().distributor.max_decompressed_size.0;
         let message = lease.unpack(&push.format, &push.body, bytes_max, true)?;
         let spans = port::spans(&push.format.message, &message)?;
@@ -49,7 +47,7 @@ impl AdmittedRows for AdmittedSpans {
         self.batch = batch;
     }
 
-    fn count(&self, context: &Context, push: &Push) {
+    fn count(&self, context: &PushContext, push: &Push) {
         let (registry, labels) = (context.registry(), [push.tenant.as_str()]);
         registry.counter(&SPANS_RECEIVED, &labels).add(self.received as f64);
         registry.counter(&BYTES_RECEIVED, &labels).add(self.bytes as f64);
@@ -66,7 +64,7 @@ impl AdmittedRows for AdmittedSpans {
         (rate > 0).then_some((limit, self.bytes))
     }
 
-    fn above_rate(&self, context: &Context, push: &Push) -> PushError {
+    fn above_rate(&self, context: &PushContext, push: &Push) -> PushError {
         let (spans, limits) = (self.batch.row_count(), &push.limits);
         count_discarded(context.registry(), &push.tenant, "rate_limited", spans);
         context.note_rejection(&push.tenant, Signal::Span, LimitKind::Rate);
@@ -79,7 +77,7 @@ impl AdmittedRows for AdmittedSpans {
         PushError::new(StatusCode::TOO_MANY_REQUESTS, text)
     }
 
-    async fn finish(self, context: &Context, push: &Push, ack: &Ack) -> Result<PushOutcome, PushError> {
+    async fn finish(self, context: &PushContext, push: &Push, ack: &Ack) -> Result<PushOutcome, PushError> {
         let Self { batch, mut rejected, .. } = self;
         if !push.is_import {
             count_in_metrics(context, &batch, ack).await?;
@@ -113,8 +111,8 @@ impl AdmittedRows for AdmittedSpans {
 }
 
 /// Counts the stored spans of `batch` in the metrics that are made of spans.
-async fn count_in_metrics(context: &Context, batch: &Batch, ack: &Ack) -> Result<(), PushError> {
-    let Some(span_metrics) = context.services().span_metrics.clone().filter(|_| !batch.is_empty()) else {
+async fn count_in_metrics(context: &PushContext, batch: &Batch, ack: &Ack) -> Result<(), PushError> {
+    let Some(span_metrics) = context.parts().span_metrics.clone().filter(|_| !batch.is_empty()) else {
         return Ok(());
     };
     let rejected: Vec<_> = ack.rejected.iter().map(|rejected| rejected.stream).collect();
@@ -123,7 +121,7 @@ async fn count_in_metrics(context: &Context, batch: &Batch, ack: &Ack) -> Result
         span_metrics.observe(&stored)
     } else {
         let span_metrics = span_metrics.clone();
-        context.pool().run(move || span_metrics.observe(&stored)).await.map_err(HttpError::from)?
+        context.pool().run(move || span_metrics.observe(&stored)).await?
     };
     if is_new_tenant {
         context.admission().metric_metadata.put(batch.tenant(), metric_metadata());
@@ -147,6 +145,3 @@ fn count_discarded(registry: &Registry, tenant: &Tenant, reason: &str, spans: u6
         registry.counter(&DISCARDED, &[reason, tenant.as_str()]).add(spans as f64);
     }
 }
-
-#[cfg(test)]
-mod tests;

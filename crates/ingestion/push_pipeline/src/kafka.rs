@@ -1,17 +1,17 @@
 //! Records from topics of Kafka. They go the way of a push, with the limits of their tenant.
 
-use crate::context::Context;
-use crate::push::{BodyFormat, PushError, backfill, body, lines, store};
+use crate::context::PushContext;
+use crate::{body, lines, store};
 use config::TextMap;
 use http::StatusCode;
 use kafka::{Delivery, Handler};
 use model::{BoxFuture, Signal, Tenant};
-use wire::port::PushOutcome;
+use wire::port::{BodyFormat, PushError, PushErrorReason, PushOutcome};
 
 /// Stores what a consumer reads.
 pub struct KafkaReceiver {
     /// Stores and settings of the server.
-    pub context: Context,
+    pub context: PushContext,
     /// Labels of raw lines.
     pub labels: TextMap,
 }
@@ -51,10 +51,9 @@ impl Handler for KafkaReceiver {
                     store::store(context, delivery.signal, &tenant, format, body, is_backfill, None).await?;
                 // An agent resends rejected old lines as a backfill, but no rejection reaches it through Kafka. So the consumer
                 // does that in its place.
-                let is_old = |error: &PushError| error.message().contains("has timestamp too old");
-                let has_old_lines =
-                    delivery.signal == Signal::Line && outcome.error.as_ref().is_some_and(is_old);
-                if is_backfill || !has_old_lines || !backfill::allows_backfill(context, &tenant) {
+                let reason = outcome.error.as_ref().and_then(|error| error.reason);
+                let has_old_lines = reason == Some(PushErrorReason::LinesTooOld);
+                if is_backfill || !has_old_lines || !context.allows_backfill(&tenant) {
                     return Self::settle(outcome);
                 }
                 is_backfill = true;

@@ -1,0 +1,63 @@
+//! The interface between the steps of a push and the code of each signal.
+
+use crate::body::BodyLease;
+use crate::context::PushContext;
+use crate::push::Push;
+use ingest_rules::{AdmittedAppend, CheckedRows};
+use model::{Ack, Batch, Limits, Signal};
+use push_admission::RateLimit;
+use push_admission::samples::Candidate;
+use wire::port::{PushError, PushOutcome};
+
+/// Rows of a signal on their way to the store, as far as signals differ.
+pub trait AdmittedRows: CheckedRows + Sized + Send + 'static {
+    /// Signal of the rows.
+    const SIGNAL: Signal;
+
+    /// Decompresses, decodes and admits a push, without I/O. Memory that this takes besides the rows is added to `lease`.
+    ///
+    /// # Errors
+    /// 400 for an invalid body, 413 for one that is too large after decompression.
+    fn decode(context: &PushContext, push: &Push, lease: &mut BodyLease) -> Result<Self, PushError>;
+
+    /// Replaces the rows by the result of ingest rules. Removed rows then count neither against the rate limit nor in the outcome.
+    fn replace_batch(&mut self, batch: Batch);
+
+    /// The HA replica whose election must be settled before the push is decoded again.
+    fn candidate(&self) -> Option<&Candidate> {
+        None
+    }
+
+    /// The way into the store.
+    fn destination<'c>(&self, context: &'c PushContext) -> &'c AdmittedAppend {
+        &context.parts().stores[Self::SIGNAL]
+    }
+
+    /// Time of a row that was rejected because it lies in the future.
+    fn future_ns(&self) -> Option<i64> {
+        None
+    }
+
+    /// Counts the received rows, and those that did not pass.
+    fn count(&self, context: &PushContext, push: &Push);
+
+    /// Rate limit of the tenant, and the size that the rows have by its measure; `None` without a limit.
+    fn rate(&self, limits: &Limits) -> Option<(RateLimit, u64)>;
+
+    /// Counts the rows as discarded, because they exceed the rate limit. Returns the error, 429.
+    fn above_rate(&self, context: &PushContext, push: &Push) -> PushError;
+
+    /// Result of the push after the store has answered with `ack`.
+    fn finish(
+        self,
+        context: &PushContext,
+        push: &Push,
+        ack: &Ack,
+    ) -> impl Future<Output = Result<PushOutcome, PushError>> + Send;
+}
+
+/// Scales `bytes`, by which a rate limit measures `old`, to the size of `new`.
+pub fn scaled_bytes(bytes: u64, old: &Batch, new: &Batch) -> u64 {
+    let size = |batch: &Batch| u128::from(batch.streams().map(|stream| stream.row_bytes()).sum::<u64>());
+    (u128::from(bytes) * size(new)).checked_div(size(old)).unwrap_or_else(|| size(new)) as u64
+}

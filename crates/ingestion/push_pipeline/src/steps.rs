@@ -1,0 +1,186 @@
+//! The way of a push from its body to the store, the same for all signals.
+
+use crate::body::BodyLease;
+use crate::context::PushContext;
+use crate::push::{Decoder, INLINE_BYTES_MAX, Push};
+use crate::rows::AdmittedRows;
+use base::Warning;
+use base::metrics::Metric;
+use base::unit::Period;
+use ingest_rules::{AdmittedBatch, RuleOutcome};
+use model::Batch;
+use push_admission::RateLimit;
+use std::sync::Arc;
+use wire::port::{PushError, PushOutcome};
+
+static CLOCK_BEHIND: Metric = Metric::gauge(
+    "trefoil_clock_behind_seconds",
+    "Time by which the clock of this server is behind those of nearly all senders, in seconds; 0 if it is not.",
+    &[],
+);
+
+static WRONG_CLOCK: Warning =
+    Warning { cause: "the system clock is behind those of all senders", fix: "correct the clock" };
+
+/// A push after admission and ingest rules.
+pub struct DecodedPush<R> {
+    /// The rows before the rules.
+    pub rows: R,
+    admitted: AdmittedBatch,
+}
+
+/// Takes `push` through all steps.
+pub async fn store_rows<R: AdmittedRows>(
+    context: &PushContext,
+    push: Arc<Push>,
+    lease: BodyLease,
+) -> Result<PushOutcome, PushError> {
+    let (mut decoded, mut lease) = decode::<R>(context, &push, lease).await?;
+    if let Some(candidate) = decoded.rows.candidate().cloned() {
+        context.admission().ha_tracker.elect(&candidate).await;
+        (decoded, lease) = decode::<R>(context, &push, lease).await?;
+    }
+    if !push.is_backfill && observe_clock(context, &push, &decoded.rows) && decoded.rows.future_ns().is_some()
+    {
+        let limits = context.admission().sender_clock.correct(context.limits()(&push.tenant));
+        (decoded, lease) = decode::<R>(context, &Arc::new(Push { limits, ..(*push).clone() }), lease).await?;
+    }
+    let batch = decoded.admitted.batch();
+    // The result of rules has at least the capacity of the batch that it replaces.
+    lease.hold_rows(
+        push.body.len() as u64,
+        batch.bytes().len().max(decoded.rows.batch().bytes().len()) as u64,
+    )?;
+    decoded.rows.count(context, &push);
+    append(context, &push, decoded).await
+}
+
+/// Compares the clock of this server with the time of a row. Returns true if it turns out now that the server's is behind.
+fn observe_clock<R: AdmittedRows>(context: &PushContext, push: &Push, rows: &R) -> bool {
+    let first_ns = || Some(rows.batch().streams().next()?.rows().next()?.ts_ns);
+    let Some(row_ns) = rows.future_ns().or_else(first_ns) else { return false };
+    let Some(behind_ns) = context.admission().sender_clock.observe(row_ns, push.received_ns) else {
+        return false;
+    };
+    let behind = Period(behind_ns);
+    context.registry().gauge(&CLOCK_BEHIND, &[]).set(behind.duration().as_secs_f64());
+    context.registry().warnings().set(&WRONG_CLOCK, "", !behind.is_zero());
+    if behind.is_zero() {
+        tracing::info!("the clock of this server agrees with those of the senders again");
+    } else {
+        tracing::error!(
+            %behind,
+            "the clock of this server is behind those of all senders; data is accepted with its timestamps; correct the clock"
+        );
+    }
+    !behind.is_zero()
+}
+
+/// Decodes and admits a push and applies its ingest rules, on a compute thread if that can take long.
+pub async fn decode<R: AdmittedRows>(
+    context: &PushContext,
+    push: &Arc<Push>,
+    mut lease: BodyLease,
+) -> Result<(DecodedPush<R>, BodyLease), PushError> {
+    let own_pool = push.intake.own_pool(R::SIGNAL, context.pool());
+    if push.input_bytes <= INLINE_BYTES_MAX && own_pool.is_none() && push.deleted_rows.is_none() {
+        return Ok((decode_with_rules(context, push, &mut lease)?, lease));
+    }
+    let (context_of_task, push) = (context.clone(), push.clone());
+    let decode = move || Ok((decode_with_rules(&context_of_task, &push, &mut lease)?, lease));
+    own_pool.unwrap_or(context.pool()).run(decode).await?
+}
+
+fn decode_with_rules<R: AdmittedRows>(
+    context: &PushContext,
+    push: &Push,
+    lease: &mut BodyLease,
+) -> Result<DecodedPush<R>, PushError> {
+    let rows = R::decode(context, push, lease)?;
+    if push.intake.rules().is_some() {
+        // The rules of many tenants can run at the same time, and for long.
+        lease.hold_rows(push.body.len() as u64, rows.batch().bytes().len() as u64)?;
+    }
+    Ok(DecodedPush { admitted: push.admit(&rows)?, rows })
+}
+
+/// Appends the rows that the ingest rules have left. The response reports dropped rows as accepted.
+///
+/// # Errors
+/// Nothing was stored: the rate limit is exceeded, or the store failed.
+pub async fn append<R: AdmittedRows>(
+    context: &PushContext,
+    push: &Push,
+    decoded: DecodedPush<R>,
+) -> Result<PushOutcome, PushError> {
+    let DecodedPush { mut rows, admitted } = decoded;
+    if !push.admits_all() {
+        rows.replace_batch(admitted.batch().clone());
+    }
+    let mut outcome = append_within_rate(context, push, rows, &admitted).await?;
+    let RuleOutcome { effects, rejected, .. } = admitted.outcome();
+    push.intake.count(effects);
+    outcome.stored += effects.iter().map(|effect| effect.dropped_rows).sum::<u64>();
+    if rejected.rows > 0 {
+        outcome.rejected += rejected.rows;
+        outcome.samples.samples = outcome.samples.samples.saturating_sub(rejected.rows);
+        outcome.error.get_or_insert(PushError::bad_request(rejected.reason.clone()));
+    }
+    Ok(outcome)
+}
+
+/// Appends admitted rows to the store, within the tenant's rate limit.
+///
+/// # Errors
+/// Nothing was stored: the rate limit is exceeded, or the store failed.
+async fn append_within_rate<R: AdmittedRows>(
+    context: &PushContext,
+    push: &Push,
+    rows: R,
+    admitted: &AdmittedBatch,
+) -> Result<PushOutcome, PushError> {
+    let (batch, store) = (admitted.batch(), rows.destination(context));
+    if !batch.is_empty()
+        && !push.is_backfill
+        && let Some((limit, size)) = rows.rate(&push.limits)
+    {
+        let refused = streams_above_rate(context, push, batch, limit, size).map_err(|error| {
+            crate::lines::count_rate_limited(context, push, batch);
+            PushError::from(error)
+        })?;
+        if !refused.is_empty() {
+            // Store the streams that fit now, so that they are kept even if the sender gives up retrying the whole push. Lines
+            // that get their times from the server are excepted: they would be stored twice if another node took the retry.
+            if !matches!(push.decoder, Some(Decoder::Lines(_))) {
+                let others = admitted.clone().narrowed(|batch| batch.without_streams(&refused));
+                store.append(&others).await?;
+            }
+            return Err(rows.above_rate(context, push));
+        }
+    }
+    let ack = store.append(admitted).await?;
+    rows.finish(context, push, &ack).await
+}
+
+/// Ascending positions of the streams for which the tenant's `limit` has no room. `size` is that of the whole batch.
+///
+/// # Errors
+/// The rate of an ingestion policy is exceeded.
+fn streams_above_rate(
+    context: &PushContext,
+    push: &Push,
+    batch: &Batch,
+    limit: RateLimit,
+    size: u64,
+) -> base::Result<Vec<usize>> {
+    let (admission, signal, now_ns) = (context.admission(), batch.signal(), context.clock().now_ns());
+    let counted = admission.policy_rates.take(batch, &push.policies, &push.limits, now_ns)?;
+    let tokens = limit.tokens_of(counted.as_ref().map_or(size, |counted| counted.bytes));
+    if admission.rates[signal].try_take(&push.tenant, limit, tokens, now_ns) {
+        return Ok(Vec::new());
+    }
+    let reserve = &admission.rate_reserve[signal];
+    let Some(counted) = counted else { return Ok(reserve.refuse(batch, limit, now_ns)) };
+    let refused = reserve.refuse(&batch.without_streams(&counted.others), limit, now_ns);
+    Ok(refused.into_iter().map(|at| counted.positions[at]).collect())
+}
