@@ -7,6 +7,7 @@ pub mod limits;
 pub mod loki;
 pub(crate) mod outline;
 pub mod prometheus;
+mod querier;
 pub mod queue;
 mod reader;
 pub mod reply;

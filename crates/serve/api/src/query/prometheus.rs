@@ -22,7 +22,6 @@ pub mod tsdb_status;
 pub mod usage;
 mod windows;
 
-use crate::error::HttpResult;
 use crate::query::{QueryRequest, envelope, json_response};
 use ::query::promql::query::MetricQuery;
 use ::query::promql::run::sample::Value;
@@ -56,7 +55,7 @@ pub async fn instant_values(
     request: &QueryRequest,
     text: String,
     time_ns: i64,
-) -> HttpResult<Vec<(Labels, f64)>> {
+) -> base::Result<Vec<(Labels, f64)>> {
     let query = MetricQuery {
         tenants: request.tenants.all().to_vec(),
         expr: ::query::promql::parse(&text)?,

@@ -56,6 +56,11 @@ pub struct StreamList {
 }
 
 impl StreamList {
+    /// Returns the streams and the lease, which must live as long as they do.
+    pub fn into_parts(self) -> (Vec<StreamStats>, Lease) {
+        (self.streams, self.lease)
+    }
+
     /// Removes all streams for which `keeps` is false.
     pub fn retain(&mut self, keeps: impl FnMut(&StreamStats) -> bool) {
         self.streams.retain(keeps);
@@ -263,7 +268,7 @@ impl QueryRequest {
         signal: Signal,
         range: TimeRange,
         matchers: &[Matcher],
-    ) -> HttpResult<StreamList> {
+    ) -> Result<StreamList> {
         let range = TimeRange::new(range.start_ns, range.end_ns.saturating_add(1));
         let is_multi_tenant = self.tenants.all().len() > 1;
         let (store, mut streams) = (self.store(signal), Vec::new());

@@ -81,18 +81,17 @@ pub async fn run_instant(request: &QueryRequest, query: InstantQuery) -> HttpRes
         limit: request.params.limit()?,
     };
     let record = QueryLogRecord::start(request, logged);
-    record
-        .finish(engine(request).instant(query, &request.limits()).await)
-        .map(|outcome| shown(request, outcome))
+    let outcome = record.finish(engine(request).instant(query, &request.limits()).await)?;
+    Ok(shown(request, outcome))
 }
 
 /// Runs `query` and writes its record to the query log.
-pub async fn run_range(request: &QueryRequest, query: RangeQuery) -> HttpResult<QueryOutcome> {
+pub async fn run_range(request: &QueryRequest, query: RangeQuery) -> base::Result<QueryOutcome> {
     run_range_on(engine(request), request, query).await
 }
 
 /// Like [`run_range`], with the lines in the order of [`LogEngine::with_row_order`].
-pub async fn run_in_row_order(request: &QueryRequest, query: RangeQuery) -> HttpResult<QueryOutcome> {
+pub async fn run_in_row_order(request: &QueryRequest, query: RangeQuery) -> base::Result<QueryOutcome> {
     run_range_on(engine(request).with_row_order(), request, query).await
 }
 
@@ -100,7 +99,7 @@ async fn run_range_on(
     engine: LogEngine,
     request: &QueryRequest,
     query: RangeQuery,
-) -> HttpResult<QueryOutcome> {
+) -> base::Result<QueryOutcome> {
     let logged = LoggedQuery {
         query: query.query.clone(),
         range_type: "range",

@@ -2,7 +2,7 @@
 //! Also the statistics in responses.
 
 use crate::context::Context;
-use crate::error::{HttpError, HttpResult, status_of};
+use crate::error::status_of;
 use crate::query::QueryRequest;
 use base::ErrorKind;
 use base::metrics::{Metric, SECONDS_BUCKETS};
@@ -88,7 +88,7 @@ impl QueryLogRecord {
     ///
     /// # Errors
     /// The error in `result`.
-    pub fn finish(mut self, result: base::Result<QueryOutcome>) -> HttpResult<QueryOutcome> {
+    pub fn finish(mut self, result: base::Result<QueryOutcome>) -> base::Result<QueryOutcome> {
         match result {
             Ok(outcome) => {
                 self.status = StatusCode::OK;
@@ -99,8 +99,7 @@ impl QueryLogRecord {
                 Ok(outcome)
             }
             Err(error) => {
-                let error = HttpError::from(error);
-                self.status = error.status();
+                self.status = status_of(error.kind());
                 Err(error)
             }
         }

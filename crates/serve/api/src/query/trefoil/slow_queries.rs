@@ -1,6 +1,5 @@
 //! `/trefoil/api/v1/slow-queries`: the slowest queries of the last day.
 
-use super::notes::Notes;
 use crate::context::Context;
 use crate::error::HttpResult;
 use crate::query::json_of;
@@ -9,6 +8,7 @@ use crate::slow_queries::SlowQuery;
 use crate::tenant::Tenants;
 use axum::extract::State;
 use base::unit::MS_NS;
+use exploration::Notes;
 use serde::Serialize;
 
 /// Body of the response.

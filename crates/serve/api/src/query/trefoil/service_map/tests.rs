@@ -1,8 +1,9 @@
-use super::*;
 use crate::context::Context;
 use axum::Router;
 use axum::body::Body;
+use base::unit::SECOND_NS;
 use base::{Clock, Pool};
+use exploration::service_map::UNATTRIBUTED_NOTE;
 use http::Request;
 use http_body_util::BodyExt as _;
 use model::Limits;

@@ -1,6 +1,6 @@
 //! Counts of the values of fields in two selections, and the distance between them.
 
-use crate::query::trefoil::notes::Notes;
+use crate::Notes;
 use hashbrown::HashMap;
 use indexmap::IndexMap;
 use serde::Serialize;

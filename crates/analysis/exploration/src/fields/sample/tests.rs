@@ -1,7 +1,7 @@
 use super::*;
 
 /// The parts of a sample of 160 rows from 1,600 nanoseconds, and whether it has a note.
-fn plan(has_joins: bool, counts: HttpResult<Vec<(i64, f64)>>) -> (Vec<Part>, bool) {
+fn plan(has_joins: bool, counts: Result<Vec<(i64, f64)>>) -> (Vec<Part>, bool) {
     let sample = Sample { range: TimeRange::new(0, 1600), rows_max: 160, has_joins };
     let series = counts.map(|points| vec![Series { labels: model::Labels::default(), points }]);
     let mut notes = Notes::default();
@@ -25,16 +25,16 @@ fn parts_contribute_in_proportion_to_their_matches() {
 #[test]
 fn without_counts_the_parts_are_equal_and_a_note_says_so() {
     let expected: Vec<Part> = (0..16).map(|at| part(at * 100, at * 100 + 100, 10)).collect();
-    assert_eq!(plan(false, Err(HttpError::bad_request("too much"))), (expected, true));
+    assert_eq!(plan(false, Err(Error::invalid("too much"))), (expected, true));
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_slow_count_leaves_time_for_the_sample() {
-    let slow = async || -> HttpResult<Vec<Series>> {
+    let slow = async || -> Result<Vec<Series>> {
         tokio::time::sleep(Duration::from_secs(11)).await;
         Ok(Vec::new())
     };
     let error = count_in_time(Duration::from_secs(60), slow()).await.unwrap_err();
-    assert_eq!(error.text(), "this took more than 10.0s; choose a shorter range");
+    assert_eq!(error.to_string(), "this took more than 10.0s; choose a shorter range");
     assert!(count_in_time(Duration::ZERO, slow()).await.is_ok());
 }

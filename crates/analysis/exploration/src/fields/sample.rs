@@ -3,11 +3,11 @@
 //! A query returns only the newest rows of its range. The matches are therefore counted over time first. The range is then divided
 //! into parts with similar counts, and each part contributes rows in proportion to its count.
 
-use crate::error::{HttpError, HttpResult};
-use crate::query::trefoil::notes::Notes;
+use crate::Notes;
 use base::unit::MS_NS;
+use base::{Error, Result};
 use model::{Series, TimeRange};
-use query::shared::eval::window::Steps;
+use query_shared::eval::window::Steps;
 use std::time::Duration;
 
 /// Most windows in which matches are counted.
@@ -22,14 +22,14 @@ const COUNTS_PER_TIMEOUT: u32 = 6;
 /// Awaits `counts` for a part of `query_timeout`; without a limit if that is zero.
 pub async fn count_in_time(
     query_timeout: Duration,
-    counts: impl Future<Output = HttpResult<Vec<Series>>>,
-) -> HttpResult<Vec<Series>> {
+    counts: impl Future<Output = Result<Vec<Series>>>,
+) -> Result<Vec<Series>> {
     if query_timeout.is_zero() {
         return counts.await;
     }
     let time = query_timeout / COUNTS_PER_TIMEOUT;
     tokio::time::timeout(time, counts).await.unwrap_or_else(|_| {
-        Err(HttpError::bad_request(format!("this took more than {time:.1?}; choose a shorter range")))
+        Err(Error::invalid(format!("this took more than {time:.1?}; choose a shorter range")))
     })
 }
 
@@ -58,15 +58,14 @@ impl Sample {
     }
 
     /// Divides the range by `counts`, the matches at [`Sample::steps`]. Adds a note if the sample may not be representative.
-    pub fn parts(&self, counts: HttpResult<Vec<Series>>, notes: &mut Notes) -> Vec<Part> {
+    pub fn parts(&self, counts: Result<Vec<Series>>, notes: &mut Notes) -> Vec<Part> {
         let whole = vec![Part { range: self.range, limit: self.rows_max }];
         // Counting reads all matches, so it can exceed limits that the sample does not.
         let series = match counts {
             Ok(series) => series,
             Err(error) => {
                 notes.add_cut(format!(
-                    "The sample may not be representative, because the matches could not be counted: {}",
-                    error.text()
+                    "The sample may not be representative, because the matches could not be counted: {error}"
                 ));
                 return if self.has_joins { whole } else { self.equal_parts() };
             }

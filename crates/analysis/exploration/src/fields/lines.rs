@@ -3,47 +3,45 @@
 use super::counts::{FieldCounts, Origin};
 use super::sample::{Sample, count_in_time};
 use super::{ROWS_MAX, Selection};
-use crate::error::{HttpError, HttpResult};
-use crate::query::QueryRequest;
-use crate::query::loki::query::{range_query_in, run_range};
+use crate::Querier;
 use base::unit::MS_NS;
+use base::{Error, Result};
+use logql::detect;
+use logql::parse::ast::{Expr, LogExpr, Stage};
+use logql::run::RangeQuery;
 use model::{QueryResult, ResultStream, Series};
-use query::logql;
-use query::logql::detect;
-use query::logql::parse::ast::{Expr, LogExpr, Stage};
-use query::logql::run::RangeQuery;
 
 const NOT_LINES: &str = "query must select lines, not compute a metric";
 
 /// Counts the values of all fields in lines of `selection`.
 pub async fn count(
-    request: &QueryRequest,
+    querier: &dyn Querier,
     selection: &Selection,
     side: usize,
     counts: &mut FieldCounts,
-) -> HttpResult<()> {
+) -> Result<()> {
     let Expr::Log(lines) = logql::parse(&selection.query)? else {
-        return Err(HttpError::bad_request(NOT_LINES));
+        return Err(Error::invalid(NOT_LINES));
     };
-    let rows_max = match request.limits().max_entries_limit_per_query {
+    let rows_max = match querier.limits().max_entries_limit_per_query {
         0 => ROWS_MAX,
         lines_max => ROWS_MAX.min(lines_max),
     };
     let has_joins = lines.stages.iter().any(|stage| matches!(stage, Stage::Join(_)));
     let sample = Sample { range: selection.range, rows_max, has_joins };
-    let timeout = request.limits().query_timeout.duration();
-    let matches = count_in_time(timeout, matches_over_time(request, &lines, &sample)).await;
+    let timeout = querier.limits().query_timeout.duration();
+    let matches = count_in_time(timeout, matches_over_time(querier, &lines, &sample)).await;
     let parts = sample.parts(matches, &mut counts.notes);
     for part in parts {
-        let query = range_query_in(request, part.range, part.limit)?;
+        let query = querier.log_query(part.range, part.limit)?;
         let query = RangeQuery { query: selection.query.clone(), categorize: true, cursor: None, ..query };
-        let QueryResult::Streams(streams) = run_range(request, query).await?.answer else {
-            return Err(HttpError::bad_request(NOT_LINES));
+        let QueryResult::Streams(streams) = querier.run_log_query(query).await? else {
+            return Err(Error::invalid(NOT_LINES));
         };
         let mut part_counts = std::mem::take(counts);
-        let count = request.resources.pool.run(move || {
+        let count = querier.pool().run(move || {
             add_lines(&streams, side, &mut part_counts)?;
-            Ok::<_, base::Error>(part_counts)
+            Ok::<_, Error>(part_counts)
         });
         *counts = count.await??;
     }
@@ -51,11 +49,7 @@ pub async fn count(
 }
 
 /// Counts the matching lines at the steps of `sample`.
-async fn matches_over_time(
-    request: &QueryRequest,
-    lines: &LogExpr,
-    sample: &Sample,
-) -> HttpResult<Vec<Series>> {
+async fn matches_over_time(querier: &dyn Querier, lines: &LogExpr, sample: &Sample) -> Result<Vec<Series>> {
     let steps = sample.steps();
     // A line that a stage cannot parse would fail a metric query.
     let can_fail = lines.stages.iter().any(|stage| !matches!(stage, Stage::LineFilter(_)));
@@ -68,15 +62,15 @@ async fn matches_over_time(
         interval_ns: 0,
         align: false,
         cursor: None,
-        ..range_query_in(request, sample.range, sample.rows_max)?
+        ..querier.log_query(sample.range, sample.rows_max)?
     };
-    match run_range(request, query).await?.answer {
+    match querier.run_log_query(query).await? {
         QueryResult::Matrix(series) => Ok(series),
-        _ => Err(HttpError::bad_request(NOT_LINES)),
+        _ => Err(Error::invalid(NOT_LINES)),
     }
 }
 
-fn add_lines(streams: &[ResultStream], side: usize, counts: &mut FieldCounts) -> base::Result<()> {
+fn add_lines(streams: &[ResultStream], side: usize, counts: &mut FieldCounts) -> Result<()> {
     for stream in streams {
         for line in &stream.lines {
             counts.add_row(side);

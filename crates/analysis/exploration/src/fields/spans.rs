@@ -3,16 +3,14 @@
 use super::counts::{FieldCounts, Origin};
 use super::sample::{Sample, count_in_time};
 use super::{ROWS_MAX, Selection};
-use crate::error::{HttpError, HttpResult};
-use crate::query::QueryRequest;
-use crate::query::tempo::engine;
+use crate::Querier;
+use base::{Error, Result};
 use model::Series;
 use model::attribute::Value;
 use model::trace::SpanMatch;
-use query::traceql;
-use query::traceql::parse::ast::{Attribute, Expr, Field, Intrinsic, Pipeline, Scope, Stage};
-use query::traceql::run::{SearchRequest, SpanMetricsRequest, TagScope, TagsRequest};
 use std::collections::{BTreeMap, BTreeSet};
+use traceql::parse::ast::{Attribute, Expr, Field, Intrinsic, Pipeline, Scope, Stage};
+use traceql::run::{SearchRequest, SpanMetricsRequest, TagScope, TagsRequest};
 
 /// Most spans of one trace that are looked at, so that a large trace does not outweigh the others.
 const SPANS_PER_TRACE: usize = 10;
@@ -22,22 +20,22 @@ const ATTRIBUTES_MAX: usize = 200;
 
 /// Counts the values of all fields in spans of `selection`.
 pub async fn count(
-    request: &QueryRequest,
+    querier: &dyn Querier,
     selection: &Selection,
     side: usize,
     counts: &mut FieldCounts,
-) -> HttpResult<()> {
+) -> Result<()> {
     let Expr::Spans(mut pipeline) = traceql::parse(&selection.query)?.expr else {
-        return Err(HttpError::bad_request("query must select spans, not compute a metric"));
+        return Err(Error::invalid("query must select spans, not compute a metric"));
     };
-    let engine = engine(request);
-    let (tenants, limits) = (request.tenants.all().to_vec(), request.limits());
+    let engine = querier.trace_engine();
+    let (tenants, limits) = (querier.tenants().to_vec(), querier.limits());
     let tags = TagsRequest {
         tenants: tenants.clone(),
         range: selection.range,
         query: selection.query.clone(),
         limit: ATTRIBUTES_MAX + 1,
-        completeness: request.missing.completeness(),
+        completeness: querier.completeness(),
     };
     let scopes = [TagScope::Resource, TagScope::Span];
     let (names, _) = engine.tag_names(&tags, &scopes, &limits).await?;
@@ -59,7 +57,7 @@ pub async fn count(
     let has_joins = !traceql::parse::joined_queries(&selection.query)?.is_empty();
     let sample = Sample { range: selection.range, rows_max: ROWS_MAX / SPANS_PER_TRACE, has_joins };
     let timeout = limits.query_timeout.duration();
-    let matches = count_in_time(timeout, matches_over_time(request, &pipeline, &sample)).await;
+    let matches = count_in_time(timeout, matches_over_time(querier, &pipeline, &sample)).await;
     let parts = sample.parts(matches, &mut counts.notes);
     pipeline.stages.push(Stage::Select(fields));
     // A trace is found in each part that it overlaps.
@@ -72,7 +70,7 @@ pub async fn count(
             duration_ns: i64::MIN..=i64::MAX,
             limit: part.limit,
             spans_per_spanset: SPANS_PER_TRACE,
-            completeness: request.missing.completeness(),
+            completeness: querier.completeness(),
         };
         let outcome = engine.search(&search, &limits).await?;
         for trace in &outcome.traces {
@@ -87,19 +85,15 @@ pub async fn count(
 }
 
 /// Counts the stored spans that match at the steps of `sample`.
-async fn matches_over_time(
-    request: &QueryRequest,
-    spans: &Pipeline,
-    sample: &Sample,
-) -> HttpResult<Vec<Series>> {
+async fn matches_over_time(querier: &dyn Querier, spans: &Pipeline, sample: &Sample) -> Result<Vec<Series>> {
     let text = format!("{spans} | count_over_time() with(extrapolate=false)");
     let Expr::Metrics(expr) = traceql::parse(&text)?.expr else {
-        return Err(HttpError::bad_request("query must select spans that can be counted"));
+        return Err(Error::invalid("query must select spans that can be counted"));
     };
-    let (tenants, steps) = (request.tenants.all().to_vec(), sample.steps());
+    let (tenants, steps) = (querier.tenants().to_vec(), sample.steps());
     let range_ns = steps.step_ns;
     let query = SpanMetricsRequest { tenants, expr, steps, range_ns };
-    let (engine, limits) = (engine(request), request.limits());
+    let (engine, limits) = (querier.trace_engine(), querier.limits());
     let outcome = engine.metrics(query, &limits).await?;
     Ok(outcome.series)
 }
