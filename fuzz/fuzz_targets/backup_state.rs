@@ -4,8 +4,8 @@
 use xxhash_rust::xxh3::xxh3_64;
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
-    server::backup::decode_untrusted(bytes);
+    backup::decode_untrusted(bytes);
     let json = bytes.splitn(2, |byte| *byte == b'\n').last().unwrap_or_default();
     let header = format!("trefoil backup state 1 {:016x}\n", xxh3_64(json));
-    server::backup::decode_untrusted(&[header.as_bytes(), json].concat());
+    backup::decode_untrusted(&[header.as_bytes(), json].concat());
 });

@@ -43,7 +43,7 @@ fn origins(target: &str) -> &'static [Origin] {
         "calendar" => &[Tests("crates/alerting/alertmanager/src/schedule")],
         "pod_annotations" => &[Tests("crates/collect/receivers/src/creator")],
         "sessions" => &[Files("crates/access/sessions/src/golden", ".json")],
-        "backup_state" => &[Files("crates/app/server/src/backup/golden", ".state")],
+        "backup_state" => &[Files("crates/archive/backup/src/states/golden", ".state")],
         "catalogue_entry" => &[Files("crates/engine/store/src/catalogue", ".jsonl")],
         "cluster_news" => &[Tests("crates/engine/cluster")],
         "compose_variables" => &[Tests("crates/app/migrate/src/compose")],

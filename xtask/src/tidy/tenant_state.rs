@@ -16,10 +16,11 @@ const FEATURE_LAYERS: [&str; 7] = [
 ];
 
 /// The crates that open documents and parts of the bucket. The others get their documents from them.
-const BUCKET_OWNERS: [&str; 5] = [
+const BUCKET_OWNERS: [&str; 6] = [
     "crates/engine/bucket/",
     "crates/engine/cluster/",
     "crates/engine/tenant_state/",
+    "crates/archive/backup/",
     "crates/app/server/",
     "crates/trefoil/",
 ];

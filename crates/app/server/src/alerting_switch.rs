@@ -4,17 +4,13 @@
 //! installation. A second server on that data sees no new rows, so it would resolve the alerts that fire in production, and page for
 //! absent data.
 
-use crate::backup;
 use anyhow::{Context as _, Result};
-use base::ErrorKind;
+use backup::restored_copy::{has_storage_mark, remove_storage_mark};
 use bucket::Bucket;
 use config::Config;
 use std::path::Path;
 
-/// Empty object in a storage that had nothing before its restore (`docs/internals/format/backup.md`).
-const STORAGE_MARK: &str = "cluster/restored-copy";
-
-/// Empty file in a data directory whose first start has found the [`STORAGE_MARK`].
+/// Empty file in a data directory whose first start has found the mark of [`backup::restored_copy`].
 const DISK_MARK: &str = "restored-copy";
 
 /// Whether alerting is on, and why not. Nobody has chosen the last two, so they count as problems: the server may be meant to replace
@@ -25,14 +21,6 @@ pub enum AlertingSwitch {
     OffBySetting,
     OffOnBackup,
     OffOnRestoredCopy,
-}
-
-/// Marks `storage` as the copy of another installation.
-///
-/// # Errors
-/// Errors of the bucket.
-pub async fn mark_restored_copy(storage: &Bucket) -> base::Result<()> {
-    storage.create(STORAGE_MARK, bytes::Bytes::new()).await.map(drop)
 }
 
 impl AlertingSwitch {
@@ -88,20 +76,5 @@ impl AlertingSwitch {
                  to false to only query it, or start once with true if this server replaces the one whose data it has",
             ),
         }
-    }
-}
-
-/// A node that starts without the bucket has joined running nodes, so it is no lone copy.
-async fn has_storage_mark(bucket: &Bucket) -> bool {
-    bucket.unless_away(bucket.get(STORAGE_MARK)).await.is_ok()
-}
-
-/// Keeps later nodes with new disks from taking this installation for a copy.
-async fn remove_storage_mark(bucket: Bucket) {
-    if has_storage_mark(&bucket).await
-        && let Err(error) = bucket.delete(STORAGE_MARK).await
-        && error.kind() != ErrorKind::Missing
-    {
-        tracing::warn!(%error, "the storage stays marked as a restored copy until the next start");
     }
 }

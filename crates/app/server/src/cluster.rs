@@ -25,13 +25,13 @@ pub use slos::SloPeers;
 pub use time_peers::ClusterTime;
 
 use crate::alerting_switch::AlertingSwitch;
-use crate::older_blocks::MissingRows;
 use crate::sources::Sources;
 use crate::stores::{StartupProgress, Stores};
 use ::rules::Ruler;
 use ::rules::ruler::OtherRulers;
 use anyhow::{Context as _, Result, bail};
 use api::context::SignalStore;
+use backup::older_blocks::MissingRows;
 use base::metrics::Registry;
 use base::{Clock, Pool};
 use bucket::{Bucket, OtherServers};

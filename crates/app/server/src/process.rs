@@ -1,7 +1,6 @@
 //! Starts and stops all components of a server.
 
 use crate::cluster::ClusterNode;
-use crate::confirmed_time::Timekeeper;
 use crate::installation::Installation;
 use crate::process_info::process_info;
 use crate::runtime_limits::RuntimeLimits;
@@ -16,6 +15,7 @@ use base::metrics::Registry;
 use base::{Clock, Pool};
 use cluster::handoff::Handoff;
 use config::{Config, DerivedLimit};
+use confirmed_time::Timekeeper;
 use model::BoxFuture;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -10,8 +10,7 @@ use crate::ruler::{self, RulerParts};
 use crate::sources::WatchedAppend;
 use crate::stores::Stores;
 use crate::{
-    alertmanager, deletes, ha_tracker, incident_viewer, older_blocks, push_groups, remote_write, sampling,
-    scraper, slos,
+    alertmanager, deletes, ha_tracker, incident_viewer, push_groups, remote_write, sampling, scraper, slos,
 };
 use ::alertmanager::AlertmanagerService;
 use anyhow::{Context as _, Result};
@@ -22,6 +21,7 @@ use api::own_changes::OwnChanges;
 use auth::Tenancy;
 use auth::audit::AuditLog;
 use auth::token::SharedTokens;
+use backup::older_blocks::{self, MissingRows};
 use base::metrics::Registry;
 use base::{Clock, Pool};
 use bucket::Bucket;
@@ -118,7 +118,7 @@ pub async fn start(
     let Foundation { config, clock, registry, pool, bucket, limits, tenancy, node, stores, .. } = foundation;
     share_pseudonyms(config)?;
     let (mut by_signal, handoff) = node.connect(stores, pool, registry);
-    let older_blocks = older_blocks::start(config, bucket, stores, &mut by_signal, &node.name()).await?;
+    let older_blocks = copy_older_blocks(foundation, &mut by_signal).await?;
     let forwarder = remote_write::start(config, tenancy, &mut by_signal.metrics, registry, clock)?;
     let quotas = foundation.quotas();
     let deletes = deletes::start(config, &mut by_signal, bucket, &quotas, pool, node.division())?;
@@ -168,6 +168,17 @@ pub async fn start(
     let running =
         RunningServices { rules, alertmanager, span_metrics, metadata, usage, reloaded, consumers, holders };
     Ok((context, running, handoff))
+}
+
+/// Starts the move from a disk to an object store, if one is due. Until it ends, `by_signal` warn about missing rows.
+async fn copy_older_blocks(
+    foundation: &Foundation,
+    by_signal: &mut PerSignal<SignalStore>,
+) -> Result<Option<Arc<MissingRows>>> {
+    let Foundation { config, bucket, node, stores, .. } = foundation;
+    let own_stores = stores.by_signal().map(|store| store.operate).into_values().into();
+    let views = by_signal.values_mut().into_iter().map(|store| &mut store.select).collect();
+    older_blocks::start(config, bucket, own_stores, views, &node.name()).await
 }
 
 async fn start_core(foundation: &Foundation, stores: PerSignal<SignalStore>, quotas: Quotas) -> Result<Core> {

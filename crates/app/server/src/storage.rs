@@ -1,7 +1,7 @@
 //! Opens the data directory and the bucket, and checks that they can keep data.
 
-use crate::older_blocks;
 use anyhow::{Context as _, Result};
+use backup::older_blocks;
 use base::metrics::Registry;
 use base::{Clock, Warning};
 use bucket::Bucket;

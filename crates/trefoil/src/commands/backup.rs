@@ -3,13 +3,13 @@
 use crate::args::BackupOptions;
 use crate::terminal::{ProgressBar, bytes_text, count_text, grouped, print_table, time_text};
 use anyhow::{Context as _, Result, bail};
+use backup::{BackupOutcome, PruneOutcome, StateSummary};
 use base::Clock;
 use base::metrics::Registry;
 use bucket::Bucket;
 use cluster::disk_list::DiskList;
 use cluster::disks::Disk;
 use model::{Signal, Tenant};
-use server::backup::{BackupOutcome, PruneOutcome, StateSummary};
 use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 use std::path::Path;
@@ -21,7 +21,7 @@ pub async fn backup(options: BackupOptions) -> Result<()> {
     if options.list {
         return list(folder, tenant.as_ref()).await;
     }
-    if server::backup::is_busy(folder) {
+    if backup::is_busy(folder) {
         eprintln!("Waiting for another `trefoil backup` that writes to {}.", folder.display());
     }
     match options.keep.filter(|_| options.prune) {
@@ -36,7 +36,7 @@ async fn add_state(options: &BackupOptions, tenant: Option<&Tenant>) -> Result<(
     let storage = Bucket::open(&config, &Registry::default())?;
     storage.guard_mount(&config);
     storage.check_mount().await.context("nothing was copied")?;
-    let outcome = server::backup::back_up(&storage, &options.folder, tenant, &mut progress_bars()).await?;
+    let outcome = backup::back_up(&storage, &options.folder, tenant, &mut progress_bars()).await?;
     print_outcome(&outcome, &options.folder);
     let token_file = config.token_file();
     if token_file.exists() {
@@ -113,14 +113,14 @@ async fn list(folder: &Path, tenant: Option<&Tenant>) -> Result<()> {
         let (blocks, size) = (grouped(state.blocks), bytes_text(state.bytes));
         vec![state.id.to_string(), time_text(state.created_ns), tenant, blocks, size, status]
     };
-    let rows = server::backup::list_states(folder, tenant).await?.into_iter().map(row).collect();
+    let rows = backup::list_states(folder, tenant).await?.into_iter().map(row).collect();
     print_table(&["state", "time", "tenant", "blocks", "size", "status"], rows);
     Ok(())
 }
 
 async fn prune(folder: &Path, keep: NonZeroUsize) -> Result<()> {
     let PruneOutcome { states, kept_complete, kept_in_use, blocks, bytes } =
-        server::backup::prune(folder, keep).await?;
+        backup::prune(folder, keep).await?;
     let (states, blocks) = (count_text(states.len() as u64, "state"), count_text(blocks, "block"));
     println!("removed {states} and {blocks} ({}) from {}", bytes_text(bytes), folder.display());
     if let Some(id) = kept_complete {

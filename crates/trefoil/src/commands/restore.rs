@@ -3,13 +3,13 @@
 use crate::args::RestoreOptions;
 use crate::terminal::{Colors, ProgressBar, bytes_text, count_text};
 use anyhow::{Result, bail};
+use backup::State;
+use backup::restore::{Options, Outcome, Progress, ReopenedRequest, Report};
 use base::Clock;
 use base::metrics::Registry;
 use bucket::Bucket;
 use model::{Signal, Tenant};
 use server::RuntimeLimits;
-use server::backup::State;
-use server::restore::{Options, Outcome, Progress, ReopenedRequest, Report};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use store::CopyStats;
@@ -26,7 +26,7 @@ pub async fn restore(arguments: RestoreOptions) -> Result<()> {
     let limits = RuntimeLimits::open(&config).ok().map(|limits| limits.by_tenant());
     let (overwrite, dry_run) = (arguments.overwrite, arguments.dry_run);
     let options = Options { tenant, overwrite, dry_run, is_offline: false, limits };
-    let report = server::restore::restore(&state, &storage, &options, &mut show_progress()).await;
+    let report = backup::restore::restore(&state, &storage, &options, &mut show_progress()).await;
     // A restore that fails may have written files, too.
     let user = rustix::process::geteuid().as_raw();
     if let Some(warning) = storage.local_directory().and_then(|directory| owner_warning(directory, user)) {

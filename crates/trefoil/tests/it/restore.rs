@@ -1,4 +1,4 @@
-//! A restore undoes mistakes in a running cluster. The tests of `server::restore` have the merge of each kind.
+//! A restore undoes mistakes in a running cluster. The tests of `backup::restore` have the merge of each kind.
 
 use crate::harness::{Server, TestClock, free_ports, program, wait_for};
 use crate::marker::caller::{Call, Caller};

@@ -4,7 +4,6 @@ use super::disk_peers::DiskReports;
 use super::peer_reports::PeerReports;
 use super::{ClusterNode, ClusterTime, Network};
 use crate::alerting_switch::AlertingSwitch;
-use crate::older_blocks::MissingRows;
 use crate::sources::Sources;
 use crate::stores::Stores;
 use api::cluster::{
@@ -12,6 +11,7 @@ use api::cluster::{
     Request, Response, no_member,
 };
 use api::format_version::{FormatInfo, NodeRelease};
+use backup::older_blocks::MissingRows;
 use bucket::{Bucket, StoredFormat};
 use cluster::Members;
 use cluster::fitness;

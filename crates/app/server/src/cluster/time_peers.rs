@@ -1,7 +1,6 @@
 //! Nodes pass on a time that the operator has confirmed, and tell each other why their clocks are in doubt.
 
 use super::ClusterNode;
-use crate::confirmed_time::Timekeeper;
 use crate::stores::Stores;
 use api::cluster::TimeConfirmation;
 use base::clock::TOLERANCE_NS;
@@ -11,6 +10,7 @@ use cluster::Members;
 use cluster::checked_json::to_json;
 use cluster::member::Member;
 use cluster::transport::{NoTransport, Request, Service, Transport};
+use confirmed_time::{ReceiveTimes, Timekeeper};
 use futures_util::future::{BoxFuture, join_all};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -41,13 +41,14 @@ impl ClusterNode {
     /// Starts `timekeeper`, and lets it answer other nodes.
     pub fn keep_time(&self, timekeeper: Arc<Timekeeper>, stores: &Stores) -> ClusterTime {
         let (keeper, stores) = (timekeeper.clone(), stores.clone());
+        let receive_times: ReceiveTimes = Arc::new(move || stores.receive_times_ns());
         let (bucket, members) = (self.disks.bucket().clone(), self.members.clone());
         task::spawn_restarting("confirmed_time", move || {
-            keeper.clone().run(stores.clone(), bucket.clone(), members.clone())
+            keeper.clone().run(receive_times.clone(), bucket.clone(), members.clone())
         });
         let transport: Arc<dyn Transport> = match &self.network {
             Some(network) => {
-                network.services.add(OPERATION, timekeeper.clone());
+                network.services.add(OPERATION, Arc::new(TimeService(timekeeper.clone())));
                 network.client.clone()
             }
             None => Arc::new(NoTransport),
@@ -101,15 +102,18 @@ impl ClusterTime {
     }
 }
 
-impl Service for Timekeeper {
+/// Answers the requests of other nodes.
+struct TimeService(Arc<Timekeeper>);
+
+impl Service for TimeService {
     fn answer(&self, body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
         Box::pin(async move {
             let Message { confirm_ns } = serde_json::from_slice(&body)
                 .map_err(|e| Error::invalid("cannot read the request about the time").with_source(e))?;
             if let Some(time_ns) = confirm_ns {
-                self.confirm(time_ns).await?;
+                self.0.confirm(time_ns).await?;
             }
-            Ok(self.doubt().unwrap_or_default().into())
+            Ok(self.0.doubt().unwrap_or_default().into())
         })
     }
 }

@@ -2,14 +2,14 @@
 
 use super::episode::{AGGREGATED, DOWNSAMPLED};
 use crate::harness::{HOUR, MINUTE, Server, TestClock, free_ports, http_client};
+use backup::restore::{Options, Report, restore};
+use backup::{State, back_up};
 use base::metrics::Registry;
 use base::unit::{DAY_NS, MINUTE_NS};
 use bucket::Bucket;
 use reqwest::Method;
 use serde_json::{Value, json};
 use server::ConfigSource;
-use server::backup::{State, back_up};
-use server::restore::{Options, Report, restore};
 use std::path::PathBuf;
 use std::time::Duration;
 

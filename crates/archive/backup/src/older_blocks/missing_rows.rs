@@ -1,12 +1,11 @@
 //! Rows that are on the disk of a node, but not in the object store. Each node publishes its own as a document
 //! (`docs/internals/format/document.md`), and warns about those of all.
 
-use api::context::SignalStore;
 use base::{Error, Result};
 use bucket::Bucket;
 use model::{
-    BoxFuture, Completeness, Deletions, Estimate, Operate, PerSignal, RunStream, Select, Selection, Signal,
-    StreamQuery, StreamStats, TimeRange,
+    BoxFuture, Completeness, Deletions, Estimate, Operate, RunStream, Select, Selection, Signal, StreamQuery,
+    StreamStats, TimeRange,
 };
 use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
@@ -79,11 +78,9 @@ impl MissingRows {
         Self { bucket, documents, own_name, stores, nodes: RwLock::default() }
     }
 
-    /// Lets `stores` warn about missing rows from now on.
-    pub fn warn_in(self: &Arc<Self>, stores: &mut PerSignal<SignalStore>) {
-        for store in stores.values_mut() {
-            store.select = Arc::new(WarningStore { store: store.select.clone(), missing: self.clone() });
-        }
+    /// Lets `store` warn about missing rows from now on.
+    pub fn warn_in(self: &Arc<Self>, store: &mut Arc<dyn Select>) {
+        *store = Arc::new(WarningStore { store: store.clone(), missing: self.clone() });
     }
 
     /// Sets the rows that this node has not copied yet, without telling the others.

@@ -14,8 +14,8 @@ mod report;
 
 pub use report::{Change, Outcome, ReopenedRequest, Report};
 
-use crate::alerting_switch::mark_restored_copy;
-use crate::backup::State;
+use crate::restored_copy::mark_restored_copy;
+use crate::states::State;
 use anyhow::Result;
 use bucket::Bucket;
 use cluster::format_version::{copy_version, prepare_restore};

@@ -3,7 +3,6 @@
 mod judgement;
 mod record;
 
-use crate::stores::Stores;
 use base::clock::{Reading, TOLERANCE_NS};
 use base::metrics::{Gauge, Metric, Registry};
 use base::unit::{MINUTE_NS, SECOND_NS};
@@ -36,6 +35,9 @@ static UNCONFIRMED: Metric = Metric::gauge(
     "Distance by which the system clock is ahead of the time that deletion by age uses; 0 unless the clock is in doubt.",
     &[],
 );
+
+/// Returns the times at which the stores have received their blocks' rows, in Unix nanoseconds; `None` until all catalogues are read.
+pub type ReceiveTimes = Arc<dyn Fn() -> Option<Vec<i64>> + Send + Sync>;
 
 /// Sets the confirmed time of a server's clock.
 pub struct Timekeeper {
@@ -92,8 +94,8 @@ impl Timekeeper {
     }
 
     /// Watches the clock. Never returns.
-    pub async fn run(self: Arc<Self>, stores: Stores, bucket: Bucket, members: Members) {
-        self.begin_without_record(&stores, &bucket, &members).await;
+    pub async fn run(self: Arc<Self>, receive_times: ReceiveTimes, bucket: Bucket, members: Members) {
+        self.begin_without_record(&receive_times, &bucket, &members).await;
         loop {
             if self.needs_bucket_time() {
                 let bucket_time = self.ask(&bucket).await;
@@ -138,10 +140,10 @@ impl Timekeeper {
     }
 
     /// Waits for the catalogues if there is no record, and makes the first judgement from them and from all evidence.
-    async fn begin_without_record(&self, stores: &Stores, bucket: &Bucket, members: &Members) {
+    async fn begin_without_record(&self, receive_times: &ReceiveTimes, bucket: &Bucket, members: &Members) {
         let mut pause = CATALOGUE_PAUSE;
         while self.state.lock().judgement.is_none() {
-            let Some(receive_times_ns) = stores.receive_times_ns() else {
+            let Some(receive_times_ns) = receive_times() else {
                 tokio::time::sleep(pause).await;
                 pause = (pause * 2).min(INTERVAL);
                 continue;

@@ -296,8 +296,7 @@ async fn a_journal_is_merged_and_its_owner_goes_on() {
 async fn erased_values_do_not_return() {
     const SECRET: &str = "235e88a6952c704f";
     let groups = include_str!("../../../../ingestion/pushgateway/src/golden/groups.json");
-    let mut pins: Value =
-        serde_json::from_str(include_str!("../../../../archive/pins/src/golden/pins.json")).unwrap();
+    let mut pins: Value = serde_json::from_str(include_str!("../../../pins/src/golden/pins.json")).unwrap();
     (pins[0]["alert"], pins[0]["subjects"]["logs"]) =
         ("A".into(), json!([format!(r#"{{user="{SECRET}"}}"#)]));
     let selector = json!({"signal": "metrics", "matchers": [["user", "=", SECRET]]});

@@ -182,11 +182,10 @@ async fn rows_that_were_loaded_again_after_a_deletion_stay_visible() {
     let (limits, pool) = (config.limits_config.clone().fixed(), base::Pool::new(1).unwrap());
     let (clock, registry) = (Clock::System, base::metrics::Registry::default());
     let shared = store::SharedResources::new(Arc::new(config), bucket.clone(), limits, clock, registry, pool);
-    let stores = Stores::open(&shared).await.unwrap();
-    let mut by_signal = stores.by_signal();
-    Arc::new(MissingRows::new(&bucket, "a", Vec::new())).warn_in(&mut by_signal);
-    let mut progress = stores.startup_progress();
-    while progress.phase() != store::Phase::Ready && progress.changed().await {}
+    let store = store::Store::open(Signal::Line, shared.clone()).await.unwrap();
+    let mut view: Arc<dyn Select> = Arc::new(store.clone());
+    Arc::new(MissingRows::new(&bucket, "a", Vec::new())).warn_in(&mut view);
+    store.phase().wait_for(|phase| *phase == store::Phase::Ready).await.unwrap();
 
     let deletion = deletion::deletes::condition::RowDeletion::new(
         Signal::Line,
@@ -203,7 +202,7 @@ async fn rows_that_were_loaded_again_after_a_deletion_stay_visible() {
         completeness: model::Completeness::REQUIRED,
         budget: base::ByteBudget::unbounded("test"),
     };
-    let streams = by_signal.logs.select.remaining_streams(query, deletions).await.unwrap();
+    let streams = view.remaining_streams(query, deletions).await.unwrap();
     let times: Vec<i64> = streams.iter().flat_map(|stream| &stream.runs).map(|run| run.min_ns).collect();
     assert_eq!(times, [2]);
 }

@@ -4,14 +4,12 @@
 mod missing_rows;
 
 use crate::document_copies as documents;
-use crate::stores::Stores;
 use anyhow::{Result, bail};
-use api::context::SignalStore;
 use bucket::Bucket;
 use config::Config;
 pub use missing_rows::MissingRows;
 use missing_rows::{Ranges, publish};
-use model::{PerSignal, Signal};
+use model::{Operate, Select, Signal};
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -67,7 +65,7 @@ pub async fn refuse_moved(bucket: &Bucket) -> Result<()> {
     )
 }
 
-/// Starts to copy the blocks of an earlier local storage to `bucket`, if there are any. `by_signal` are the stores for clients, which
+/// Starts to copy the blocks of an earlier local storage to `bucket`, if there are any. `views` are the stores for clients, which
 /// warn about rows that this node or another one has not copied yet; `stores` are those of this node, which is called `node`. Returns
 /// what is missing; `None` for a local storage.
 ///
@@ -76,18 +74,19 @@ pub async fn refuse_moved(bucket: &Bucket) -> Result<()> {
 pub async fn start(
     config: &Config,
     bucket: &Bucket,
-    stores: &Stores,
-    by_signal: &mut PerSignal<SignalStore>,
+    stores: Vec<Arc<dyn Operate>>,
+    views: Vec<&mut Arc<dyn Select>>,
     node: &str,
 ) -> Result<Option<Arc<MissingRows>>> {
     if bucket.local_directory().is_some() {
         return Ok(None);
     }
-    let operate = stores.by_signal().map(|store| store.operate);
     let older = OlderBlocks::find(&config.block_directory(), bucket, node).await?;
     let own_name = older.as_ref().map_or(node, |older| &older.node);
-    let missing = Arc::new(MissingRows::new(bucket, own_name, operate.into_values().into()));
-    missing.warn_in(by_signal);
+    let missing = Arc::new(MissingRows::new(bucket, own_name, stores));
+    for view in views {
+        missing.warn_in(view);
+    }
     if let Some(older) = older {
         missing.set_own(Ranges::everything());
         // Services read rules and dashboards when they start.

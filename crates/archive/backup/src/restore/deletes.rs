@@ -1,7 +1,7 @@
 //! The delete requests of a restore. `deletion::deletes::requests` decides which of them are opened again.
 
 use super::{Options, ReopenedRequest};
-use crate::backup::State;
+use crate::states::State;
 use anyhow::{Context as _, Result};
 use bucket::Bucket;
 use deletion::deletes::DeleteRequests;

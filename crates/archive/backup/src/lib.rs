@@ -1,0 +1,13 @@
+//! Copies of a whole storage: backups, their restore, and the move from a disk to an object store. `docs/internals/design/backup.md`
+//! has the reasons.
+
+mod document_copies;
+pub mod older_blocks;
+pub mod restore;
+pub mod restored_copy;
+mod states;
+
+pub use states::{
+    BackupOutcome, PruneOutcome, RestoredBlocks, State, StateSummary, back_up, decode_untrusted, has_states,
+    is_busy, list_states, prune,
+};
