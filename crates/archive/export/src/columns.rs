@@ -1,5 +1,6 @@
 //! The rows of one row group, as values with Parquet's definition and repetition levels.
 
+use crate::schema::MAP_COLUMNS;
 use bytes::Bytes;
 use model::LabelsRef;
 use parquet::column::writer::ColumnWriter;
@@ -181,7 +182,7 @@ impl Columns {
 
     /// Fills a map. Readers reject repeated keys.
     pub fn map<'a>(&mut self, pairs: impl IntoIterator<Item = (&'a str, &'a str)>) {
-        self.list(2, pairs, |row, (key, value)| {
+        self.list(MAP_COLUMNS, pairs, |row, (key, value)| {
             row.text(key);
             row.text(value);
         });

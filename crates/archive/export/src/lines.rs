@@ -1,6 +1,7 @@
 //! Log lines as rows of a table.
 
 use crate::columns::Columns;
+use crate::schema::SCALAR_COLUMNS;
 use crate::table::Table;
 use base::Result;
 use model::Run;
@@ -17,7 +18,7 @@ pub fn add(table: &mut Table, run: &Run, pipeline: &Pipeline) -> Result<()> {
             // One text that is not UTF-8 would fail every query of its column.
             let valid = str::from_utf8(line.text());
             row.text(&valid.map_or_else(|_| String::from_utf8_lossy(line.text()), Into::into));
-            row.optional(1, valid.is_err().then_some(line.text()), Columns::bytes);
+            row.optional(SCALAR_COLUMNS, valid.is_err().then_some(line.text()), Columns::bytes);
             row.labels(line.stream_labels());
             row.labels(line.metadata_labels());
             row.labels(line.parsed_labels());

@@ -2,6 +2,7 @@
 //! filter.
 
 use crate::columns::Columns;
+use crate::schema::{BUCKET_COLUMNS, EXEMPLAR_COLUMNS, HISTOGRAM_COLUMNS, SCALAR_COLUMNS};
 use crate::table::Table;
 use base::Result;
 use model::sample::{ResetHint, Sample, is_stale};
@@ -11,58 +12,82 @@ use query::promql::run::sample::histogram::Histogram;
 
 const METRIC_NAME: &str = "__name__";
 
-/// The optional columns of a row. A staleness marker has none.
-#[derive(Default)]
-struct Content<'a> {
-    value: Option<f64>,
-    histogram: Option<&'a Histogram>,
-    exemplar: Option<(f64, LabelsRef<'a>)>,
+/// The content of a row besides its time and series.
+#[derive(Clone, Copy)]
+enum Content<'a> {
+    Float(f64),
+    Histogram(&'a Histogram),
+    Exemplar(Exemplar<'a>),
+    StalenessMarker,
+}
+
+#[derive(Clone, Copy)]
+struct Exemplar<'a> {
+    value: f64,
+    labels: LabelsRef<'a>,
+}
+
+impl Content<'_> {
+    /// The value of the column `kind`.
+    fn kind(self) -> &'static str {
+        match self {
+            Self::Float(_) => "float",
+            Self::Histogram(_) => "histogram",
+            Self::Exemplar(_) => "exemplar",
+            Self::StalenessMarker => "stale",
+        }
+    }
 }
 
 /// Adds the samples of `run`. Of several samples with one time, it adds the one that PromQL uses.
 pub fn add(table: &mut Table, run: &Run) -> Result<()> {
     let name = run.stream.labels.get(METRIC_NAME).unwrap_or_default();
     let labels: Vec<_> = run.stream.labels.iter().filter(|(label, _)| *label != METRIC_NAME).collect();
-    let mut add = |ts_ns: i64, kind: &str, content: Content<'_>| {
+    let mut add_row = |ts_ns: i64, content: Content<'_>| {
         table.row(|row| {
             row.integer(ts_ns);
             row.text(name);
             row.map(labels.iter().copied());
-            row.text(kind);
-            row.optional(1, content.value, Columns::float);
-            row.optional(8, content.histogram, fill_histogram);
-            row.optional(3, content.exemplar, |row, (value, labels)| {
-                row.float(value);
-                row.labels(labels);
-            });
+            fill_content(row, content);
         })
     };
     let mut samples = Samples::read(run.rows.as_ref())?;
     samples.sort_and_dedup();
     for (ts_ns, value) in samples.floats {
-        if is_stale(value) {
-            add(ts_ns, "stale", Content::default())?;
-        } else {
-            add(ts_ns, "float", Content { value: Some(value), ..Content::default() })?;
-        }
+        let content = if is_stale(value) { Content::StalenessMarker } else { Content::Float(value) };
+        add_row(ts_ns, content)?;
     }
     for (ts_ns, histogram) in samples.histograms {
-        if is_stale(histogram.sum) {
-            add(ts_ns, "stale", Content::default())?;
-        } else {
-            add(ts_ns, "histogram", Content { histogram: Some(&histogram), ..Content::default() })?;
-        }
+        let content =
+            if is_stale(histogram.sum) { Content::StalenessMarker } else { Content::Histogram(&histogram) };
+        add_row(ts_ns, content)?;
     }
+    // An exemplar has the size of a float, so the filter avoids decoding the histograms again.
     for row in run.rows.rows().filter(|row| row.body.len() == FLOAT_BODY_BYTES) {
         if let Some(Sample::Exemplar(value)) = Sample::decode(row.body) {
-            add(
-                row.ts_ns,
-                "exemplar",
-                Content { exemplar: Some((value, row.metadata)), ..Content::default() },
-            )?;
+            add_row(row.ts_ns, Content::Exemplar(Exemplar { value, labels: row.metadata }))?;
         }
     }
     Ok(())
+}
+
+/// Fills the column `kind` and the three optional fields, of which at most one is present.
+fn fill_content(row: &mut Columns, content: Content<'_>) {
+    let (value, histogram, exemplar) = match content {
+        Content::Float(value) => (Some(value), None, None),
+        Content::Histogram(histogram) => (None, Some(histogram), None),
+        Content::Exemplar(exemplar) => (None, None, Some(exemplar)),
+        Content::StalenessMarker => (None, None, None),
+    };
+    row.text(content.kind());
+    row.optional(SCALAR_COLUMNS, value, Columns::float);
+    row.optional(HISTOGRAM_COLUMNS, histogram, fill_histogram);
+    row.optional(EXEMPLAR_COLUMNS, exemplar, fill_exemplar);
+}
+
+fn fill_exemplar(row: &mut Columns, exemplar: Exemplar<'_>) {
+    row.float(exemplar.value);
+    row.labels(exemplar.labels);
 }
 
 fn fill_histogram(row: &mut Columns, histogram: &Histogram) {
@@ -76,7 +101,7 @@ fn fill_histogram(row: &mut Columns, histogram: &Histogram) {
         ResetHint::NotReset => "not_reset",
         ResetHint::Gauge => "gauge",
     });
-    row.list(3, histogram.buckets(), |row, bucket| {
+    row.list(BUCKET_COLUMNS, histogram.buckets(), |row, bucket| {
         row.float(bucket.lower);
         row.float(bucket.upper);
         row.float(bucket.count);

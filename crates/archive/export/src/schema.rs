@@ -1,5 +1,22 @@
 //! The Parquet schemas of the three signals. Rows are written in the order of their columns.
 
+// Parquet stores a null in each leaf column of a group that is absent or empty, so writers need the numbers of these columns.
+
+/// Leaf columns of a single number or text.
+pub const SCALAR_COLUMNS: usize = 1;
+/// Leaf columns of a `STRING_MAP`: key and value.
+pub const MAP_COLUMNS: usize = 2;
+/// Leaf columns of an element of `buckets` in [`SAMPLES`].
+pub const BUCKET_COLUMNS: usize = 3;
+/// Leaf columns of `histogram` in [`SAMPLES`].
+pub const HISTOGRAM_COLUMNS: usize = 5 + BUCKET_COLUMNS;
+/// Leaf columns of `exemplar` in [`SAMPLES`].
+pub const EXEMPLAR_COLUMNS: usize = 1 + MAP_COLUMNS;
+/// Leaf columns of an element of `events` in [`SPANS`].
+pub const EVENT_COLUMNS: usize = 3 + MAP_COLUMNS;
+/// Leaf columns of an element of `links` in [`SPANS`].
+pub const LINK_COLUMNS: usize = 5 + MAP_COLUMNS;
+
 pub const LINES: &str = "message logs {
     required int64 timestamp (TIMESTAMP(NANOS,true));
     required binary line (STRING);

@@ -1,6 +1,7 @@
 //! Spans as rows of a table.
 
 use crate::columns::Columns;
+use crate::schema::{EVENT_COLUMNS, LINK_COLUMNS, SCALAR_COLUMNS};
 use crate::table::Table;
 use base::unit::SECOND_NS;
 use base::{Error, Result, hex};
@@ -35,7 +36,7 @@ pub fn add(table: &mut Table, run: Run, matches: &SpanMatches) -> Result<()> {
         let span = span.to_span();
         table.row(|row| {
             fill_span(row, &span);
-            row.optional(1, resource.get("service.name"), |row, name| row.text(name));
+            row.optional(SCALAR_COLUMNS, resource.get("service.name"), |row, name| row.text(name));
             fill_map(row, &resource);
             row.text(&origin.resource.schema_url);
             row.integer(origin.resource.dropped_attributes);
@@ -67,7 +68,7 @@ fn fill_span(row: &mut Columns, span: &Span) {
     row.integer(span.duration_ns);
     row.text(&hex::encode(&span.trace_id));
     row.text(&hex::encode(&span.span_id));
-    row.optional(1, (span.parent_id != [0; 8]).then_some(span.parent_id), |row, id| {
+    row.optional(SCALAR_COLUMNS, (span.parent_id != [0; 8]).then_some(span.parent_id), |row, id| {
         row.text(&hex::encode(&id));
     });
     row.text(&span.name);
@@ -82,13 +83,13 @@ fn fill_span(row: &mut Columns, span: &Span) {
 }
 
 fn fill_details(row: &mut Columns, details: &SpanDetails) {
-    row.list(5, &details.events, |row, event| {
+    row.list(EVENT_COLUMNS, &details.events, |row, event| {
         row.integer(event.ts_ns);
         row.text(&event.name);
         fill_map(row, &texts(&event.attributes));
         row.integer(event.dropped_attributes);
     });
-    row.list(7, &details.links, |row, link| {
+    row.list(LINK_COLUMNS, &details.links, |row, link| {
         row.text(&hex::encode(&link.trace_id));
         row.text(&hex::encode(&link.span_id));
         row.text(&link.trace_state);

@@ -59,6 +59,13 @@ pub struct Group {
     room: Room,
 }
 
+/// A group with fewer labels, which counts the spans of groups that exceed the limit on series.
+struct OverflowGroup {
+    key: Vec<u8>,
+    labels: LabelsBuilder,
+    room: Room,
+}
+
 /// The bound under which the series of a group count.
 #[derive(Clone, Copy, Debug)]
 enum Room {
@@ -242,14 +249,14 @@ impl SeriesTable {
             set_labels(&mut labels);
             self.overflow(key[0], family, holder(service), max_series, labels)
         });
-        let (key, stand_in) = match overflow {
-            Some((key, labels, room)) => (Cow::Owned(key), Some((labels, room))),
+        let (key, overflow) = match overflow {
+            Some(OverflowGroup { key, labels, room }) => (Cow::Owned(key), Some((labels, room))),
             None => (Cow::Borrowed(key), None),
         };
         let Self { groups, series, fixed_series, services, instance, .. } = self;
         let group = groups.entry_ref(&*key).or_insert_with(|| {
             let service = holder(service);
-            let (mut labels, room) = stand_in.unwrap_or_else(|| {
+            let (mut labels, room) = overflow.unwrap_or_else(|| {
                 if !is_beyond {
                     series.add(service, count);
                 }
@@ -270,7 +277,10 @@ impl SeriesTable {
         group
     }
 
-    /// Key, labels and room of the group that stands in for one with `labels`. If it is new, its room in a reserve is taken.
+    /// Chooses the overflow group that counts a span whose own `labels` would exceed the limit on series.
+    ///
+    /// The overflow group keeps only the essential labels, and a new one takes its series from a reserve. If the reserve is used up
+    /// too, the group keeps only the labels that have fixed values.
     fn overflow(
         &mut self,
         family_key: u8,
@@ -278,7 +288,7 @@ impl SeriesTable {
         service: Holder,
         max_series: u64,
         mut labels: LabelsBuilder,
-    ) -> (Vec<u8>, LabelsBuilder, Room) {
+    ) -> OverflowGroup {
         let key_of = |labels: &mut LabelsBuilder| {
             let mut key = vec![OVERFLOW_KEY, family_key];
             labels.set(OVERFLOW.0, OVERFLOW.1).write(&mut key);
@@ -293,10 +303,11 @@ impl SeriesTable {
                 .map(Room::Reserve)
         });
         if let Some(room) = room {
-            return (key, labels, room);
+            return OverflowGroup { key, labels, room };
         }
         self.unattributed += u64::from(family.subject != Subject::Target);
-        (key_of(labels.retain(has_fixed_values)), labels, Room::Fixed)
+        let key = key_of(labels.retain(has_fixed_values));
+        OverflowGroup { key, labels, room: Room::Fixed }
     }
 
     /// Number of series.

@@ -6,7 +6,7 @@ mod summary;
 mod time;
 
 pub use summary::ParamsSummary;
-pub use time::{duration, float_or_duration, integer, timestamp};
+pub use time::{duration_ns, float_or_duration_ns, integer, timestamp_ns};
 
 use crate::error::{HttpError, HttpResult};
 use crate::long_query::query_of;
@@ -69,12 +69,12 @@ impl Params {
         };
         let since_ns = match self.get("since") {
             "" => SINCE_DEFAULT_NS,
-            text => duration(text).map_err(|error| invalid("since", error))?,
+            text => duration_ns(text).map_err(|error| invalid("since", error))?,
         };
-        let end_ns = timestamp(self.get("end"), now_ns).map_err(|error| invalid("end", error))?;
+        let end_ns = timestamp_ns(self.get("end"), now_ns).map_err(|error| invalid("end", error))?;
         let start_default_ns = end_ns.min(now_ns).saturating_sub(since_ns);
         let start_ns =
-            timestamp(self.get("start"), start_default_ns).map_err(|error| invalid("start", error))?;
+            timestamp_ns(self.get("start"), start_default_ns).map_err(|error| invalid("start", error))?;
         Ok(TimeRange::new(start_ns, end_ns))
     }
 
@@ -94,8 +94,8 @@ impl Params {
     ///
     /// # Errors
     /// 400 for an invalid time.
-    pub fn time(&self, now_ns: i64) -> HttpResult<i64> {
-        Ok(timestamp(self.get("time"), now_ns)?)
+    pub fn time_ns(&self, now_ns: i64) -> HttpResult<i64> {
+        Ok(timestamp_ns(self.get("time"), now_ns)?)
     }
 
     /// The parameter `name`, a positive whole number; `default` without one.
@@ -138,10 +138,10 @@ impl Params {
     ///
     /// # Errors
     /// 400 for an invalid duration, or one that is not positive.
-    pub fn step(&self, range: TimeRange) -> HttpResult<i64> {
+    pub fn step_ns(&self, range: TimeRange) -> HttpResult<i64> {
         let step_ns = match self.get("step") {
             "" => (range.length_ns() / SECOND_NS / STEPS_DEFAULT).max(1) * SECOND_NS,
-            text => float_or_duration(text)?,
+            text => float_or_duration_ns(text)?,
         };
         if step_ns <= 0 {
             let text =
@@ -155,10 +155,10 @@ impl Params {
     ///
     /// # Errors
     /// 400 for an invalid or negative duration.
-    pub fn interval(&self) -> HttpResult<i64> {
+    pub fn interval_ns(&self) -> HttpResult<i64> {
         let interval_ns = match self.get("interval") {
             "" => 0,
-            text => float_or_duration(text)?,
+            text => float_or_duration_ns(text)?,
         };
         if interval_ns < 0 {
             return Err(HttpError::bad_request("interval must be >= 0"));

@@ -5,7 +5,7 @@ pub mod rows;
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::list_reply::ListReply;
-use crate::params::{Params, timestamp};
+use crate::params::{Params, timestamp_ns};
 use crate::tenant::Tenants;
 use auth::audit::Change;
 use axum::Extension;
@@ -167,7 +167,7 @@ fn time(params: &Params, name: &str, default_ns: i64) -> HttpResult<i64> {
     let is_seconds = text.len() == 10 && text.bytes().all(|byte| byte.is_ascii_digit());
     let time_ns = match text {
         "" => Some(default_ns),
-        text if is_seconds => timestamp(text, default_ns).ok(),
+        text if is_seconds => timestamp_ns(text, default_ns).ok(),
         text => model::time::parse_rfc3339(text).ok(),
     };
     let error = || format!("invalid {name} time: require unix seconds or RFC3339 format");

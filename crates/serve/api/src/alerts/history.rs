@@ -6,7 +6,7 @@ use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::list_reply::ListReply;
 use crate::ownership::policy_of;
-use crate::params::{Params, timestamp};
+use crate::params::{Params, timestamp_ns};
 use crate::tenant::Tenants;
 use ::alertmanager::tenant::{HISTORY_LIMIT_MAX, HistoryEntry, HistoryFilter};
 use axum::extract::State;
@@ -24,7 +24,7 @@ pub async fn list(State(context): State<Context>, tenants: Tenants, params: Para
     }
     let until_ns = match params.get("end") {
         "" => None,
-        text => Some(timestamp(text, 0)?),
+        text => Some(timestamp_ns(text, 0)?),
     };
     let filter = HistoryFilter {
         receiver: params.get("receiver").to_owned(),

@@ -40,16 +40,16 @@ fn times_have_four_forms() {
         ("2025-03-10T21:00:00.000000001+02:00", 1_741_633_200 * SECOND_NS + 1),
         ("9999999999", i64::MAX),
     ] {
-        assert_eq!(timestamp(text, 7).map_err(|error| error.to_string()), Ok(ns), "{text}");
+        assert_eq!(timestamp_ns(text, 7).map_err(|error| error.to_string()), Ok(ns), "{text}");
     }
     for text in
         ["abc", "2025-13-01T00:00:00Z", "2025-03-10 21:00:00", "2025-03-10", "1e18", "1.5.5", "+", "１"]
     {
         let expected = format!("strconv.ParseInt: parsing {text:?}: invalid syntax");
-        assert_eq!(timestamp(text, 7).map_err(|error| error.to_string()), Err(expected), "{text}");
+        assert_eq!(timestamp_ns(text, 7).map_err(|error| error.to_string()), Err(expected), "{text}");
     }
     assert_eq!(
-        timestamp("99999999999999999999", 7).map_err(|error| error.to_string()),
+        timestamp_ns("99999999999999999999", 7).map_err(|error| error.to_string()),
         Err("strconv.ParseInt: parsing \"99999999999999999999\": value out of range".to_owned())
     );
 }
@@ -92,13 +92,13 @@ fn counts_and_words() {
 #[test]
 fn steps_have_two_forms() {
     let range = TimeRange::new(0, HOUR_NS);
-    let step = |text: &str| params(&format!("step={text}")).step(range);
+    let step = |text: &str| params(&format!("step={text}")).step_ns(range);
     assert_eq!(step("").unwrap(), 14 * SECOND_NS);
     assert_eq!(step("0.5").unwrap(), SECOND_NS / 2);
     assert_eq!(step("1e2").unwrap(), 100 * SECOND_NS);
     assert_eq!(step("1m30s").unwrap(), 90 * SECOND_NS);
     assert_eq!(step("15000ms").unwrap(), 15 * SECOND_NS);
-    assert_eq!(params("").step(TimeRange::new(0, 0)).unwrap(), SECOND_NS);
+    assert_eq!(params("").step_ns(TimeRange::new(0, 0)).unwrap(), SECOND_NS);
     for text in ["-1m", "abc", "1x", "1s1m"] {
         assert_eq!(error_text(step(text)), format!("cannot parse {text:?} to a valid duration"));
     }
@@ -112,25 +112,25 @@ fn steps_have_two_forms() {
 
 #[test]
 fn invalid_durations_have_prometheus_texts() {
-    assert_eq!(duration("").map_err(|error| error.to_string()), Err("empty duration string".to_owned()));
+    assert_eq!(duration_ns("").map_err(|error| error.to_string()), Err("empty duration string".to_owned()));
     assert_eq!(
-        duration("1m1h").map_err(|error| error.to_string()),
+        duration_ns("1m1h").map_err(|error| error.to_string()),
         Err("not a valid duration string: \"1m1h\"".to_owned())
     );
     assert_eq!(
-        duration("1.5h").map_err(|error| error.to_string()),
+        duration_ns("1.5h").map_err(|error| error.to_string()),
         Err("unknown unit \".\" in duration \"1.5h\"".to_owned())
     );
     assert_eq!(
-        duration("1x").map_err(|error| error.to_string()),
+        duration_ns("1x").map_err(|error| error.to_string()),
         Err("unknown unit \"x\" in duration \"1x\"".to_owned())
     );
     assert_eq!(
-        duration("999999999999y").map_err(|error| error.to_string()),
+        duration_ns("999999999999y").map_err(|error| error.to_string()),
         Err("duration out of range".to_owned())
     );
     assert_eq!(
-        duration("1y2w3d4h5m6s7ms").map_err(|error| error.to_string()),
+        duration_ns("1y2w3d4h5m6s7ms").map_err(|error| error.to_string()),
         Ok(382 * DAY_NS + 14_706_007_000_000)
     );
 }

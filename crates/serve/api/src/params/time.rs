@@ -23,7 +23,7 @@ const UNITS: [(&str, i64); 7] = [
 ///
 /// # Errors
 /// The text of Go's `strconv.ParseInt` for any other text.
-pub fn timestamp(text: &str, default_ns: i64) -> base::Result<i64> {
+pub fn timestamp_ns(text: &str, default_ns: i64) -> base::Result<i64> {
     if text.is_empty() {
         return Ok(default_ns);
     }
@@ -56,7 +56,7 @@ pub fn integer(function: &str, text: &str) -> base::Result<i64> {
 ///
 /// # Errors
 /// The text of Prometheus' parser.
-pub fn duration(text: &str) -> base::Result<i64> {
+pub fn duration_ns(text: &str) -> base::Result<i64> {
     let invalid = || Error::invalid(format!("not a valid duration string: {text:?}"));
     match text {
         "" => return Err(Error::invalid("empty duration string")),
@@ -90,7 +90,7 @@ pub fn duration(text: &str) -> base::Result<i64> {
 ///
 /// # Errors
 /// The text of Prometheus' HTTP API.
-pub fn float_or_duration(text: &str) -> base::Result<i64> {
+pub fn float_or_duration_ns(text: &str) -> base::Result<i64> {
     if let Ok(seconds) = text.parse::<f64>() {
         let ns = seconds * SECOND_NS as f64;
         if ns > i64::MAX as f64 || ns < i64::MIN as f64 {
@@ -100,5 +100,5 @@ pub fn float_or_duration(text: &str) -> base::Result<i64> {
         }
         return Ok(ns as i64);
     }
-    duration(text).map_err(|_| Error::invalid(format!("cannot parse {text:?} to a valid duration")))
+    duration_ns(text).map_err(|_| Error::invalid(format!("cannot parse {text:?} to a valid duration")))
 }

@@ -15,7 +15,14 @@ pub async fn errors(
     next: Next,
     envelope: fn(StatusCode, &str) -> (StatusCode, Vec<u8>),
 ) -> Response {
-    let response = next.run(request).await;
+    wrap_error(next.run(request).await, envelope).await
+}
+
+/// Like [`errors`], for a `response` that is already there.
+pub async fn wrap_error(
+    response: Response,
+    envelope: impl FnOnce(StatusCode, &str) -> (StatusCode, Vec<u8>),
+) -> Response {
     let status = response.status();
     if status.is_success() {
         return response;

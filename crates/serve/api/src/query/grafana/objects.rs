@@ -13,6 +13,7 @@ use crate::params::Params;
 use crate::query::trefoil::documents::{JSON, list_reply};
 use crate::query::{envelope, json_response};
 use crate::tenant::Tenants;
+use axum::Extension;
 use axum::extract::{Path, RawQuery, Request, State};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
@@ -232,6 +233,10 @@ fn is_trial(query: Option<String>) -> HttpResult<bool> {
     Ok(!Params::parse(&query.unwrap_or_default())?.get("dryRun").is_empty())
 }
 
+/// Marks the response to a request that creates an existing object. Clients treat it differently from other conflicts.
+#[derive(Clone, Copy)]
+struct AlreadyExists;
+
 /// Creates an object.
 pub async fn create(
     State(context): State<Context>,
@@ -249,7 +254,7 @@ pub async fn create(
     };
     if catalogue::find(documents, resource.kind, &uid).await?.is_some() {
         let text = format!("{} {uid:?} exists already", resource.plural);
-        return Err(HttpError::new(StatusCode::CONFLICT, text));
+        return Ok((Extension(AlreadyExists), HttpError::new(StatusCode::CONFLICT, text)).into_response());
     }
     let author = (!is_trial(query)?).then(|| author_of(&tenants, &submitted.message));
     Ok((StatusCode::CREATED, objects.write(&uid, None, (body, submitted), author).await?).into_response())
@@ -302,7 +307,9 @@ pub async fn delete(
 
 /// Middleware that writes errors as clients of Kubernetes read them.
 pub async fn errors_as_status(request: Request, next: Next) -> Response {
-    envelope::errors(request, next, |status, text| {
+    let response = next.run(request).await;
+    let already_exists = response.extensions().get::<AlreadyExists>().is_some();
+    envelope::wrap_error(response, move |status, text| {
         // Somebody else was faster.
         let code = if status == StatusCode::PRECONDITION_FAILED { StatusCode::CONFLICT } else { status };
         let reason = match code.as_u16() {
@@ -311,7 +318,7 @@ pub async fn errors_as_status(request: Request, next: Next) -> Response {
             403 => "Forbidden",
             404 => "NotFound",
             405 => "MethodNotAllowed",
-            409 if text.ends_with("exists already") => "AlreadyExists",
+            409 if already_exists => "AlreadyExists",
             409 => "Conflict",
             413 => "RequestEntityTooLarge",
             429 => "TooManyRequests",

@@ -50,10 +50,10 @@ pub async fn explain(request: QueryRequest) -> HttpResult {
     let limits = request.limits();
     let (stores, tenants) = (request.stores(), request.tenants.all());
     let steps = if is_instant {
-        Steps::instant(params.time(request.now_ns)?)
+        Steps::instant(params.time_ns(request.now_ns)?)
     } else {
         let range = params.forward_range(request.now_ns)?;
-        Steps { start_ns: range.start_ns, end_ns: range.end_ns, step_ns: params.step(range)? }
+        Steps { start_ns: range.start_ns, end_ns: range.end_ns, step_ns: params.step_ns(range)? }
     };
     if let Some(explanation) = stores.explain_other(params.get("query"), steps, tenants, &limits).await? {
         if run {

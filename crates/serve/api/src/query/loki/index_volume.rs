@@ -22,7 +22,7 @@ pub async fn volume(request: QueryRequest) -> HttpResult {
 /// Returns the bytes of each group in each step of the range.
 pub async fn volume_range(request: QueryRequest) -> HttpResult {
     let query = VolumeQuery::new(&request)?;
-    let step_ns = request.params.step(query.range)?;
+    let step_ns = request.params.step_ns(query.range)?;
     crate::params::check_steps(query.range, step_ns)?;
     let steps = aligned_ranges(query.range, step_ns);
     let (volumes, warnings) = query.run(&request, &steps).await?;

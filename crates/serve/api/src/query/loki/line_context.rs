@@ -20,14 +20,14 @@ pub async fn context(request: QueryRequest) -> HttpResult {
     if params.get("time").is_empty() {
         return Err(HttpError::bad_request("time is missing: send the time of the line in Unix nanoseconds"));
     }
-    let time_ns = params.time(request.now_ns)?;
+    let time_ns = params.time_ns(request.now_ns)?;
     let count = |name: &str| match params.get(name) {
         "0" => Ok(0),
         _ => params.count(name, LINES_DEFAULT),
     };
     let since_ns = match params.get("since") {
         "" => SINCE_DEFAULT_NS,
-        text => crate::params::duration(text)?,
+        text => crate::params::duration_ns(text)?,
     };
     let older = TimeRange::new(time_ns.saturating_sub(since_ns), time_ns);
     let newer = TimeRange::new(time_ns, time_ns.saturating_add(since_ns));

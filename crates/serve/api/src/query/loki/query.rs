@@ -31,7 +31,7 @@ pub fn instant_query(request: &QueryRequest) -> HttpResult<InstantQuery> {
     let params = &request.params;
     // Loki checks `limit` and `direction` although instant queries do not use them.
     params.limit()?;
-    let time_ns = params.time(request.now_ns)?;
+    let time_ns = params.time_ns(request.now_ns)?;
     params.direction()?;
     Ok(InstantQuery {
         tenants: request.tenants.all().to_vec(),
@@ -52,8 +52,8 @@ pub fn range_query(request: &QueryRequest) -> HttpResult<RangeQuery> {
 pub fn range_query_in(request: &QueryRequest, range: TimeRange, limit: usize) -> HttpResult<RangeQuery> {
     let params = &request.params;
     let direction = params.direction()?;
-    let step_ns = params.step(range)?;
-    let interval_ns = params.interval()?;
+    let step_ns = params.step_ns(range)?;
+    let interval_ns = params.interval_ns()?;
     Ok(RangeQuery {
         tenants: request.tenants.all().to_vec(),
         query: params.get("query").to_owned(),

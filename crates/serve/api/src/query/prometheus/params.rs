@@ -1,7 +1,7 @@
 //! Parses parameters as Prometheus does, with the same error texts.
 
 use crate::error::{HttpError, HttpResult};
-use crate::params::{Params, float_or_duration};
+use crate::params::{Params, float_or_duration_ns};
 use base::Error;
 use base::unit::SECOND_NS;
 use model::TimeRange;
@@ -56,7 +56,7 @@ pub fn range(params: &Params) -> HttpResult<TimeRange> {
 pub fn duration(params: &Params, name: &str) -> HttpResult<Option<i64>> {
     match params.get(name) {
         "" => Ok(None),
-        text => float_or_duration(text).map(Some).map_err(|error| invalid(name, error)),
+        text => float_or_duration_ns(text).map(Some).map_err(|error| invalid(name, error)),
     }
 }
 
@@ -66,7 +66,7 @@ pub fn duration(params: &Params, name: &str) -> HttpResult<Option<i64>> {
 /// 400 for an invalid duration, or one that is not positive.
 pub fn step(params: &Params) -> HttpResult<i64> {
     let text = params.get("step");
-    let step_ns = float_or_duration(text).map_err(|error| invalid("step", error))?;
+    let step_ns = float_or_duration_ns(text).map_err(|error| invalid("step", error))?;
     if step_ns <= 0 {
         let error = "zero or negative query resolution step widths are not accepted. Try a positive integer";
         return Err(invalid("step", error));

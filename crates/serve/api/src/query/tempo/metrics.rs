@@ -2,7 +2,7 @@
 //! `step`, and the value at a step covers the time since the step before. An instant query has one value for the whole range.
 
 use crate::error::{HttpError, HttpResult};
-use crate::params::{check_steps, duration};
+use crate::params::{check_steps, duration_ns};
 use crate::query::limits::check_expression_size;
 use crate::query::tempo::params::{self, SINCE_DEFAULT_NS};
 use crate::query::tempo::reply_format::ReplyFormat;
@@ -31,7 +31,7 @@ pub async fn range(request: QueryRequest) -> HttpResult {
     let ((expr, hints), range) = (parse(&request)?, time_range(&request)?);
     let step_ns = match request.params.get("step") {
         "" => default_step_ns(range.length_ns()),
-        _ => request.params.step(range)?,
+        _ => request.params.step_ns(range)?,
     };
     check_steps(range, step_ns)?;
     let steps = Steps { start_ns: range.start_ns, end_ns: range.end_ns, step_ns }.aligned();
@@ -129,7 +129,7 @@ fn exemplar_count(request: &QueryRequest, hints: &[Hint]) -> HttpResult<usize> {
 fn time_range(request: &QueryRequest) -> HttpResult<TimeRange> {
     let since_ns = match request.params.get("since") {
         "" => SINCE_DEFAULT_NS,
-        text => duration(text).map_err(|error| HttpError::bad_request(format!("since: {error}")))?,
+        text => duration_ns(text).map_err(|error| HttpError::bad_request(format!("since: {error}")))?,
     };
     let end_ns = params::time(request, "end")?.unwrap_or(request.now_ns);
     let start_ns = params::time(request, "start")?

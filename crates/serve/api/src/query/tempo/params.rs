@@ -2,7 +2,7 @@
 //! second.
 
 use crate::error::{HttpError, HttpResult};
-use crate::params::timestamp;
+use crate::params::timestamp_ns;
 use crate::query::QueryRequest;
 use base::unit::{HOUR_NS, Period, SECOND_NS, go_duration_text};
 use model::{Limits, TimeRange};
@@ -18,7 +18,7 @@ pub fn time(request: &QueryRequest, name: &str) -> HttpResult<Option<i64>> {
         return Ok(None);
     }
     let error = |error: base::Error| HttpError::bad_request(format!("could not parse {name:?}: {error}"));
-    timestamp(text, 0).map(Some).map_err(error)
+    timestamp_ns(text, 0).map(Some).map_err(error)
 }
 
 /// The range from `start` to `end`; `None` without both.

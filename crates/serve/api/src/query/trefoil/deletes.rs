@@ -3,7 +3,7 @@
 use crate::admin::delete::{REQUEST_ID, cancel_request, check_tenant, list_requests, requests, rows};
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
-use crate::params::{Params, timestamp};
+use crate::params::{Params, timestamp_ns};
 use crate::query::json_response;
 use crate::tenant::Tenants;
 use auth::audit::Change;
@@ -33,7 +33,7 @@ pub async fn add(State(context): State<Context>, tenants: Tenants, params: Param
         move || selectors.iter().filter(|text| !text.is_empty()).try_for_each(|text| check_selector(text));
     compile_in_turn(tenants.single()?, check).await?;
     let time = |name: &str, default_ns: i64| {
-        timestamp(params.get(name), default_ns)
+        timestamp_ns(params.get(name), default_ns)
             .map_err(|error| HttpError::bad_request(format!("could not parse '{name}' parameter: {error}")))
     };
     let range = TimeRange::new(time("start", i64::MIN)?, time("end", i64::MAX)?.saturating_add(1));

@@ -41,7 +41,7 @@ fn second_selection(request: &QueryRequest, first: &Selection) -> HttpResult<Opt
         let error = |error: base::Error| {
             HttpError::bad_request(format!("could not parse '{name}' parameter: {error}"))
         };
-        crate::params::timestamp(text, default_ns).map_err(error)
+        crate::params::timestamp_ns(text, default_ns).map_err(error)
     };
     let range = TimeRange::new(
         time("vs_start", start, first.range.start_ns)?,
