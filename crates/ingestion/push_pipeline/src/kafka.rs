@@ -5,7 +5,7 @@ use crate::{body, lines, store};
 use config::TextMap;
 use http::StatusCode;
 use kafka::{Delivery, Handler};
-use model::{BoxFuture, Signal, Tenant};
+use model::{BoxFuture, Tenant};
 use wire::port::{BodyFormat, PushError, PushErrorReason, PushOutcome};
 
 /// Stores what a consumer reads.

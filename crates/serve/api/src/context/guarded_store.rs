@@ -4,15 +4,12 @@ use super::SignalStore;
 use base::Pool;
 use futures_util::StreamExt as _;
 use futures_util::stream::BoxStream;
-use ingest_rules::AdmittedAppend;
 use model::{Follow, FollowEvent, Operate, Select, Tenant};
 use policy::Policy;
 use std::sync::Arc;
 
-/// The store of one signal, without a way to read it that bypasses a policy, or to write that bypasses the ingest rules.
+/// The store of one signal, without a way to read it that bypasses a policy. Handlers write only through [`push_pipeline`].
 pub struct GuardedStore {
-    /// See [`SignalStore::append`].
-    pub append: AdmittedAppend,
     /// See [`SignalStore::operate`].
     pub operate: Arc<dyn Operate>,
     select: Arc<dyn Select>,
@@ -20,8 +17,8 @@ pub struct GuardedStore {
 }
 
 impl From<SignalStore> for GuardedStore {
-    fn from(SignalStore { append, select, follow, operate }: SignalStore) -> Self {
-        Self { append: AdmittedAppend::new(append), operate, select, follow }
+    fn from(SignalStore { select, follow, operate, .. }: SignalStore) -> Self {
+        Self { operate, select, follow }
     }
 }
 
