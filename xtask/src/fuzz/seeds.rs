@@ -43,7 +43,7 @@ fn origins(target: &str) -> &'static [Origin] {
         "calendar" => &[Tests("crates/alerting/alertmanager/src/schedule")],
         "pod_annotations" => &[Tests("crates/collect/receivers/src/creator")],
         "sessions" => &[Files("crates/access/sessions/src/golden", ".json")],
-        "backup_state" => &[Files("crates/app/server/src/backup/golden", ".state")],
+        "backup_state" => &[Files("crates/archive/backup/src/states/golden", ".state")],
         "catalogue_entry" => &[Files("crates/engine/store/src/catalogue", ".jsonl")],
         "cluster_news" => &[Tests("crates/engine/cluster")],
         "compose_variables" => &[Tests("crates/app/migrate/src/compose")],
@@ -59,7 +59,9 @@ fn origins(target: &str) -> &'static [Origin] {
         "grafana_alerting" => &[Tests("crates/app/migrate/src/grafana")],
         "hidden_fields" => &[Files("crates/engine/hidden_fields/src/tests", ".txt")],
         "incident_file" => &[Files("crates/archive/incident/src/file", ".trefoil")],
-        "ingest_rule" => &[Tests("crates/ingestion/ingest_rule_store"), Manual],
+        "ingest_rule" => {
+            &[Tests("crates/ingestion/ingest_rule_store"), Tests("crates/serve/ingest_rule_preview"), Manual]
+        }
         "key_index" => &[
             Files("crates/engine/index/src/keys", ".manifest"),
             Files("crates/engine/index/src/keys", ".keys"),

@@ -31,7 +31,7 @@ pub fn instant_query(request: &QueryRequest) -> HttpResult<InstantQuery> {
     let params = &request.params;
     // Loki checks `limit` and `direction` although instant queries do not use them.
     params.limit()?;
-    let time_ns = params.time(request.now_ns)?;
+    let time_ns = params.time_ns(request.now_ns)?;
     params.direction()?;
     Ok(InstantQuery {
         tenants: request.tenants.all().to_vec(),
@@ -52,8 +52,8 @@ pub fn range_query(request: &QueryRequest) -> HttpResult<RangeQuery> {
 pub fn range_query_in(request: &QueryRequest, range: TimeRange, limit: usize) -> HttpResult<RangeQuery> {
     let params = &request.params;
     let direction = params.direction()?;
-    let step_ns = params.step(range)?;
-    let interval_ns = params.interval()?;
+    let step_ns = params.step_ns(range)?;
+    let interval_ns = params.interval_ns()?;
     Ok(RangeQuery {
         tenants: request.tenants.all().to_vec(),
         query: params.get("query").to_owned(),
@@ -81,18 +81,17 @@ pub async fn run_instant(request: &QueryRequest, query: InstantQuery) -> HttpRes
         limit: request.params.limit()?,
     };
     let record = QueryLogRecord::start(request, logged);
-    record
-        .finish(engine(request).instant(query, &request.limits()).await)
-        .map(|outcome| shown(request, outcome))
+    let outcome = record.finish(engine(request).instant(query, &request.limits()).await)?;
+    Ok(shown(request, outcome))
 }
 
 /// Runs `query` and writes its record to the query log.
-pub async fn run_range(request: &QueryRequest, query: RangeQuery) -> HttpResult<QueryOutcome> {
+pub async fn run_range(request: &QueryRequest, query: RangeQuery) -> base::Result<QueryOutcome> {
     run_range_on(engine(request), request, query).await
 }
 
 /// Like [`run_range`], with the lines in the order of [`LogEngine::with_row_order`].
-pub async fn run_in_row_order(request: &QueryRequest, query: RangeQuery) -> HttpResult<QueryOutcome> {
+pub async fn run_in_row_order(request: &QueryRequest, query: RangeQuery) -> base::Result<QueryOutcome> {
     run_range_on(engine(request).with_row_order(), request, query).await
 }
 
@@ -100,7 +99,7 @@ async fn run_range_on(
     engine: LogEngine,
     request: &QueryRequest,
     query: RangeQuery,
-) -> HttpResult<QueryOutcome> {
+) -> base::Result<QueryOutcome> {
     let logged = LoggedQuery {
         query: query.query.clone(),
         range_type: "range",

@@ -1,0 +1,67 @@
+//! Records from topics of Kafka. They go the way of a push, with the limits of their tenant.
+
+use crate::context::PushContext;
+use crate::{body, lines, store};
+use config::TextMap;
+use http::StatusCode;
+use kafka::{Delivery, Handler};
+use model::{BoxFuture, Tenant};
+use wire::port::{BodyFormat, PushError, PushErrorReason, PushOutcome};
+
+/// Stores what a consumer reads.
+pub struct KafkaReceiver {
+    /// Stores and settings of the server.
+    pub context: PushContext,
+    /// Labels of raw lines.
+    pub labels: TextMap,
+}
+
+impl KafkaReceiver {
+    fn tenant(&self, named: Option<&Tenant>) -> Result<Tenant, PushError> {
+        if self.context.config().has_default_tenant() {
+            return Ok(Tenant::single());
+        }
+        named.cloned().ok_or_else(|| {
+            PushError::bad_request("the record has no header X-Scope-OrgID, and the consumer no tenant_id")
+        })
+    }
+
+    /// Returns the status 429, after which records are retried, only if waiting can help. Streams beyond the limit on the number
+    /// of streams are dropped, or one sender would block a partition for all others.
+    fn settle(mut outcome: PushOutcome) -> Result<PushOutcome, PushError> {
+        lines::check_burst(&outcome)?;
+        let bytes = outcome.rate_limited_bytes;
+        if let Some(error) = &mut outcome.error {
+            error.status = if bytes > 0 { StatusCode::TOO_MANY_REQUESTS } else { StatusCode::BAD_REQUEST };
+        }
+        Ok(outcome)
+    }
+}
+
+impl Handler for KafkaReceiver {
+    fn store<'a>(&'a self, delivery: &'a Delivery<'_>) -> BoxFuture<'a, Result<PushOutcome, PushError>> {
+        Box::pin(async move {
+            let (context, tenant) = (&self.context, self.tenant(delivery.tenant)?);
+            let (message, bytes) = delivery.message(&self.labels)?;
+            let mut is_backfill = false;
+            loop {
+                let format = BodyFormat { compression: None, message: message.clone() };
+                let body = body::complete(context, bytes.clone())?;
+                let outcome =
+                    store::store(context, delivery.signal, &tenant, format, body, is_backfill, None).await?;
+                // An agent resends rejected old lines as a backfill, but no rejection reaches it through Kafka. So the consumer
+                // does that in its place.
+                let reason = outcome.error.as_ref().and_then(|error| error.reason);
+                let has_old_lines = reason == Some(PushErrorReason::LinesTooOld);
+                if is_backfill || !has_old_lines || !context.allows_backfill(&tenant) {
+                    return Self::settle(outcome);
+                }
+                is_backfill = true;
+            }
+        })
+    }
+
+    fn merges_samples(&self, tenant: Option<&Tenant>) -> bool {
+        self.tenant(tenant).is_ok_and(|tenant| !self.context.limits()(&tenant).accept_ha_samples)
+    }
+}

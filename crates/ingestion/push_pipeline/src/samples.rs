@@ -1,0 +1,194 @@
+//! Pushes of samples: remote write 1.0 and 2.0 of Prometheus, and OTLP.
+
+mod decode;
+mod overwrites;
+
+pub use decode::DecodedSamples;
+
+use crate::body::{self, BodyLease};
+use crate::context::{LimitKind, PushContext};
+use crate::push::Push;
+use crate::rows::AdmittedRows;
+use crate::steps::{self, append};
+use base::metrics::Metric;
+use http::StatusCode;
+use ingest_rules::{AdmittedAppend, CheckedRows};
+use model::sample::Sample;
+use model::{Ack, Batch, BoxFuture, Limits, Signal};
+use push_admission::samples::{
+    AdmittedSamples, Candidate, RequestReplica, SampleCounts, SampleRejectReason, count_discarded,
+};
+use push_admission::{AdmissionState, RateLimit};
+use std::sync::Arc;
+use wire::port::{PushError, PushOutcome};
+
+/// Counts the samples of all protocols, including those that bypass this pipeline.
+pub static SAMPLES_RECEIVED: Metric = Metric::counter(
+    "cortex_distributor_received_samples_total",
+    "Samples and native histograms in requests, before any check.",
+    &["user"],
+);
+
+static SAMPLES_DEDUPLICATED: Metric = Metric::counter(
+    "cortex_distributor_deduped_samples_total",
+    "Samples that were not stored because another replica of the Prometheus cluster sends them, too.",
+    &["user"],
+);
+
+static EXEMPLARS_RECEIVED: Metric = Metric::counter(
+    "cortex_distributor_received_exemplars_total",
+    "Exemplars in requests, before any check.",
+    &["user"],
+);
+
+impl DecodedSamples {
+    /// Number of admitted samples that ingest rules have left. The batch may also have rows for the starts of counters.
+    fn remaining(&self) -> u64 {
+        self.admitted.admitted.total().min(self.admitted.batch.row_count())
+    }
+}
+
+impl CheckedRows for DecodedSamples {
+    fn batch(&self) -> &Batch {
+        &self.admitted.batch
+    }
+}
+
+impl AdmittedRows for DecodedSamples {
+    const SIGNAL: Signal = Signal::Sample;
+
+    fn decode(context: &PushContext, push: &Push, lease: &mut BodyLease) -> Result<Self, PushError> {
+        decode::decode(context, push, lease)
+    }
+
+    fn candidate(&self) -> Option<&Candidate> {
+        self.admitted.candidate.as_ref()
+    }
+
+    fn destination<'c>(&self, context: &'c PushContext) -> &'c AdmittedAppend {
+        if self.admitted.has_deltas { &context.parts().delta_sums } else { &context.parts().stores.metrics }
+    }
+
+    fn future_ns(&self) -> Option<i64> {
+        self.admitted.rejections.future_ns
+    }
+
+    fn replace_batch(&mut self, batch: Batch) {
+        self.admitted.batch = batch;
+    }
+
+    fn count(&self, context: &PushContext, push: &Push) {
+        let (registry, tenant, admitted) = (context.registry(), &push.tenant, &self.admitted);
+        let (received, labels) = (admitted.received, [tenant.as_str()]);
+        registry.counter(&SAMPLES_RECEIVED, &labels).add((received.samples + received.histograms) as f64);
+        if received.exemplars > 0 {
+            registry.counter(&EXEMPLARS_RECEIVED, &labels).add(received.exemplars as f64);
+        }
+        if admitted.duplicates.total() > 0 {
+            registry.counter(&SAMPLES_DEDUPLICATED, &labels).add(admitted.duplicates.total() as f64);
+        }
+        for (reason, samples) in admitted.rejections.samples() {
+            count_discarded(registry, tenant, reason, samples);
+        }
+        let untranslatable = SampleRejectReason::Untranslatable;
+        count_discarded(registry, tenant, untranslatable, self.untranslatable.count);
+        context.admission().sample_usage.add(tenant, received.total(), push.received_ns);
+    }
+
+    fn rate(&self, limits: &Limits) -> Option<(RateLimit, u64)> {
+        RateLimit::of_samples(limits).map(|limit| (limit, self.remaining()))
+    }
+
+    fn above_rate(&self, context: &PushContext, push: &Push) -> PushError {
+        let (samples, reason) = (self.remaining(), SampleRejectReason::RateLimited);
+        count_discarded(context.registry(), &push.tenant, reason, samples);
+        context.note_rejection(&push.tenant, Signal::Sample, LimitKind::Rate);
+        let text = format!(
+            "a request with {samples} samples exceeds the rate limit of tenant {} (ingestion_rate: {} per second, \
+             ingestion_burst_size: {}); send fewer samples or raise the limits (err-mimir-{})",
+            push.tenant,
+            push.limits.ingestion_rate,
+            push.limits.ingestion_burst_size,
+            reason.id()
+        );
+        PushError::new(StatusCode::TOO_MANY_REQUESTS, text)
+    }
+
+    async fn finish(self, context: &PushContext, push: &Push, ack: &Ack) -> Result<PushOutcome, PushError> {
+        let removed = self.admitted.admitted.total() - self.remaining();
+        let Self { admitted, untranslatable } = self;
+        let AdmittedSamples { batch, mut rejections, metadata, duplicates, replica, .. } = admitted;
+        context.admission().metric_metadata.put(&push.tenant, metadata);
+        let rejected = rejected_samples(&batch, ack);
+        for (reason, part) in SampleRejectReason::divide(ack) {
+            context.note_rejection(&push.tenant, Signal::Sample, LimitKind::Cardinality);
+            let (series, samples) = (part.rejected.len(), rejected_samples(&batch, &part).total());
+            count_discarded(context.registry(), &push.tenant, reason, samples);
+            rejections.add(reason, samples, || {
+                let why = part.series_text(&batch).unwrap_or_default();
+                format!("{series} new series were rejected: {why}; send fewer series or raise the limit")
+            });
+        }
+        // Only a body can be held and decoded later.
+        match replica.filter(|_| push.decoder.is_none()) {
+            Some(replica) if replica.is_accepted => fill_gap(context, push, &replica).await,
+            Some(replica) => {
+                context.admission().standby.hold(&push.tenant, &replica, push.received_ns, push.body.clone());
+            }
+            None => {}
+        }
+        // Samples that another replica also sends count as written, or the client would conclude that they are lost. The
+        // subtraction saturates, because a rejected series may also have rows for the start of its counter.
+        let kept = |admitted: u64, rejected, duplicates| admitted.saturating_sub(rejected) + duplicates;
+        let all = admitted.admitted;
+        let samples = SampleCounts {
+            samples: kept(all.samples, rejected.samples, duplicates.samples),
+            histograms: kept(all.histograms, rejected.histograms, duplicates.histograms),
+            exemplars: kept(all.exemplars, rejected.exemplars, duplicates.exemplars),
+        };
+        let ignored =
+            if push.decoder.is_some() { overwrites::find_ignored(context, &batch).await } else { None };
+        let (ignored, of_ignored) = ignored.unzip();
+        let rejected = rejections.sample_count() + untranslatable.count + ignored.unwrap_or(0);
+        let texts: Vec<String> =
+            untranslatable.reasons.into_iter().chain(rejections.text()).chain(of_ignored).collect();
+        let error = (!texts.is_empty()).then(|| PushError::bad_request(texts.join("\n")));
+        let stored = samples.total().saturating_sub(removed);
+        Ok(PushOutcome { stored, rejected, error, samples, ..PushOutcome::default() })
+    }
+}
+
+/// Stores the requests that `replica` has sent while another one was still chosen, but silent.
+fn fill_gap<'a>(context: &'a PushContext, push: &'a Push, replica: &'a RequestReplica) -> BoxFuture<'a, ()> {
+    let store = async |body| {
+        let body = body::complete(context, body)?;
+        let push = Arc::new(Push { input_bytes: body.bytes.len(), body: body.bytes, ..push.clone() });
+        let (mut decoded, _lease) = steps::decode::<DecodedSamples>(context, &push, body.lease).await?;
+        decoded.rows.admitted.replica = None;
+        append(context, &push, decoded).await
+    };
+    // Boxed, because storing a request may fill a gap.
+    Box::pin(async move {
+        let AdmissionState { ha_tracker, standby, .. } = context.admission();
+        let silent_since_ns = ha_tracker.predecessor_ns(&push.tenant, &replica.cluster);
+        for body in standby.take(&push.tenant, replica, silent_since_ns) {
+            if let Err(error) = store(body).await {
+                let error = error.message();
+                tracing::warn!(%error, "samples are missing since the last failover to another HA replica");
+            }
+        }
+    })
+}
+
+/// Counts the samples in the streams of `batch` that the store has rejected.
+fn rejected_samples(batch: &Batch, ack: &Ack) -> SampleCounts {
+    let mut counts = SampleCounts::default();
+    for row in ack.rejected_streams(batch).flat_map(|(stream, _)| stream.rows()) {
+        match Sample::decode(row.body) {
+            Some(Sample::Histogram(_)) => counts.histograms += 1,
+            Some(Sample::Exemplar(_)) => counts.exemplars += 1,
+            _ => counts.samples += 1,
+        }
+    }
+    counts
+}
