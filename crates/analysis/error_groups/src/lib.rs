@@ -245,7 +245,7 @@ impl Reader {
     }
 
     fn attribute_bytes_max(&self) -> u64 {
-        exceptions::stack_trace_bytes_max(self.limits.ingestion_max_attribute_bytes.0)
+        model::span::stack_trace_bytes_max(self.limits.ingestion_max_attribute_bytes.0)
     }
 
     /// A note if limits such as `required_labels` or `blocked_queries` reject the selector of the lines as a query.

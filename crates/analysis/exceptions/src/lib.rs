@@ -383,13 +383,6 @@ fn short_kind(kind: &str) -> &str {
     if kind.starts_with('*') { kind } else { kind.rsplit('.').next().unwrap_or(kind) }
 }
 
-/// Returns the length to which `exception.stacktrace` of a span is cut, given the value of `ingestion_max_attribute_bytes`. The
-/// default of 2 KB would remove Java's root cause and Python's innermost frames. Limits do not tell whether a value was set, so 2
-/// KB always counts as the default.
-pub fn stack_trace_bytes_max(attribute_bytes_max: u64) -> u64 {
-    if attribute_bytes_max == 2048 { 32 << 10 } else { attribute_bytes_max }
-}
-
 /// The start of `text` with at most `bytes_max` bytes.
 pub fn cut(text: &str, bytes_max: usize) -> &str {
     let end = (0..=bytes_max.min(text.len())).rev().find(|end| text.is_char_boundary(*end));

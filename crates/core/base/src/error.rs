@@ -4,7 +4,7 @@ use std::fmt;
 
 /// Class of an error, named by how the caller reacts.
 ///
-/// `api::error` maps it to a status of HTTP and gRPC.
+/// `wire::port::status_of` maps it to a status of HTTP.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ErrorKind {
     /// The request is wrong. Correct it before sending it again.

@@ -370,5 +370,12 @@ fn take_u32(input: &mut &[u8]) -> Option<u32> {
     u32::try_from(varint::take(input)?).ok()
 }
 
+/// Returns the length to which `exception.stacktrace` of a span is cut, given the value of `ingestion_max_attribute_bytes`. The
+/// default of 2 KB would remove Java's root cause and Python's innermost frames. Limits do not tell whether a value was set, so 2
+/// KB always counts as the default.
+pub fn stack_trace_bytes_max(attribute_bytes_max: u64) -> u64 {
+    if attribute_bytes_max == 2048 { 32 << 10 } else { attribute_bytes_max }
+}
+
 #[cfg(test)]
 mod tests;

@@ -103,13 +103,6 @@ impl SpanAdmission<'_> {
     }
 }
 
-/// Returns the length to which `exception.stacktrace` of a span is cut, given the value of `ingestion_max_attribute_bytes`. The
-/// default of 2 KB would remove Java's root cause and Python's innermost frames. Limits do not tell whether a value was set, so 2
-/// KB always counts as the default.
-fn stack_trace_bytes_max(attribute_bytes_max: u64) -> u64 {
-    if attribute_bytes_max == 2048 { 32 << 10 } else { attribute_bytes_max }
-}
-
 /// Truncates names and texts of attributes.
 pub struct AttributeTruncater {
     bytes_max: usize,
@@ -122,7 +115,7 @@ impl AttributeTruncater {
     /// Truncates to `bytes_max`; 0 means no limit.
     pub fn new(bytes_max: ByteSize) -> Self {
         let [bytes_max, stack_trace_bytes_max] =
-            [bytes_max.0, stack_trace_bytes_max(bytes_max.0)].map(|bytes| match bytes {
+            [bytes_max.0, model::span::stack_trace_bytes_max(bytes_max.0)].map(|bytes| match bytes {
                 0 => usize::MAX,
                 bytes => usize::try_from(bytes).unwrap_or(usize::MAX),
             });
