@@ -50,7 +50,7 @@ pub struct Token {
     pub restriction: Restriction,
     /// Time of creation in RFC 3339.
     pub created: String,
-    /// Time from which on the token is rejected, Unix nanoseconds.
+    /// The token is rejected from this time onwards, in Unix nanoseconds.
     pub expires_ns: Option<i64>,
     /// SHA-256 of the secret in hexadecimal digits.
     pub sha256: String,
@@ -126,7 +126,7 @@ pub struct TokenRequest {
     pub permissions: Permissions,
     /// Data that it may read.
     pub restriction: Restriction,
-    /// Time from which on it is rejected, Unix nanoseconds.
+    /// The token is rejected from this time onwards, in Unix nanoseconds.
     pub expires_ns: Option<i64>,
 }
 

@@ -50,7 +50,7 @@ pub struct Attempt {
 /// A verified access token.
 pub struct AccessToken {
     pub profile: Profile,
-    /// Time from which on it is rejected, Unix nanoseconds.
+    /// The token is rejected from this time onwards, in Unix nanoseconds.
     pub end_ns: i64,
     /// The entries of `access_token_audiences` that it names.
     pub audiences: Vec<String>,

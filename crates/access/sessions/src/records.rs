@@ -130,7 +130,6 @@ pub enum Decision {
     Approved(String),
 }
 
-/// One record.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Entry {

@@ -19,7 +19,7 @@ use rules::group::ParsedRule;
 use std::collections::BTreeMap;
 use tokio::time::{Instant, timeout_at};
 
-/// Most alerts of an evaluation that get evidence. When more begin at once, a few suffice.
+/// Maximum number of alerts of an evaluation that get evidence. When more begin at once, a few suffice.
 const ALERTS_MAX: usize = 10;
 
 /// An alert that is being explained.

@@ -19,7 +19,7 @@ const REQUEST_WORDS: [&str; 7] = ["slo:", "request", "response", "call", "http",
 pub enum Statement {
     /// Its requests fail, or its lines report errors: others may be the cause.
     Fails,
-    /// It does not answer. Nobody else is the cause, but others may fail because of it.
+    /// The service does not respond. No other service is the cause, but other services may fail as a result.
     IsAway,
     /// Anything else, such as a full disk. It is no cause, and has none.
     Other,

@@ -24,7 +24,7 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Most problems of a stored configuration that are named.
+/// Maximum number of problems of a stored configuration that are named.
 pub(crate) const PROBLEMS_MAX: usize = 20;
 
 /// A configuration file as written.

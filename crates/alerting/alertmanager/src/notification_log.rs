@@ -254,7 +254,7 @@ impl Reason {
     }
 }
 
-/// Labels of those of `alerts` that are resolved at `now_ns`, as far as an entry has room.
+/// Returns the labels of the `alerts` that are resolved at `now_ns`, up to the size limit of an entry.
 pub fn ended(alerts: &[Alert], now_ns: i64) -> Vec<Labels> {
     let mut room = ALERTS_BYTES_MAX;
     let resolved = alerts.iter().filter(|alert| alert.is_resolved(now_ns)).map(|alert| alert.labels.clone());

@@ -78,7 +78,7 @@ trait Receiver: fmt::Debug + Send + Sync {
         ""
     }
 
-    /// The settings, if they are those of mails.
+    /// Returns the settings if this is an email integration.
     fn as_email(&self) -> Option<&email::EmailConfig> {
         None
     }

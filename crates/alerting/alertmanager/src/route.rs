@@ -54,7 +54,7 @@ impl RouteConfig {
 pub struct Route {
     /// Matchers of this node and of those above it. Part of the stored identity of groups, so its spelling must not change.
     pub key: String,
-    /// The same in Alertmanager's spelling, for receivers.
+    /// `key` in Alertmanager's spelling, which is sent to receivers.
     sent_key: String,
     /// Number of earlier nodes with the same key and receiver. Each of these nodes has its own groups, because its times can differ.
     pub ordinal: u32,

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Most usual turns in a list of shifts.
+/// Maximum number of usual turns in a list of shifts.
 const SHIFTS_MAX: usize = 1000;
 
 /// Schedule as written in the configuration of a receiver.
@@ -46,7 +46,7 @@ pub struct EscalationStep {
 pub struct Schedule {
     /// Names of the receivers that take turns, at least one.
     pub people: Vec<String>,
-    /// The same names for shifts, which share them.
+    /// A reference-counted copy of `people`, so that shifts can share the names.
     shared_people: Vec<Arc<str>>,
     starts: DateTime,
     /// Length of a shift on the clock: it begins at the same time of the day also after a change of the clocks.

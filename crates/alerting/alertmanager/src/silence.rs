@@ -62,7 +62,7 @@ fn yes() -> bool {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum SilenceState {
     Active,
-    /// It begins later.
+    /// The silence has not started yet.
     Pending,
     Expired,
 }

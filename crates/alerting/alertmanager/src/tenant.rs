@@ -71,7 +71,7 @@ const UNLOGGED_KIB_MAX: usize = 2048;
 pub struct Environment {
     /// Store of log lines, for the log of notifications.
     pub append: Arc<dyn Append>,
-    /// The same for reading.
+    /// Reads the notification log from the store of log lines.
     pub select: Arc<dyn Select>,
     /// Storage of silences and configurations.
     pub documents: Documents,
@@ -122,7 +122,7 @@ struct State {
     /// Configuration that the tenant has set.
     own: DocumentState<Option<Arc<Setup>>>,
     fragments: fragments::Fragments,
-    /// Silences that last, those that repeat, and those of restricted callers.
+    /// One-time silences, recurring silences, and the silences of restricted callers.
     silences: [Silences; 3],
     /// Overrides of the on-call schedules.
     overrides: on_call::Overrides,

@@ -647,7 +647,7 @@ fn series_bytes(labels: &Labels) -> usize {
     SERIES_BYTES + labels.bytes().len()
 }
 
-/// Labels of an alert from those of one of its series in [`ALERTS`] or [`ALERTS_FOR_STATE`].
+/// Derives the labels of an alert from its series in [`ALERTS`] or [`ALERTS_FOR_STATE`].
 fn alert_labels(series: &Labels) -> Labels {
     LabelsBuilder::from(series.as_ref()).remove(METRIC_NAME).remove(ALERT_STATE).build()
 }

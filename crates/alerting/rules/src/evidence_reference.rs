@@ -6,7 +6,7 @@ use query::shared::join::trace_id;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// Most traces that a reference names.
+/// Maximum number of traces that a reference names.
 const TRACES_MAX: usize = 100;
 
 /// The place of the evidence of an alert. It has no text and no label value of a row.

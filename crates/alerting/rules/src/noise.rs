@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, HashMap};
 /// Alerts that end this soon need nobody.
 pub const SHORT_NS: i64 = 5 * MINUTE_NS;
 
-/// Most changes of alerts that are counted.
+/// Maximum number of changes of alerts that are counted.
 const CHANGES_MAX: usize = 5_000_000;
 
 /// Memory of an alert in the maps that count it, besides its name.

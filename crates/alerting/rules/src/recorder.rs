@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout_at};
 /// Samples that wait for the store at most. More are dropped.
 const WAITING_SAMPLES_MAX: usize = 1_000_000;
 
-/// Size from which on samples are written before the group has ended.
+/// Once the samples reach this size, they are written without waiting for the group to finish.
 const FULL_BYTES: usize = 8 << 20;
 
 /// Memory of a waiting series besides its labels, and of a sample besides its value.

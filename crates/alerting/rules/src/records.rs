@@ -12,7 +12,7 @@ use std::sync::Arc;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Records(Arc<Mutex<BTreeMap<String, Vec<GroupRule>>>>);
 
-/// Recording rules of one group. Dropping it takes them out of those of the tenant.
+/// The recording rules of one group. Dropping this value removes them from the tenant's recording rules.
 #[derive(Debug)]
 pub(crate) struct GroupRecords {
     all: Records,

@@ -16,13 +16,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Most evaluations of a rule: 30 days with one in each minute, and some more.
+/// Maximum number of evaluations of a rule: 30 days with one in each minute, and some more.
 const STEPS_MAX: i64 = 50_000;
 
 /// Evaluations that are requested at once.
 const STEPS_AT_ONCE: usize = 2_000;
 
-/// Most samples in the results of a rule.
+/// Maximum number of samples in the results of a rule.
 const SAMPLES_MAX: usize = 20_000_000;
 
 /// Time for following the alerts of a rule through its results.

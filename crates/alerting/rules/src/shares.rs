@@ -17,7 +17,7 @@ const DECODINGS_MAX: usize = 2;
 /// Tenants that are kept before those without groups are removed.
 const TENANTS_MAX: usize = 1024;
 
-/// Most rules that are checked for blindness at the same time.
+/// Maximum number of rules that are checked for blindness at the same time.
 const BLIND_CHECKS_MAX: usize = 2;
 
 /// Permits for the work of all tenants. Clones share them.

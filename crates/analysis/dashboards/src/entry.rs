@@ -44,7 +44,6 @@ impl Entry {
         (name_of(self.uid()) != self.name).then(|| self.uid())
     }
 
-    /// Memory of the entry.
     pub(crate) fn memory_bytes(&self) -> u64 {
         let Summary { title, uid, tags, folder } = &self.summary;
         let texts = [&self.name, title, uid, folder].into_iter().chain(tags);

@@ -14,7 +14,7 @@ pub enum State {
     Unresolved,
     Resolved,
     Ignored,
-    /// It has occurred after it was resolved.
+    /// The error occurred again after it was resolved.
     Regressed,
 }
 

@@ -4,7 +4,7 @@ use crate::answer::Histogram;
 use base::unit::{MS_NS, SECOND_NS};
 use model::TimeRange;
 
-/// Most steps in an answer.
+/// Maximum number of steps in an answer.
 const STEPS_MAX: i64 = 60;
 
 impl Histogram {

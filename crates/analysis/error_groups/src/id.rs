@@ -63,7 +63,7 @@ pub struct Aliases {
 }
 
 impl Aliases {
-    /// Former ids come first, and an id for all places before those for one.
+    /// Iterates over the former ids, then the current ids. The id for all places precedes the ids for a single place.
     pub fn iter(&self) -> impl Iterator<Item = &str> {
         self.former.iter().flat_map(Self::current).chain(self.current())
     }
@@ -73,7 +73,7 @@ impl Aliases {
         [&self.everywhere].into_iter().chain(&self.here).chain(&self.merged).map(String::as_str)
     }
 
-    /// Whether `id` is one of these ids, and stands for one place.
+    /// Whether `id` is among these ids and refers to a single place rather than to all places.
     pub fn is_of_place(&self, id: &str) -> bool {
         self.contains(id) && self.former.iter().chain([self]).all(|aliases| aliases.everywhere != id)
     }

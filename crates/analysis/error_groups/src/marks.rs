@@ -15,7 +15,8 @@ const ID_BYTES_MAX: usize = 256;
 const COMMENT_BYTES_MAX: usize = 1000;
 /// Approximate memory of a mark, without its texts.
 const MARK_BYTES: usize = 128;
-/// Most documents of a tenant. A client can choose its selectors by a header, and each set of selectors has two documents.
+/// Maximum number of documents of a tenant. A client can choose its selectors by a header, and each set of selectors has two
+/// documents.
 pub(crate) const DOCUMENTS_MAX: usize = 1000;
 
 /// The entry among the marks of errors whose time is that of the upgrade.

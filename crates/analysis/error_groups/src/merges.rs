@@ -8,10 +8,10 @@ use model::{BoxFuture, Tenant};
 use std::collections::BTreeMap;
 
 const PREFIX: &str = "merged/";
-/// Most groups that are merged into one.
+/// Maximum number of groups that are merged into one.
 pub const MERGED_MAX: usize = 100;
 
-/// Sets of ids, each of which stands for one group.
+/// Records which error group ids have been merged into one group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Merges {
     /// The id into which each id of a set was merged, also for that id itself.

@@ -2,7 +2,7 @@
 
 use crate::{Exception, Language};
 
-/// Texts of which every crash has one. A scan can search for them before it parses a line.
+/// Every crash report contains one of these texts, so a scan can search for them before it parses a line.
 pub const CRASH_TEXTS: [&str; 8] = [
     "Traceback (most recent",
     "panic: ",

@@ -2,7 +2,8 @@
 
 use crate::{CRASH_TEXTS, Exception, has_error_level, may_be_crash};
 
-/// Texts of which an error with another level has one: those of frames, of [`has_error_level`], and of crashes.
+/// Returns the texts that mark stack frames, crashes and the levels of [`has_error_level`]. An error whose detected level is not
+/// `error` contains at least one of them.
 pub fn error_texts() -> impl Iterator<Item = &'static str> {
     ["\tat ", "   at ", "\"level\":50,", "\"level\":60,", "SEVERE", "fail: ", "crit: ", "PANIC:  "]
         .into_iter()

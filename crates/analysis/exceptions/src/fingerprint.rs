@@ -8,7 +8,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// Application frames that always count. More would split one bug by the callers that reach it.
 const FRAMES_COUNTED: usize = 3;
-/// Most frames that count while the caller of a helper is searched.
+/// Maximum number of frames that count while the caller of a helper is searched.
 const HELPER_FRAMES_MAX: usize = 8;
 /// Words at the start of a message that name the failure. Values tend to follow them.
 const LEADING_WORDS: usize = 3;

@@ -13,7 +13,7 @@ pub(crate) const DATE_WORDS: [&str; 23] = [
     "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec", "Mon", "Tue", "Wed",
     "Thu", "Fri", "Sat", "Sun", "AM", "PM", "UTC", "GMT",
 ];
-/// Most words and brackets before a message.
+/// Maximum number of words and brackets before a message.
 const PREFIX_TOKENS_MAX: usize = 24;
 
 /// Whether `line` has an error level that the detection of levels does not know: that of pino, of `java.util.logging`, of

@@ -33,7 +33,7 @@ fn push_stack(text: &mut String, stack: &Value) -> Option<()> {
     for frame in stack["frames"].as_array()? {
         let [file, function, source] =
             ["filename", "name", "line"].map(|name| frame[name].as_str().unwrap_or(""));
-        // A frame without a file stands for those that were skipped.
+        // A frame without a file is a placeholder for skipped frames.
         if !file.is_empty() {
             writeln!(text, "  File \"{file}\", line {}, in {function}", frame["lineno"]).ok()?;
         }

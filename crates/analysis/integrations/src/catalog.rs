@@ -19,10 +19,10 @@ static PARSED: LazyLock<Vec<Integration>> =
 
 const EXTENSIONS: [&str; 2] = [".yaml", ".yml"];
 const FILE_BYTES_MAX: u64 = 1 << 20;
-/// Most files of an operator. Each list of dashboards looks for all of them.
+/// Maximum number of files of an operator. Each list of dashboards looks for all of them.
 const FILES_MAX: usize = 200;
 
-/// The built-in integrations, with those of the operator. The default has only the built-in ones. Cheap to clone.
+/// The built-in integrations plus the operator's own. The default catalog has only built-in integrations. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub struct Catalog(Arc<Contents>);
 

@@ -16,7 +16,7 @@ const NAME_CHARS_MAX: usize = 28;
 const SELECTORS_MAX: usize = 10;
 const VARIABLES_MAX: usize = 10;
 const PANELS_MAX: usize = 60;
-/// Most queries of a panel: one for each letter.
+/// Maximum number of queries of a panel: one for each letter.
 const QUERIES_MAX: usize = 26;
 const ALERTS_MAX: usize = 50;
 

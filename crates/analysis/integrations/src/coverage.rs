@@ -7,7 +7,7 @@ use model::{MatchOp, Matcher};
 use promql_syntax::ast::{Binary, BinaryOp, Expr, METRIC_NAME, Selector};
 use std::collections::{BTreeSet, HashMap};
 
-/// Most recording rules that are followed for one expression. It also ends cycles.
+/// Maximum number of recording rules that are followed for one expression. It also ends cycles.
 const EXPANSIONS_MAX: usize = 32;
 
 /// The metric that all scrapes have. A rule on it does not notice that the program behind a healthy exporter is down.
@@ -24,7 +24,7 @@ pub struct WatchedMetrics {
 }
 
 impl WatchedMetrics {
-    /// The metrics of a user's expression, with those behind the recorded ones.
+    /// Collects the metrics that a user's expression reads, directly or through recording rules.
     pub fn by_expression(expr: &Expr, recordings: &Recordings<'_>) -> Self {
         let mut watched = Self::default();
         watched.add(expr, recordings);

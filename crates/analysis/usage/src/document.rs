@@ -22,7 +22,8 @@ impl JsonDocuments {
         }
     }
 
-    /// Writes what `edit` makes of the content, unless that is `None`. `edit` runs again if another node was first.
+    /// Applies `edit` to the document and stores the result, unless `edit` returns `None`. `edit` runs again if another node
+    /// wrote first.
     pub async fn update<T, F>(&self, name: &str, edit: impl Fn(T) -> F) -> Result<()>
     where
         T: DeserializeOwned + Serialize + Default + Send + 'static,

@@ -136,7 +136,7 @@ pub fn is_specific(matcher: &Matcher) -> bool {
 }
 
 impl ReadLog {
-    /// Most memory of a log, which is enough for about 20,000 selectors.
+    /// Maximum memory of a log, which is enough for about 20,000 selectors.
     pub(crate) const BYTES_MAX: usize = 8 << 20;
 
     pub(crate) fn add(&mut self, selector: Selector, reads: Reads) {

@@ -13,7 +13,7 @@ use policy::Policy;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Most memory for the unsaved reads of all tenants. A save begins at half of it.
+/// Maximum memory for the unsaved reads of all tenants. A save begins at half of it.
 const UNSAVED_BYTES_MAX: usize = 32 << 20;
 
 /// Approximate memory of a tenant's log without its selectors.

@@ -8,7 +8,7 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 /// Longest time for which the repeated reads of rules stay in memory.
 const DELAY_MS: i64 = DAY_NS / MS_NS;
 
-/// Most selectors that are remembered, about as many as a document holds.
+/// Maximum number of selectors that are remembered, about as many as a document holds.
 const SELECTORS_MAX: usize = 20_000;
 
 /// The selectors of one tenant whose reads by rules this node has saved within a day.

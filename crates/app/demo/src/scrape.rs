@@ -26,7 +26,7 @@ fn sample(line: &str) -> Option<ScrapedSample> {
     Some((labels, rest.split_whitespace().next()?.parse().ok()?))
 }
 
-/// The text up to the closing quote without its escapes, and what stands behind the quote.
+/// Returns the unescaped text before the closing quote, and the input after the quote.
 fn quoted(text: &str) -> Option<(String, &str)> {
     let mut value = String::new();
     let mut characters = text.char_indices();

@@ -8,7 +8,7 @@ use std::io::{self, Read as _, Write as _};
 use std::path::{Path, PathBuf};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// Most ids in the file.
+/// Maximum number of ids in the file.
 const IDS_MAX: usize = 4 << 20;
 /// Number of ids up to which single chunks are recorded besides their jobs.
 pub const DETAILED_IDS_MAX: usize = 1 << 20;

@@ -191,7 +191,7 @@ impl TranslatedFiles {
         parts
     }
 
-    /// Adds a file of the Collector. `prefix` tells its exporters from those of other files.
+    /// Adds a Collector configuration file. `prefix` distinguishes its exporters from the exporters of other files.
     fn add_collector(&mut self, prefix: &str, written: &Value) -> Result<()> {
         let translate = |file: &Value| {
             let translation = collector::translate_resolved(file, written);
@@ -252,7 +252,7 @@ pub fn translate(
         files(path)?.into_iter().partition(|file| alloy::is_file(file));
     let mut translations = Vec::new();
     if let Some(first) = of_alloy.first() {
-        // Components of one file can name those of another.
+        // A component can refer to components in other files.
         let mut blocks = Vec::new();
         for file in &of_alloy {
             let parsed = alloy::parse(&read(file)?);

@@ -91,7 +91,7 @@ impl Chart {
         }
     }
 
-    /// The chart with this name. Mimir has only one, so its own name stands for that.
+    /// Looks up a chart by name. Mimir has only one chart, so `mimir` is accepted too.
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|chart| chart.name() == name).or((name == "mimir").then_some(Self::Mimir))
     }

@@ -95,7 +95,7 @@ const FLAGS: &[&str] = &[
     "--web.listen-address",
 ];
 
-/// Further spellings that people know from other programs, with what they stand for.
+/// Spellings that users know from other programs, each with the key that is meant.
 const ALIASES: [(&str, &str); 9] = [
     (MIMIR_TENANTS, TENANTS),
     ("limits_config.ingestion_rules", "limits_config.ingest_rules"),

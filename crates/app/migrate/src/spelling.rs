@@ -34,7 +34,7 @@ impl Spelling {
             || names.all(|(name, other)| is_within(name, other, allowance(other).max(1)))
     }
 
-    /// Order among keys that this one may stand for: those in the same section come first, then those with the fewest differences.
+    /// Ranks `other` as a correction of this key. Keys in the same section sort first, then keys with the fewest differences.
     pub fn rank(&self, other: &Self) -> (bool, usize, usize, usize) {
         let shared = self.names.iter().zip(&other.names).take_while(|(name, other)| name == other).count();
         (
@@ -46,7 +46,7 @@ impl Spelling {
     }
 }
 
-/// Most errors in one name.
+/// Maximum number of errors in one name.
 const ERRORS_MAX: usize = 2;
 
 /// Longest name in which any difference makes another word.

@@ -149,7 +149,7 @@ impl Walk<'_> {
             return;
         }
         match (effect, &self.unknown) {
-            // A misspelt key may stand for one that has a default.
+            // The key is rejected even if it is null or off, because it may be a misspelling of a key that has a default.
             (None, KeyEffect::Refused(_)) => found.effects.push((path.to_owned(), self.unknown.clone())),
             (None, unknown) => found.note(path.to_owned(), value, unknown),
             (Some((_, effect)), _) => found.note(path.to_owned(), value, effect),

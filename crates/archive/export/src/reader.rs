@@ -29,7 +29,7 @@ const JOB_BYTES: u64 = 1 << 20;
 
 /// Memory of a selection that can still be divided cheaply. Merging and encoding copy its rows.
 const DIVISIBLE_BYTES_MAX: u64 = 128 << 20;
-/// Number of shards from which on a selection gets all memory that is available.
+/// A selection with at least this many shards gets all available memory.
 const MANY_SHARDS: u64 = 64;
 
 const TOO_LARGE: Refusal = Refusal {

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::marker::PhantomData;
 
-/// Most alerts, services and warnings.
+/// Maximum number of alerts, services and warnings.
 pub const ITEMS_MAX: usize = 1000;
 
-/// Most labels of an alert, and most annotations.
+/// Maximum number of labels of an alert, and of annotations.
 pub const PAIRS_MAX: usize = 500;
 
 /// Reads a list of at most [`ITEMS_MAX`] items.

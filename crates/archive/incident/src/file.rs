@@ -12,11 +12,11 @@ const VERSION: u8 = 1;
 /// Largest file. It is written and read in one piece.
 pub const FILE_BYTES_MAX: u64 = 256 << 20;
 
-/// Most parts, and most bytes of the unpacked manifest and documents together.
+/// Maximum number of parts, and of bytes of the unpacked manifest and documents together.
 const PARTS_MAX: usize = 4096;
 const TEXT_BYTES_MAX: usize = 64 << 20;
 
-/// Most values in a document. Parsed, each takes tens of bytes.
+/// Maximum number of values in a document. Parsed, each takes tens of bytes.
 const DOCUMENT_VALUES_MAX: usize = 2 << 20;
 
 /// Latest time of a range: in the year 2200, so that margins can be added in nanoseconds.

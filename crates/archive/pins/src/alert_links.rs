@@ -18,7 +18,7 @@ use template::strings::url_decode;
 /// Longest time before an alert that its link adds to the pin.
 pub const LINK_LEAD_MS_MAX: i64 = DAY_NS / MS_NS;
 
-/// Most traces that are taken from the evidence of an alert.
+/// Maximum number of traces that are taken from the evidence of an alert.
 const CITED_TRACES_MAX: usize = 10;
 
 /// The link to the graph of a rule's expression, without a time range; `None` for an alert without an expression.

@@ -18,12 +18,12 @@ use tokio::sync::mpsc;
 /// Time for which the repeated messages of an alert try again to pin it.
 const RETRY_NS: i64 = HOUR_NS;
 
-/// Most pins of one rule for the same services in a day.
+/// Maximum number of pins of one rule for the same services in a day.
 const DAILY_PINS_MAX: usize = 4;
 
 const QUEUE_LENGTH: usize = 1024;
 
-/// Most pins that are remembered as handled. A forgotten one costs a read of the stored pins.
+/// Maximum number of pins that are remembered as handled. A forgotten one costs a read of the stored pins.
 const HANDLED_MAX: usize = 16_384;
 
 /// Passes alerts on to another sink, and pins the data of new ones in the background.

@@ -9,7 +9,7 @@ use policy::Policy;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// Most services, queries and trace ids of a pin together.
+/// Maximum number of services, queries and trace ids of a pin together.
 pub(crate) const SUBJECTS_MAX: usize = 100;
 
 const NOTE_BYTES_MAX: usize = 1024;

@@ -19,7 +19,7 @@ use std::sync::Arc;
 /// Time before a pin whose samples are kept too, because the first points of a graph are computed from them.
 pub const SAMPLES_LEAD_NS: i64 = 5 * MINUTE_NS;
 
-/// Most selections of a pin. Each costs a lookup in the index when the pin is measured.
+/// Maximum number of selections of a pin. Each costs a lookup in the index when the pin is measured.
 const SELECTIONS_MAX: usize = 2000;
 
 type Selector = (Signal, Vec<Matcher>);

@@ -10,7 +10,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Most memory of the compiled pins of a tenant.
+/// Maximum memory of the compiled pins of a tenant.
 pub const MEMORY_BYTES_MAX: u64 = 64 << 20;
 
 /// Memory of a matcher, and of the regular expression for a list of services.

@@ -216,7 +216,7 @@ impl PinStore {
         OpenPins { store: self, tenant, known }
     }
 
-    /// Takes over what others have written.
+    /// Updates `known` with the changes that other nodes have written.
     async fn read_into(&self, tenant: &Tenant, known: &mut TenantPins) -> Result<()> {
         // The message of the parser may quote the pin of another team.
         let unreadable = |error: serde_json::Error| {

@@ -480,7 +480,7 @@ impl Client {
                 ));
                 Attempt::Again(answer.wanted_pause())
             }
-            // A wrong token or path can be put right while lines wait.
+            // The request is retried, because the operator can correct a wrong token or path while the data waits.
             Verdict::Unknown | Verdict::Denied | Verdict::Limited | Verdict::Busy => {
                 self.note_failure(&answer.reason());
                 Attempt::Again(answer.wanted_pause())

@@ -13,9 +13,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Kind of the positions with held lines.
 pub const KIND: &str = "held";
-/// Most text that the stages of one source or processor hold. Beyond it, they release everything.
+/// Maximum amount of text that the stages of one source or processor hold. Beyond it, they release everything.
 const HELD_BYTES_MAX: usize = 32 << 20;
-/// Most streams that are flushed when their input ends. Further streams wait for the timers of their stages.
+/// Maximum number of streams that are flushed when their input ends. Further streams wait for the timers of their stages.
 const STREAMS_MAX: usize = 100_000;
 
 /// A line as it entered the stages.

@@ -35,7 +35,7 @@ impl DockerSource {
     }
 }
 
-/// Networks of `container`; those of another container if it shares them.
+/// Returns the networks of `container`, following the network mode `container:ID` to the container that owns them.
 fn networks_of<'a>(container: &'a Value, all: &'a [Value]) -> Option<&'a Map<String, Value>> {
     let mut container = container;
     // Containers cannot share in a circle, but an answer might say so.

@@ -10,7 +10,6 @@ use reqwest::header::ACCEPT;
 use reqwest::{Method, RequestBuilder};
 use serde::de::DeserializeOwned;
 
-/// Label with the URL.
 const URL_LABEL: &str = "__meta_url";
 
 /// Largest answer.

@@ -7,7 +7,7 @@ use connect::HttpClient;
 use reqwest::{Method, Url};
 use serde_json::Value;
 
-/// Most pages of a list. A server that always names one more page would never end.
+/// Maximum number of pages of a list. A server that always names one more page would never end.
 pub const PAGES_MAX: u64 = 1_000;
 
 /// The error for a list with more pages than [`PAGES_MAX`].

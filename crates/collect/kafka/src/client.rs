@@ -44,7 +44,7 @@ struct IdleConnection {
     connection: Connection,
 }
 
-/// Milliseconds as requests have them.
+/// Converts `duration` to the 32-bit milliseconds of the Kafka protocol, saturating on overflow.
 pub fn ms(duration: Duration) -> i32 {
     i32::try_from(duration.as_millis()).unwrap_or(i32::MAX)
 }

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 /// Time between two warnings with the same cause.
 const INTERVAL: Duration = Duration::from_secs(30);
-/// Most warnings in that time.
+/// Maximum number of warnings in that time.
 const CAUSES_MAX: usize = 256;
 
 /// The causes that were logged lately.

@@ -347,7 +347,6 @@ impl Membership {
         lease
     }
 
-    /// Name of the Lease of a member.
     fn lease_name(&self, member: &str) -> String {
         let name = format!("{}-{member}", self.group);
         if is_object_name(&name) {

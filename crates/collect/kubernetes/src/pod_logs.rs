@@ -35,7 +35,7 @@ pub struct LoggingContainer {
     pub restarts: u64,
     /// Whether its log may still grow.
     pub is_running: bool,
-    /// Labels of discovery, without those of ports.
+    /// The labels from service discovery, without port labels.
     pub labels: Labels,
 }
 

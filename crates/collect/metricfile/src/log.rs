@@ -98,7 +98,7 @@ pub fn read(directory: &Path, from_ms: i64, visit: &mut Visit<'_>) -> Result<()>
     buffer.flush(segments.len() as u64, visit)
 }
 
-/// Files of the log in the order of writing: those of the newest checkpoint, then the segments behind it.
+/// Returns the WAL files in write order: the files of the newest checkpoint, then the later segments.
 pub fn segments(directory: &Path) -> Result<Vec<PathBuf>> {
     let entries = model::path_pattern::entries(directory)?;
     let number_of = |path: &PathBuf, prefix: &str| {

@@ -21,7 +21,7 @@ const HEADER_BYTES: u64 = 16;
 /// Largest name and block, as in VictoriaMetrics.
 const PART_BYTES_MAX: usize = 1 << 20;
 
-/// Most samples of a block.
+/// Maximum number of samples of a block.
 const SAMPLES_MAX: u64 = 16 << 10;
 
 /// Largest column of a block after decompression.

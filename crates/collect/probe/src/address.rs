@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpSocket, TcpStream};
 
-/// Most addresses of a host that are tried, and the time between the starts of two attempts.
+/// Maximum number of addresses of a host that are tried, and the time between the starts of two attempts.
 const ADDRESSES_MAX: u32 = 16;
 const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 

@@ -81,7 +81,7 @@ impl TcpProbe {
 }
 
 impl Step {
-    /// Reads what the step expects, and returns what it sends.
+    /// Reads and checks the response that this step expects. Returns the bytes to send next.
     async fn expect(&self, stream: &mut BufReader<Stream>, report: &mut Report) -> Result<Vec<u8>> {
         let Self { expect_bytes, send, config: QueryResponseConfig { labels, .. }, .. } = self;
         if !expect_bytes.is_empty() {

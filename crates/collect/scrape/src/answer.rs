@@ -20,7 +20,7 @@ use xxhash_rust::xxh3::Xxh3;
 /// Samples further in the future are dropped, as in Prometheus.
 const FUTURE_MS_MAX: i64 = 10 * 60_000;
 
-/// Most characters of all labels of an exemplar, as in OpenMetrics.
+/// Maximum number of characters of all labels of an exemplar, as in OpenMetrics.
 const EXEMPLAR_CHARS_MAX: usize = 128;
 
 /// Schema of histograms with custom buckets, whose resolution cannot be reduced.

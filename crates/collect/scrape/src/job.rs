@@ -212,7 +212,7 @@ fn keep_loopback_apart(shared: &ScrapeContext, endpoint: &mut Endpoint) {
 }
 
 impl JobState {
-    /// Starts the scrapes of new targets, changes those of known ones, and ends those of others.
+    /// Starts scraping new targets, updates known targets, and stops scraping targets that have disappeared.
     fn synchronize(
         &self,
         shared: &Arc<ScrapeContext>,

@@ -38,7 +38,7 @@ const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(2);
 const ROUND_AGE_MAX: Duration = Duration::from_secs(6);
 /// Time after which a node that has handed a target on tries to reach it again.
 const RETRY_PAUSE: Duration = Duration::from_secs(300);
-/// Most nodes that try to reach a target for its owner.
+/// Maximum number of nodes that try to reach a target for its owner.
 const WITNESSES_MAX: usize = 3;
 
 /// The other nodes of a cluster.
@@ -188,7 +188,7 @@ impl Share {
         }
     }
 
-    /// Takes the claims of another node, and answers with those of this one.
+    /// Records the claims of another node, and replies with this node's claims.
     pub fn answer_exchange(&self, exchange: Exchange) -> Exchange {
         let (name, claims) = (exchange.node.clone(), self.claims());
         let mut others = self.others.lock();

@@ -25,7 +25,8 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 /// A scrape that begins at most this late gets the time at which it should have begun. Equal distances compress well.
 const LATE_NS_MAX: i64 = 10 * MS_NS;
 
-/// The same for targets that nodes divide. Two nodes that scrape one for a moment must give their samples the same time.
+/// Replaces [`LATE_NS_MAX`] for targets that are divided among nodes. If two nodes briefly scrape the same target, their samples
+/// must get the same timestamp.
 const SHARED_LATE_NS_MAX: i64 = SECOND_NS;
 
 /// Answers up to this size are decoded at once, larger ones on the compute threads.

@@ -22,7 +22,7 @@ const LINES_WITHOUT_TIME_MAX: usize = 500;
 const LAG_NS_MAX: i64 = 25 * MINUTE_NS;
 /// Time in which the lag of a backlog shrinks noticeably, and that of new lines does not.
 const LAG_WATCH_NS: i64 = 10 * SECOND_NS;
-/// Most streams without an open entry that are remembered. Those of ports and of the journal never end.
+/// Maximum number of streams without an open entry that are remembered. Those of ports and of the journal never end.
 const IDLE_STREAMS_MAX: usize = 10_000;
 
 /// The kind of lines that a source has.

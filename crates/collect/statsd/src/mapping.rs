@@ -14,7 +14,7 @@ use options::choice;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-/// Most bytes of a StatsD name, and of all labels of a series.
+/// Maximum number of bytes of a StatsD name, and of all labels of a series.
 pub const SERIES_BYTES_MAX: usize = 4096;
 /// The cache is emptied at this size.
 const CACHE_BYTES_MAX: usize = 8 << 20;

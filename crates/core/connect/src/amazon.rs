@@ -132,7 +132,7 @@ impl AmazonIdentity {
         self.role.get(assume).await
     }
 
-    /// The credentials before any role: those in the settings or the profile, otherwise those of the
+    /// Returns the credentials to use before a role is assumed. They come from the settings or the profile, or else from the
     /// environment or the host.
     async fn source(&self, profile: Option<Profile>, region: &str) -> Result<Arc<AwsCredential>> {
         let config = &self.config;

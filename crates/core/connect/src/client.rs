@@ -66,7 +66,7 @@ impl HttpClient {
         Ok(Self { connector: OpaqueArc::new(connector), options: Arc::new(options), tokens, identity: None })
     }
 
-    /// The same client with requests that prove `identity` to a cloud, if there is one.
+    /// Makes the client authenticate its requests with the cloud `identity`, if one is given.
     #[must_use]
     pub fn with_identity(self, identity: impl Into<Option<Identity>>) -> Self {
         Self { identity: identity.into().map(OpaqueArc::new), ..self }

@@ -23,7 +23,7 @@ use std::time::Duration;
 /// Maximum number of cached clients. When it is reached, all clients are dropped and created again on demand.
 const CLIENTS_MAX: usize = 10_000;
 
-/// Most headers of an answer in HTTP/1. The library allows 100, which pages with many cookies exceed.
+/// Maximum number of headers of an answer in HTTP/1. The library allows 100, which pages with many cookies exceed.
 pub const HEADERS_MAX: usize = 1000;
 
 /// Makes clients with common options, and new ones when a certificate has changed.

@@ -15,7 +15,7 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 /// File with the DNS servers of this host.
 const RESOLV_CONF: &str = "/etc/resolv.conf";
 
-/// Most bytes of a name, as text without its last dot, and of one label in it.
+/// Maximum number of bytes of a name, as text without its last dot, and of one label in it.
 const NAME_BYTES_MAX: usize = 253;
 const LABEL_BYTES_MAX: usize = 63;
 

@@ -5,7 +5,7 @@ use reqwest::header::{
 };
 use reqwest::{Method, Request, Response};
 
-/// Most redirects of one request, as in the library.
+/// Maximum number of redirects of one request, as in the library.
 pub const REDIRECTS_MAX: usize = 10;
 
 /// The request that follows if `response`, the answer to `request`, is a redirect.

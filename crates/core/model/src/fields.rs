@@ -74,7 +74,7 @@ pub struct TestedField {
     /// Gives the outcome for a value as it is written in the line, without quotes around it. `None`: no other value may stand
     /// for this one.
     pub outcome: Arc<ValueTests>,
-    /// The same tests, if they can be made on numbers.
+    /// The tests as numeric comparisons, if they can be expressed that way.
     pub comparisons: Option<Comparisons>,
 }
 

@@ -10,7 +10,7 @@ use quick_cache::sync::Cache;
 use std::cmp::Reverse;
 use std::sync::{Arc, LazyLock};
 
-/// Most selectors that stay parsed.
+/// Maximum number of selectors that stay parsed.
 const SELECTORS_MAX: usize = 4096;
 
 /// Parsed selectors by their text, because every push needs them.

@@ -28,7 +28,7 @@ pub enum Ambiguity {
     Low,
     /// Few loggers use it, such as `alert`.
     Medium,
-    /// It is a level only as the value of a level's field, such as `fine`.
+    /// The word, such as `fine`, counts as a level only if it is the value of a level field.
     High,
 }
 

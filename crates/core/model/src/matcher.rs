@@ -96,7 +96,7 @@ impl Matcher {
     /// # Errors
     /// Errors of [`Matcher::any_of`].
     pub fn covering<'a>(streams: impl Iterator<Item = LabelsRef<'a>>) -> Result<Vec<Self>> {
-        /// Most bytes of the values in one matcher. A label with more gets none.
+        /// Maximum number of bytes of the values in one matcher. A label with more gets none.
         const BYTES_MAX: usize = 64 << 10;
         let (mut labels, mut stream_count) = (BTreeMap::<&str, (usize, BTreeSet<&str>)>::new(), 0);
         for stream in streams {

@@ -245,7 +245,8 @@ pub(crate) fn byte_range(ends: &[u32], range: Range<usize>) -> Range<usize> {
     start..end_before(range.end).max(start)
 }
 
-/// Text `at` of those that end at `ends` in `bytes`; empty if there is none.
+/// Returns entry number `at` of `bytes`, where `ends` holds the end offset of each entry. The result is empty if `at` is out of
+/// range.
 pub(crate) fn entry<'a>(bytes: &'a [u8], ends: &[u32], at: usize) -> &'a [u8] {
     let Some(end) = ends.get(at) else { return &[] };
     let start = if at == 0 { 0 } else { ends[at - 1] };

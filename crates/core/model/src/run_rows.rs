@@ -148,7 +148,6 @@ impl ReducedBodies {
         }
     }
 
-    /// The bodies as texts.
     fn into_texts(self) -> (Bytes, Vec<u32>) {
         match self {
             Self::Texts { bytes, ends } => (bytes, ends),
@@ -205,7 +204,7 @@ impl ReducedRows {
         }
     }
 
-    /// The same rows with texts in place of numbers.
+    /// Converts numeric bodies to text.
     #[must_use]
     pub fn with_texts(self) -> Self {
         let (bytes, ends) = self.bodies.into_texts();
@@ -356,7 +355,7 @@ impl RunRows {
         )
     }
 
-    /// The same rows with texts in place of numbers.
+    /// Converts numeric bodies to text.
     #[must_use]
     pub fn with_texts(self) -> Self {
         match self {

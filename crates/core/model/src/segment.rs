@@ -11,7 +11,7 @@ use base::unit::{DAY_NS, MS_NS};
 /// Name of a segment in the metadata of the sample at its end.
 pub const SEGMENT_NAME: &str = "__segment__";
 
-/// Most samples of a stored segment. It bounds what a query makes of one row.
+/// Maximum number of samples of a stored segment. It bounds what a query makes of one row.
 pub const COUNT_MAX: u32 = 10_000;
 
 /// Least distance between the samples of a segment. They get whole milliseconds, which must differ.

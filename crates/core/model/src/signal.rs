@@ -44,12 +44,12 @@ impl Signal {
         self == Self::Line
     }
 
-    /// The same for the names of Mimir's ingester.
+    /// Whether the metrics of this signal's store are also exposed under the names of Mimir's ingester.
     pub fn has_mimir_metrics(self) -> bool {
         self == Self::Sample
     }
 
-    /// The same for the names of Tempo's ingester.
+    /// Whether the metrics of this signal's store are also exposed under the names of Tempo's ingester.
     pub fn has_tempo_metrics(self) -> bool {
         self == Self::Span
     }

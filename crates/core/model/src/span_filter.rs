@@ -29,7 +29,7 @@ enum Field {
     /// An attribute of the span, given by the labels that can store it. A value in any label but the first counts as an empty
     /// string.
     Span(Vec<String>),
-    /// The same for an attribute of the resource.
+    /// An attribute of the resource, given by its labels as for `Span`.
     Resource(Vec<String>),
 }
 
@@ -64,7 +64,7 @@ impl SpanFilter {
         Ok(filter)
     }
 
-    /// Whether a span counts. `labels` are those of its stream, and `metadata` is that of its row.
+    /// Whether a span passes the filter, given the `labels` of its stream and the `metadata` of its row.
     pub fn accepts(&self, labels: LabelsRef<'_>, span: &SpanHead<'_>, metadata: LabelsRef<'_>) -> bool {
         let matches = |all: &Vec<Condition>| all.iter().all(|one| one.holds(labels, span, metadata));
         let is_included = || {

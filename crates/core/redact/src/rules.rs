@@ -59,7 +59,7 @@ struct AllowlistText {
     target_rules: Vec<String>,
 }
 
-/// Rules, of which only those run whose keywords are in a line.
+/// A set of redaction rules. A rule runs only on lines that contain one of its keywords.
 pub struct Rules {
     rules: Vec<Rule>,
     allowlists: Vec<Allowlist>,

@@ -131,7 +131,7 @@ pub fn time_value<'a>(ns: i64) -> Value<'a> {
     Value::Time(Rc::new(utc(ns)))
 }
 
-/// Go's zero time, which stands for an unknown one.
+/// Returns Go's zero time, which means that a time is unknown.
 pub fn zero_time_value<'a>() -> Value<'a> {
     Value::Time(Rc::new(zero_time()))
 }

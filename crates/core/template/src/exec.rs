@@ -11,7 +11,7 @@ use smallvec::SmallVec;
 
 /// Deepest nesting of blocks and calls of templates.
 const DEPTH_MAX: usize = 256;
-/// Most nodes and iterations that an execution visits.
+/// Maximum number of nodes and iterations that an execution visits.
 const STEPS_MAX: usize = 1_000_000;
 /// Bytes of a text that count as a step when it is evaluated. Otherwise a short template could hold and copy gigabytes.
 const STEP_BYTES: usize = 64;

@@ -10,8 +10,8 @@ use std::borrow::Cow;
 use std::fmt::Write;
 use std::rc::Rc;
 
-/// Most elements of a list or map that functions made, and most levels of lists in it. An element that is in it twice counts twice:
-/// `list $x $x`, repeated thirty times, would be a billion elements otherwise.
+/// Maximum number of elements of a list or map that functions made, and of levels of lists in it. An element that is in it twice
+/// counts twice: `list $x $x`, repeated thirty times, would be a billion elements otherwise.
 const ELEMENTS_MAX: usize = 1_000_000;
 const LEVELS_MAX: usize = 200;
 

@@ -12,9 +12,9 @@ use model::segment::Segment;
 use model::{Labels, LabelsRef, RowColumns, RowRef, Stream};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Most buckets in all samples of a sum, which take 16 MiB.
+/// Maximum number of buckets in all samples of a sum, which take 16 MiB.
 const BUCKETS_MAX: usize = 1 << 20;
-/// Most stretches in the record of a sum. Most series need one.
+/// Maximum number of stretches in the record of a sum. Most series need one.
 const STRETCHES_MAX: usize = 100_000;
 /// Distance between the samples that queries see of a sum. It is the usual scrape interval, so the usual windows have enough.
 const SPACING_NS: i64 = 15 * SECOND_NS;
@@ -30,7 +30,8 @@ pub struct Member<'a> {
     pub sparse_ns: i64,
 }
 
-/// Rows that a member gets when it loses the day: those that end it before the day, and those that start it after the day.
+/// Rows that are added to a member series when its day is removed. The first set ends the series before the day, and the second
+/// restarts it after the day.
 pub type BorderRows = [RowColumns; 2];
 
 /// Time, content and metadata of a row.

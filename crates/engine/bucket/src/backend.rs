@@ -80,7 +80,7 @@ pub fn memory() -> Backend {
 }
 
 impl Backend {
-    /// Remote objects, of which status 409 says that they exist.
+    /// Creates a backend for a remote store in which status 409 means that the object already exists.
     fn remote(store: impl ObjectStore, address: String) -> Self {
         Self {
             store: Arc::new(store),
@@ -92,7 +92,7 @@ impl Backend {
         }
     }
 
-    /// The same for a store that lists as S3 does.
+    /// Like [`Self::remote`], for a store with paginated listings such as S3.
     fn paginated(store: impl ObjectStore + PaginatedListStore + Clone, address: String) -> Self {
         Self { pages: Some(Pages(Arc::new(store.clone()))), ..Self::remote(store, address) }
     }

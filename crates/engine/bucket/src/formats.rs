@@ -30,7 +30,7 @@ pub const NEWEST_VERSION: u32 = {
 enum Signature {
     /// It is below this folder in the root of the bucket.
     Folder(&'static str),
-    /// It begins with these bytes.
+    /// Data in this format begins with these bytes.
     Magic(&'static [u8]),
     /// The format is a part of an older one, so only its writer knows.
     Embedded,

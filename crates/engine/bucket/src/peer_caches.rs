@@ -88,7 +88,7 @@ impl Bucket {
         }
     }
 
-    /// Keeps an object that was just put in the disk cache, and has it copied to that of another node.
+    /// Stores a newly written object in the disk cache, and has it copied to the cache of another node.
     ///
     /// # Errors
     /// Errors of [`Bucket::put_cached`].

@@ -15,7 +15,7 @@ use object_store::ObjectMeta;
 use object_store::path::Path;
 use std::ops::Range;
 
-/// Retries of a request. No query waits for these requests, so they outlast longer failures than those of a server.
+/// Maximum number of retries. No query waits for these requests, so they are retried for longer than a server's requests.
 const RETRIES_MAX: u32 = 7;
 
 /// A bucket without operations that write. Opening it creates no directory, cache or object.

@@ -43,7 +43,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(60);
 const FIRST_RETRY_PAUSE: Duration = Duration::from_secs(2);
 /// Time that the bucket has for the requests of one look.
 const BUCKET_TIMEOUT: Duration = Duration::from_secs(5);
-/// Most nodes that a sentence names.
+/// Maximum number of nodes that a sentence names.
 const NAMES_MAX: usize = 5;
 const RAISE: &str = "`trefoil cluster raise-format`";
 
@@ -231,7 +231,7 @@ impl FormatVersion {
         FormatStatus { version, newest, rises_in_ns, outlook, problem, note }
     }
 
-    /// Takes over what the members know, and reads or writes the bucket if that is due.
+    /// Updates the state from the other members, and synchronizes it with the bucket when due.
     async fn look(&self) -> Result<()> {
         if self.follow_members(&self.members.view()) {
             let syncing = timeout(BUCKET_TIMEOUT, self.bucket.unless_away(Box::pin(self.sync()))).await;

@@ -66,7 +66,6 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Time that a request may go unanswered before its node is probed.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
-/// Timeout of a probe.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Reads the recent rows of the other ingesters. Clones share their state.

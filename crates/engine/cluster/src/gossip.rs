@@ -48,9 +48,9 @@ const LEAVE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Time between two searches for nodes at the join addresses. It goes on forever, so that parts of a cluster
 /// that have lost each other come together again.
 const JOIN_INTERVAL: Duration = Duration::from_secs(30);
-/// The same for a node that knows no other one.
+/// Replaces [`JOIN_INTERVAL`] while this node knows no other node.
 const LONELY_JOIN_INTERVAL: Duration = Duration::from_secs(5);
-/// Most join addresses that are called in one search.
+/// Maximum number of join addresses that are called in one search.
 const JOIN_CALLS_MAX: usize = 16;
 /// Further members that a node with a wrong clock calls in each round.
 const DISSENTER_CALLS_MAX: usize = 8;
@@ -91,7 +91,7 @@ struct Call {
 
 #[derive(Debug, Serialize, Deserialize)]
 enum Message {
-    /// Digest of what the sender knows. The answer has what it lacks.
+    /// A digest of the sender's state. The reply contains the state that the sender lacks.
     Digest(Digest),
     /// Records that the receiver asked for.
     News(News),

@@ -31,7 +31,7 @@ pub const FORGET_NS: i64 = 600 * SECOND_NS;
 const PAUSE_NS: i64 = UNHEALTHY_NS - 2 * ROUND_NS;
 /// Time that a node needs after such a gap to hear from the others, and they from it.
 const WAKING_NS: i64 = 3 * ROUND_NS;
-/// Most members that a node accepts from others, so that a broken peer cannot fill the memory.
+/// Maximum number of members that a node accepts from others, so that a broken peer cannot fill the memory.
 pub const MAX_MEMBERS: usize = 10_000;
 
 /// All members as one node knows them, itself included.
@@ -65,7 +65,7 @@ enum Departure {
     Expected,
     /// An operator has removed it on this node, which tells the others.
     Removed,
-    /// It fell silent without leaving.
+    /// The member stopped responding without announcing that it was leaving.
     Vanished(Arc<Member>),
 }
 

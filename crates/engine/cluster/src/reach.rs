@@ -13,7 +13,7 @@ use tokio::time::Instant;
 
 /// Runs that a history has at most, and that are remembered of a disk.
 pub const RUNS_MAX: usize = 8;
-/// Most disks that are remembered, so that a broken peer cannot fill the memory.
+/// Maximum number of disks that are remembered, so that a broken peer cannot fill the memory.
 const DISKS_MAX: usize = 20_000;
 /// Time for which the reach of a disk is remembered although nothing refers to the disk.
 const UNUSED_FOR: Duration = Duration::from_secs(600);

@@ -75,7 +75,8 @@ struct Inner {
     took_rows_alone: AtomicBool,
     /// Time until which rows that were accepted without copies may still be on their way to the WAL.
     alone_until: Mutex<Instant>,
-    /// Whether a quorum of ingesters was there once. Before, nobody knows what the others have acknowledged.
+    /// Whether a quorum of ingesters has ever been present. Until then, this node cannot know which writes the others have
+    /// acknowledged.
     had_quorum: AtomicBool,
     incomplete_records: Gauge,
 }
@@ -393,7 +394,7 @@ fn followers<'a>(view: &'a View, suspects: &[Arc<str>]) -> Vec<&'a MemberStatus>
     row.retain(|status| Some(status.member.disk_id()) != own_disk);
     row.retain(|status| {
         let member = &status.member;
-        // If too many are read-only, the ring has them nevertheless.
+        // The ring includes read-only members if too many members are read-only.
         let takes_rows = !member.read_only || view.ring().names().contains(&member.name);
         !view.is_own(&member.name) && status.is_healthy && member.state != State::Leaving && takes_rows
     });

@@ -26,7 +26,7 @@ pub use part::{Directory, Segment};
 /// Bits of an entry that hold the number of its block. The key is above them.
 const BLOCK_BITS: u32 = 24;
 
-/// Most blocks of an index.
+/// Maximum number of blocks of an index.
 pub const BLOCKS_MAX: usize = 1 << BLOCK_BITS;
 
 /// Entry which says that the block with this number has `key`.

@@ -2,7 +2,8 @@
 
 use std::ops::Range;
 
-/// Most numbers that are compared with those of each row. Comparing many rows at once with a few numbers is quicker than a table.
+/// Maximum number of numbers that are compared with those of each row. Comparing many rows at once with a few numbers is quicker
+/// than a table.
 const COMPARED_NUMBERS_MAX: usize = 8;
 
 /// Set of rows or values, one bit each.

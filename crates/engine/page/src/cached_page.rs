@@ -88,8 +88,8 @@ impl CacheKey {
     }
 }
 
-/// Most entries that are specific to a request. Requests with slightly different time ranges or filters need different ones, so
-/// without a limit they would fill the cache.
+/// Maximum number of entries that are specific to a request. Requests with slightly different time ranges or filters need
+/// different ones, so without a limit they would fill the cache.
 const SPECIFIC_ENTRIES_MAX: usize = 8;
 
 /// Size of a value in memory.

@@ -9,7 +9,7 @@ use model::go_regex::GoRegex;
 use model::{LineFilter, MatchOp, Matcher, Needle, Predicate};
 use std::sync::Arc;
 
-/// Most body keys that are looked up in filters, each of which is wrong in one of 256 cases.
+/// Maximum number of body keys that are looked up in filters, each of which is wrong in one of 256 cases.
 const PROBED_KEYS_MAX: usize = 256;
 
 /// A prepared predicate.
@@ -50,7 +50,7 @@ pub enum TextPattern {
 pub struct PreparedRegex {
     /// The expression.
     pub regex: Arc<GoRegex>,
-    /// Literals of which each match contains at least one, if there are such.
+    /// Every match contains at least one of these literals. `None` if no such set is known.
     pub literals: Option<Literals>,
     /// Texts in lower case of which each match contains at least one in some case, if there are such.
     pub lowercase_texts: Option<Vec<Vec<u8>>>,

@@ -21,10 +21,10 @@ const MINUTE_NS: i64 = 60_000_000_000;
 /// Allowed widths of cells in minutes, ascending. Each is a multiple of the one before.
 const WIDTHS: [i64; 5] = [1, 5, 15, 60, 360];
 
-/// Most levels of a page. Pages with more values of `detected_level` have no counts.
+/// Maximum number of levels of a page. Pages with more values of `detected_level` have no counts.
 const LEVELS_MAX: usize = 15;
 
-/// Most metadata names of a page. Pages with more have no counts.
+/// Maximum number of metadata names of a page. Pages with more have no counts.
 const NAMES_MAX: usize = 256;
 
 #[cfg(test)]

@@ -19,7 +19,7 @@ pub fn as_number([first, second, third]: KeyHash) -> u32 {
     u32::from_be_bytes([0, first, second, third])
 }
 
-/// Hashes of the keys of which a matching row has one.
+/// Hashes of the requested keys. A matching row has at least one of these keys.
 #[derive(Debug)]
 pub struct WantedKeys(pub HashSet<u32, foldhash::fast::RandomState>);
 

@@ -57,7 +57,7 @@ use std::ops::Range;
 /// Target size of a page: bytes of bodies and metadata.
 pub const PAGE_BYTES: u64 = 2 << 20;
 
-/// Most rows of a page.
+/// Maximum number of rows of a page.
 pub const PAGE_ROWS_MAX: usize = 65_536;
 
 /// Consecutive rows of one stream that are to be sealed.
@@ -124,7 +124,7 @@ pub(crate) const BODIES_TAG: Tag = Tag::body(6);
 const COLUMN_NUMBER: u16 = 32;
 /// Section number of the first metadata column if it is a dictionary.
 const DICTIONARY_NUMBER: u16 = 1024;
-/// Most metadata columns. Less frequent names go to REST.
+/// Maximum number of metadata columns. Less frequent names go to REST.
 const COLUMNS_MAX: usize = 64;
 
 /// Tag of metadata column `column`.

@@ -80,7 +80,7 @@ impl ScanRequest {
         Self { row_limit: rows.map(|rows| (direction, rows)), ..self }
     }
 
-    /// The same request for the one page that has these `hidden` rows, without them.
+    /// Returns a copy of the request that skips the `hidden` rows. The copy is valid only for the page that has these rows.
     #[must_use]
     pub fn without_rows(&self, hidden: Arc<HiddenRows>) -> Self {
         Self { hidden: Some(hidden), ..self.clone() }

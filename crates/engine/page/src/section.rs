@@ -11,7 +11,7 @@ use std::any::Any;
 use std::ops::Range;
 use std::sync::Arc;
 
-/// Most sections of a page.
+/// Maximum number of sections of a page.
 const SECTIONS_MAX: u64 = 1024;
 
 /// Cause of the error of a scan that needs this section.

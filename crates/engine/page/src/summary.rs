@@ -10,7 +10,7 @@ use model::filter::BodyKey;
 use model::{Signal, varint};
 use xxhash_rust::xxh3::xxh3_64;
 
-/// Most names without a column that a summary lists.
+/// Maximum number of names without a column that a summary lists.
 const OTHER_NAMES_MAX: usize = 1024;
 
 /// Keys of a page that are compared in the time of one binary search among them.

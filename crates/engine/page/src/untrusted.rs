@@ -62,7 +62,7 @@ pub fn decode_untrusted(mut bytes: &[u8]) {
     }
 }
 
-/// Requests for complete rows: all of them, those with some texts, and those of a trace.
+/// Builds requests for complete rows: unfiltered, filtered by text, and filtered by trace.
 fn search_requests(key: model::filter::BodyKey) -> Vec<ScanRequest> {
     let with_needle = |needle: Needle| {
         let filter = LineFilter { negated: false, any: vec![needle] };

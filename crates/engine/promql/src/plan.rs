@@ -23,7 +23,8 @@ pub use windows::{Need, Windows};
 /// as the lookback.
 const INSTANT_WINDOWS: i64 = 4;
 
-/// Most steps of a subquery. It is far above the 11,000 points of a range query, as subqueries may cover long ranges.
+/// Maximum number of steps of a subquery. It is far above the 11,000 points of a range query, as subqueries may cover long
+/// ranges.
 const SUBQUERY_STEPS_MAX: i64 = 1_000_000;
 
 /// Scan of the stored series that match a selector.

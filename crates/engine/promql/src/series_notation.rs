@@ -8,7 +8,7 @@ use model::Labels;
 use model::sample::{Buckets, Histogram as Stored, ResetHint, STALE_BITS, Sample};
 use query_shared::go;
 
-/// Most points of a series.
+/// Maximum number of points of a series.
 const POINTS_MAX: usize = 10_000_000;
 
 /// Parses labels. Returns also the rest of the line.

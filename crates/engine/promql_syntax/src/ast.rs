@@ -356,7 +356,7 @@ pub struct Binary {
 /// Vector matching: `on (…)` or `ignoring (…)` with the modifiers that follow.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Matching {
-    /// Whether `labels` are those of `on`, otherwise of `ignoring`.
+    /// True for `on(labels)`, false for `ignoring(labels)`.
     pub on: bool,
     /// Label names.
     pub labels: Vec<String>,

@@ -405,7 +405,7 @@ fn lengthened(limits: &Limits, more_ns: i64) -> Limits {
     }
 }
 
-/// Limits of a joined query. `max_query_series` limits answers; what comes before them is limited by memory.
+/// Returns the limits of a joined query. `max_query_series` applies only to the final result; memory limits intermediate results.
 fn inner_limits(scope: &JoinScope<'_>) -> Limits {
     Limits { max_query_series: 0, ..scope.limits.clone() }
 }
@@ -444,7 +444,7 @@ fn insert_attribute(keys: &mut KeysBuilder, value: Value) -> Result<()> {
     keys.insert(&text_of(value))
 }
 
-/// Labels of TraceQL metrics as lines and samples have them.
+/// Converts the labels of TraceQL metrics to the form that logs and samples use.
 fn plain_labels(labels: &Labels) -> Labels {
     let mut plain = LabelsBuilder::default();
     for (name, text) in labels.iter().filter(|(name, text)| *name != METRIC_NAME && *text != NIL) {

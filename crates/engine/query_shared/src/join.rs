@@ -110,7 +110,7 @@ pub struct TestedTraces {
 }
 
 impl TestedTraces {
-    /// Most traces that a join follows. Each costs a lookup in every key index.
+    /// Maximum number of traces that a join follows. Each costs a lookup in every key index.
     pub const LEN_MAX: usize = 1000;
     const SAMPLE_LEN: usize = 64;
 

@@ -75,7 +75,7 @@ words! {
 /// Vector matching: `on (…)` or `ignoring (…)`, with `group_left (…)` or `group_right (…)`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Matching {
-    /// Whether `labels` are those of `on`, otherwise of `ignoring`.
+    /// True for `on(labels)`, false for `ignoring(labels)`.
     pub on: bool,
     /// Label names.
     pub labels: Vec<String>,

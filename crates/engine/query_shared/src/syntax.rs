@@ -13,8 +13,8 @@ use base::Error;
 /// stack.
 pub const MAX_NESTING: usize = 128;
 
-/// Most operators on a path from the root of a syntax tree to a leaf. Functions that walk a tree recurse that deep. A
-/// chain `a or b or c …` of this many operands is accepted.
+/// Maximum number of operators on a path from the root of a syntax tree to a leaf. Functions that walk a tree recurse that deep.
+/// A chain `a or b or c …` of this many operands is accepted.
 pub const MAX_TREE_DEPTH: usize = 1000;
 
 /// Position in a query. Clients show it, so it is computed as in Loki and Tempo. For example, the line is 0 for tokens

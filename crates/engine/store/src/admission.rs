@@ -115,7 +115,8 @@ impl ActiveStream {
     }
 }
 
-/// Limits on the number of streams; 0 means none. Errors name those of the whole cluster, of which this node allows a part.
+/// Limits on the number of streams; 0 means unlimited. This node enforces its share of each limit, but errors report the
+/// cluster-wide value.
 #[derive(Clone, Copy, Debug)]
 struct StreamCounts {
     /// Streams of the tenant, here and in the cluster.
@@ -173,7 +174,7 @@ pub struct AdmissionResult {
     pub created: u64,
 }
 
-/// The streams among which those of `policy` are counted.
+/// Returns the group in which the active streams of `policy` are counted.
 fn group_of<'g>(
     groups: &'g mut BTreeMap<String, ActiveStreams>,
     policy: &IngestionPolicy,

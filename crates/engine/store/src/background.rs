@@ -27,7 +27,8 @@ const COPIES_INTERVAL: Period = Period::seconds(10);
 const LOST_BLOCKS_INTERVAL: Period = Period::seconds(10);
 /// Maximum interval between searches for rows beyond their retention period.
 const RETENTION_INTERVAL: Period = Period(10 * MINUTE_NS);
-/// The same for blocks that have to be rewritten, while the disk is full. Whole blocks are removed by [`crate::disk_space`].
+/// Replaces [`RETENTION_INTERVAL`] while the disk is full, for blocks that have to be rewritten. Whole blocks are removed by
+/// [`crate::disk_space`].
 const URGENT_RETENTION_INTERVAL: Period = Period(MINUTE_NS);
 
 /// Minimum size of the WAL to be emptied before its disk is full. Emptying a smaller one would only write

@@ -159,7 +159,8 @@ struct LogStatus {
     told: u64,
     /// Objects before a gap whose content the log has, and that the bucket has refused to delete.
     undeletable: BTreeSet<ObjectId>,
-    /// Whether blocks beside an empty log mean that it was lost. Later they may be those of the first flush.
+    /// While the catalogue opens, blocks beside an empty log mean that the log was lost. Later, such blocks may come from the
+    /// first flush.
     is_opening: bool,
     /// Parts that the next snapshot can use again.
     days: StoredDays,

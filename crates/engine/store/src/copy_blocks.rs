@@ -39,7 +39,7 @@ const PARALLEL_BLOCKS: usize = 4;
 /// Number of blocks that are committed together, and their size. An interrupted copy repeats as much.
 const COMMIT_BLOCKS: usize = 64;
 const COMMIT_BYTES: u64 = 256 << 20;
-/// Most names of lost blocks in an error.
+/// Maximum number of names of lost blocks in an error.
 const NAMES_MAX: usize = 20;
 
 /// Result of a copy.

@@ -13,7 +13,7 @@ use std::sync::Arc;
 const FOLDER: &str = "disk";
 /// File in it that tells how far the logs have reached.
 const HISTORY_FILE: &str = "history";
-/// Most bytes that are read of it.
+/// Maximum number of bytes that are read of it.
 const HISTORY_BYTES_MAX: u64 = 64 << 10;
 
 /// The id of the disk that has the logs in `wal_directory`. An empty disk gets a new one.

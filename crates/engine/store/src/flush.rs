@@ -44,7 +44,7 @@ const CACHED_AGE_NS: i64 = 3 * HOUR_NS;
 /// Pause before blocks are written again that are marked for deletion.
 pub(crate) const TOMBSTONE_WAIT: Duration = Duration::from_secs(10);
 
-/// Reason for a flush. The words in metrics are those of Loki where it has one.
+/// Reason for a flush. Metrics use Loki's name for a reason if Loki has one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FlushReason {
     /// The tenant has too many rows in memory.

@@ -87,7 +87,7 @@ pub enum HeadContent {
     Rows,
     /// Rows that match the query for which another node has sent them.
     MatchingRows,
-    /// The same, with hashes instead of bodies.
+    /// Like `MatchingRows`, with hashes instead of bodies.
     MatchingHashes,
 }
 

@@ -8,11 +8,11 @@ use bytes::Bytes;
 use model::{BoxFuture, ScanStats, Signal, Tenant, TimeRange};
 use page::ScanRequest;
 
-/// Most memory of the tables and labels of all blocks together, and of one decoded page.
+/// Maximum memory of the tables and labels of all blocks together, and of one decoded page.
 const TABLE_BYTES_MAX: u64 = 1 << 30;
 const PAGE_BYTES_MAX: u64 = 256 << 20;
 
-/// Most bytes of all decoded pages together. It bounds the time of the check, and of each later query.
+/// Maximum number of bytes of all decoded pages together. It bounds the time of the check, and of each later query.
 const DECODED_BYTES_MAX: u64 = 16 << 30;
 
 /// Decodes every row of `blocks`, and then adds them to `bucket` and its catalogues. Their names are made of their content.

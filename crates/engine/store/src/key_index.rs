@@ -38,7 +38,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-/// Fewest blocks that are worth an index, and a lookup.
+/// Minimum number of blocks that are worth an index, and a lookup.
 const BLOCKS_MIN: usize = 8;
 
 /// Time after which a query lists the indexes of its tenant again.

@@ -26,7 +26,7 @@ use std::time::{Duration, Instant};
 const ROUND_TIME: Duration = Duration::from_secs(600);
 /// Memory for the labels and border rows of the series that are aggregated together.
 pub const PLAN_BYTES: u64 = 48 << 20;
-/// Most parts into which the groups of a day are divided to fit into the memory.
+/// Maximum number of parts into which the groups of a day are divided to fit into the memory.
 const SHARDS_MAX: u64 = 256;
 
 /// Settings and objects of a tenant that decide which series are aggregated.

@@ -130,7 +130,7 @@ pub struct KeyIndex {
     pub size_bytes: u64,
     /// Set when a part is damaged. The index is then not used, and is written again.
     pub is_damaged: AtomicBool,
-    /// The same for the label summary alone.
+    /// Set when the label summary is damaged. The summary is then not used, and is written again.
     pub has_damaged_summary: AtomicBool,
     /// Set when the catalogue of this process has all entries that added its blocks, so that a block that it lacks was removed.
     pub has_known_blocks: AtomicBool,

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 /// Number of lost blocks that one check looks at, unless it finds one that has returned.
 const RECHECKED_BLOCKS: usize = 8;
-/// Most names in the status.
+/// Maximum number of names in the status.
 const NAMES_MAX: usize = 5;
 
 /// Blocks of the catalogue whose objects are missing or damaged, as far as this process knows.

@@ -90,7 +90,7 @@ impl Engine {
         })
     }
 
-    /// The same for a read that has no other ingester to query.
+    /// Like [`Engine::read_told_entries`], for a read that has no other ingester to query.
     ///
     /// # Errors
     /// Errors of [`Engine::read_told_entries`].

@@ -20,7 +20,6 @@ const EXCESS_SHARE: u64 = 4;
 /// Pause between attempts to read the catalogue after a start without the bucket.
 const OUTAGE_PAUSE: Duration = Duration::from_millis(500);
 
-/// Result of a replay.
 #[derive(Default)]
 struct ReplayResult {
     /// Number of inserted rows.

@@ -22,7 +22,6 @@ pub const FLUSH_PERMITS: usize = 64;
 /// Fraction of the memory for pushes that the batches of appends may take while they keep pace with flushes.
 const PACED_SHARE: u64 = 32;
 
-/// Memory for compaction.
 const COMPACTION_MEMORY_BYTES: u64 = 256 << 20;
 
 /// Bucket, limits, threads, caches and memory budgets of all stores of a process. Clones share them.
@@ -56,7 +55,6 @@ pub struct SharedResources {
     pub(crate) flush_permits: Arc<Semaphore>,
     /// Names of blocks that a compaction failed to read. The lock is held during compaction.
     pub(crate) unmergeable_blocks: Arc<Mutex<HashSet<String>>>,
-    /// Memory budget for compaction.
     pub(crate) compaction_memory: ByteBudget,
     /// Parser for the selectors of retention rules.
     pub(crate) parse_selector: SelectorParser,

@@ -69,7 +69,7 @@ fn beyond_size(mut blocks: Vec<Arc<BlockMeta>>, size_max: u64) -> ExpiredBlocks 
     expired
 }
 
-/// Most bytes of all blocks of `signal`; 0 for no limit.
+/// Maximum number of bytes of all blocks of `signal`; 0 for no limit.
 fn size_max(config: &Config, signal: Signal) -> u64 {
     PerSignal::from(config.compactor.retention_sizes())[signal].0
 }
@@ -175,7 +175,7 @@ impl Engine {
         })
     }
 
-    /// The same for blocks that were removed at least `delay` ago.
+    /// Like [`Engine::delete_removed`], for blocks that were removed at least `delay` ago.
     ///
     /// # Errors
     /// Errors of [`Engine::delete_removed`].

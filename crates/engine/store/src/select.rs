@@ -63,7 +63,7 @@ use tokio::task::JoinHandle;
 const QUEUED_RUNS: usize = 1;
 /// Number of blocks that are opened in parallel for statistics and estimates.
 const PARALLEL_BLOCKS: usize = 16;
-/// Memory of collected streams from which on it is counted.
+/// The memory of collected streams is charged in steps of at least this size.
 const LEASE_STEP_BYTES: u64 = 64 << 10;
 
 /// A stream with its runs in one source.

@@ -15,7 +15,7 @@ use std::path::Path;
 use std::sync::Arc;
 use wal::{Position, Replay};
 
-/// Most memory of the heads whose rows one catalogue entry takes. A small process takes half of its memory for heads.
+/// Maximum memory of the heads whose rows one catalogue entry takes. A small process takes half of its memory for heads.
 const PART_BYTES_MAX: u64 = 256 << 20;
 /// Copies between two checks of the memory that a part takes.
 const RECORDS_PER_CHECK: usize = 64;

@@ -25,7 +25,7 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use records::Records;
 
-/// Size from which on a collection is a journal. Every release reads a smaller one.
+/// A collection of at least this size is stored as a journal. Every release can read a smaller collection.
 const JOURNAL_BYTES_MIN: usize = 16 << 10;
 
 /// Bounds of the number of changes after a snapshot. A start reads all of them, and one page of a listing has them all.

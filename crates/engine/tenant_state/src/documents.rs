@@ -131,7 +131,7 @@ impl Documents {
         Box::pin(async move { Ok(newest_versions(self.list(prefix, self.bucket.list(prefix)).await?)) })
     }
 
-    /// The same for those who look for changes again and again, at the cost of [`Bucket::list_watched`].
+    /// Like [`Self::versions`], for callers that poll for changes. It costs as much as [`Bucket::list_watched`].
     ///
     /// # Errors
     /// [`ErrorKind::Unavailable`].
@@ -209,7 +209,7 @@ impl Documents {
         is_replaced
     }
 
-    /// Writes a version that needs no earlier one, and deletes those.
+    /// Writes a self-contained version of the document, and deletes obsolete earlier versions.
     pub(crate) async fn replace_with(&self, name: &str, version: u64, object: Bytes) -> Result<bool> {
         if !self.create(name, version + 1, object.clone()).await? {
             return Ok(false);

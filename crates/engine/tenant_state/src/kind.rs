@@ -86,16 +86,16 @@ pub enum OnRemoval {
     Forgotten,
     /// It is deleted with the rows of the tenant.
     DeletedWithRows,
-    /// The call that removes the tenant revokes it.
+    /// The state is revoked by the call that removes the tenant.
     Revoked,
-    /// It stays, for this reason.
+    /// The state is kept, for the given reason.
     Kept(&'static str),
 }
 
 /// The time at which state ends by itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Expiry {
-    /// It stays until somebody deletes or replaces it.
+    /// The state is kept until it is deleted or replaced.
     Never,
     /// Its owner drops it as this phrase says.
     After(&'static str),

@@ -14,7 +14,7 @@ use super::token::{Token, Word};
 /// Longest query in bytes. Longer ones have no condition.
 const MAX_TEXT_BYTES: usize = 131_072;
 
-/// Most parentheses around an unfinished condition. What is nested deeper restricts nothing.
+/// Maximum number of parentheses around an unfinished condition. What is nested deeper restricts nothing.
 const MAX_NESTING: usize = 16;
 
 /// Returns the condition that every span selected by `text` fulfils; `None` if all spans may be selected. Conditions on

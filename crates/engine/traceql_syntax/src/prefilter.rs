@@ -21,7 +21,7 @@ use std::sync::Arc;
 /// Number of hexadecimal digits of a trace id.
 pub const TRACE_ID_DIGITS: usize = 32;
 
-/// Most prefilters of one query.
+/// Maximum number of prefilters of one query.
 const PREFILTERS_MAX: usize = 16;
 
 /// Conditions on a span, all of which must hold. The default has none, and every span passes.
@@ -60,9 +60,9 @@ type Conjunction = Vec<StorageCondition>;
 /// Part that the spans of a filter have in a match.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Role {
-    /// They may be in the result, as those of `B` in `A > B`.
+    /// The spans may be in the result, as the spans of `B` are in `A > B`.
     Returned,
-    /// They may contribute to it, as those of both operands.
+    /// The spans may contribute to the result, as the spans of both `A` and `B` do in `A > B`.
     Involved,
     /// No trace matches without one, unlike in `A || B`.
     Required,

@@ -37,7 +37,6 @@ const AGENTS_SILENCE_MS: i64 = DAY_NS / MS_NS;
 /// Age from which the time of a report is stored again. A tenant whose agents only report causes no other request.
 const REPORT_RENEWAL_MS: i64 = AGENTS_SILENCE_MS / 2;
 
-/// The document of a tenant.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 struct TenantDocument {
@@ -53,7 +52,7 @@ pub struct ListedRequest {
     /// The request.
     #[serde(flatten)]
     pub request: DetailRequest,
-    /// Agents that have sent what they had.
+    /// Number of agents that have sent their data for the request.
     pub agents: u64,
     /// Lines that they have sent.
     pub lines: u64,

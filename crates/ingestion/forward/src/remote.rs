@@ -20,7 +20,7 @@ use std::time::Duration;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-/// Most concurrent requests, whatever the configuration allows.
+/// Maximum number of concurrent requests, whatever the configuration allows.
 const SHARDS_MAX: u64 = 16;
 
 /// Time between two lines in the log about the same trouble.
@@ -83,8 +83,8 @@ impl Remote {
         })
     }
 
-    /// Sends what is in `queue` and what is added to it, and `descriptions` of the metrics. The task never ends. After a panic it
-    /// sends again what was not confirmed.
+    /// Starts a task that keeps sending the batches in `queue` and the `descriptions` of the metrics. After a panic, the task
+    /// resends unconfirmed batches.
     pub fn spawn(self, queue: BatchQueue, clock: Clock, descriptions: Arc<Descriptions>) -> JoinHandle<()> {
         let remote = Arc::new(tokio::sync::Mutex::new(self));
         task::spawn_restarting("remote_write", move || {

@@ -3,7 +3,7 @@
 use crate::Options;
 use std::borrow::Cow;
 
-/// Most bytes of the measurement with its tags, as in InfluxDB.
+/// Maximum number of bytes of the measurement with its tags, as in InfluxDB.
 const KEY_BYTES_MAX: usize = 65_535;
 const TAGS_MAX: usize = 256;
 /// Each field repeats the measurement in its metric name, so a long one would multiply the work.

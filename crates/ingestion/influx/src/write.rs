@@ -16,7 +16,7 @@ const SEQUENCE_TAG: &str = "_seq";
 const ENTRY_BYTES: usize = 96;
 /// Bytes of points whose log lines are built at once.
 const PART_BYTES: usize = 64 << 10;
-/// Most bytes of an invalid line that an error quotes.
+/// Maximum number of bytes of an invalid line that an error quotes.
 const QUOTED_BYTES_MAX: usize = 200;
 
 /// Parameters and limits of a request.
@@ -29,11 +29,11 @@ pub struct Options {
     pub stream_tags: BTreeSet<String>,
     /// Time of points without a timestamp, in Unix nanoseconds.
     pub received_ns: i64,
-    /// Most pairs of structured metadata in a log line.
+    /// Maximum number of pairs of structured metadata in a log line.
     pub metadata_count_max: usize,
-    /// Most bytes of structured metadata in a log line.
+    /// Maximum number of bytes of structured metadata in a log line.
     pub metadata_bytes_max: usize,
-    /// Most memory of the decoded request.
+    /// Maximum memory of the decoded request.
     pub bytes_max: usize,
 }
 

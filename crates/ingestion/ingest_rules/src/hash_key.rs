@@ -29,7 +29,7 @@ impl HashKey {
         Self::new(&"0".repeat(SECRET_BYTES_MIN))
     }
 
-    /// The key of one tenant, whose hashes tell nothing about those of another.
+    /// Returns the key for `tenant`. One tenant's hashes reveal nothing about another tenant's hashes.
     #[must_use]
     pub fn for_tenant(&self, tenant: &Tenant) -> Self {
         Self { secret: self.secret.clone(), tenant: Some(tenant.clone()) }

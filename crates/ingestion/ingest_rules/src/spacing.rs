@@ -210,7 +210,7 @@ type Place = (u64, i64);
 struct Occupant {
     /// Hash of the pushed line.
     line: u64,
-    /// The time from which on a free place is searched for other lines.
+    /// The timestamp at which the search for a free timestamp for another line starts.
     next_ns: i64,
 }
 

@@ -54,7 +54,7 @@ pub trait StoredRules: Send + Sync {
     fn rules<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, Result<Arc<[IngestRule]>>>;
 }
 
-/// The rules of all tenants: those of their limits, then the stored ones.
+/// The ingest rules of all tenants. Rules from a tenant's limits come before its stored rules.
 pub struct TenantRules {
     key: HashKey,
     stored: Option<Arc<dyn StoredRules>>,

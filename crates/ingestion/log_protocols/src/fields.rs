@@ -9,7 +9,7 @@ use model::log_level::{self, LogLevel};
 use std::borrow::Cow;
 use wire::go_json::ValueKind;
 
-/// Most fields of an item that are kept apart. Beyond them only those with a meaning are.
+/// Maximum number of fields of an item that are kept apart. Beyond them only those with a meaning are.
 pub const FIELDS_MAX: usize = 1024;
 
 /// Objects that are nested deeper, or below a longer name, stay JSON.

@@ -21,7 +21,7 @@ pub const FIRST_LABEL: usize = 5;
 /// Range of ages that a current local time west of Greenwich seems to have when it lacks a zone and is read as UTC.
 const ZONE_OFFSETS_NS: RangeInclusive<i64> = 15 * MINUTE_NS..=13 * HOUR_NS;
 
-/// Most fields in one parameter.
+/// Maximum number of fields in one parameter.
 const PARAMETER_FIELDS_MAX: usize = 64;
 
 /// The rules by which the documents of one request become log lines.

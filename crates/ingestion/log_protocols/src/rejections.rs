@@ -3,11 +3,11 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-/// Most items whose own reason is kept, and the most bytes of each.
+/// Maximum number of items whose own reason is kept, and of bytes of each.
 const REASONS_MAX: usize = 1000;
 const REASON_BYTES_MAX: usize = 1024;
 
-/// Most items that a summary names.
+/// Maximum number of items that a summary names.
 const SUMMARY_ITEMS_MAX: usize = 10;
 
 #[derive(Clone, Debug, PartialEq, Eq)]

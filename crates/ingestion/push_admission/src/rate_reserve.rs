@@ -15,7 +15,7 @@ const WINDOW_S: f64 = 10.0;
 const RESERVE: f64 = 0.2;
 /// Fraction of the limit above which the demand of a service counts as large, so that it cannot use the reserve.
 const LARGE: f64 = 0.1;
-/// Most tenants and services that are remembered.
+/// Maximum number of tenants and services that are remembered.
 const ENTRIES_MAX: usize = 4096;
 
 /// Reserves of all tenants that have reached their rate limit.

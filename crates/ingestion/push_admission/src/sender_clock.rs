@@ -16,7 +16,7 @@ const VOTES_MAX: usize = 10;
 const VOTES_MIN: usize = 3;
 /// Pushes from the future that are needed of each [`VOTES_MAX`].
 const MAJORITY: usize = 8;
-/// Age from which on a push does not count any more.
+/// A push no longer counts once it has reached this age.
 const VOTE_AGE_NS: i64 = 5 * MINUTE_NS;
 /// Time by which rows are at least ahead if a clock is wrong.
 const AHEAD_MIN_NS: i64 = MINUTE_NS;

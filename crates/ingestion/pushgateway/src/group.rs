@@ -97,7 +97,8 @@ pub struct AdmittedPush {
 }
 
 impl Group {
-    /// Describes the group. Its labels are those of its time metrics, or else those that all its series share.
+    /// Summarizes the group. The labels come from its time metrics or, without such metrics, are the labels common to all its
+    /// series.
     pub fn summary(&self) -> GroupSummary {
         let all = || self.series().map(|(labels, _)| labels);
         let of_time = self

@@ -32,7 +32,7 @@ pub async fn is_current(
         for (labels, value) in families.flat_map(|family| &family.series) {
             times.extend(decode_float(&value.0).map(|value| (labels.clone(), value.to_bits())));
         }
-        // An ingest rule may have dropped the series of a group, or made them equal to those of another one.
+        // An ingest rule may have dropped the series of a group, or made them equal to another group's series.
         if times.len() != count_before + TIME_METRICS.len() {
             return Ok(false);
         }

@@ -55,7 +55,7 @@ impl StoredGroups {
         self.collection.version()
     }
 
-    /// Reads what others have written.
+    /// Loads the changes that other nodes have written.
     pub async fn refresh(&mut self) -> Result<()> {
         let update = self.collection.read().await?;
         if self.environment.documents.may_have_other_writers()

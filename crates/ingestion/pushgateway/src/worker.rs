@@ -16,7 +16,7 @@ use tenant_state::Erasure;
 
 const INTERVAL_NS_MIN: i64 = 100 * MS_NS;
 
-/// Delay of a round from which on the process may have been paused, while another node owned the tenant.
+/// If a round is this late, the process may have been paused while another node owned the tenant.
 const PAUSE_NS: i64 = 3 * SECOND_NS;
 
 static GROUPS: Metric =

@@ -6,7 +6,7 @@ use model::{LabelsBuilder, LabelsRef};
 /// Suffixes of labels that hold typed attributes, whose text is the value: integers, booleans and floats.
 pub const TYPE_SUFFIXES: [&str; 3] = ["\u{1f}i", "\u{1f}b", "\u{1f}d"];
 
-/// Most bytes of a label's value.
+/// Maximum number of bytes of a label's value.
 const VALUE_BYTES_MAX: usize = 2048;
 
 /// The text of the attribute `name` in the metadata of a span. Lists, maps and bytes have none.

@@ -144,7 +144,7 @@ enum Waiting {
 #[derive(Debug, Default)]
 pub struct ServiceGraph {
     unpaired: HashMap<RequestKey, Waiting>,
-    /// Number of the spans in `unpaired`, by service. If they are too many, those of services with few of them still find room.
+    /// Number of spans in `unpaired`, by service. At the limit, services with few waiting spans can still add more.
     waiting: Shares,
     /// Keys in the order of arrival, with the time until which they wait. Some are paired already.
     deadlines: VecDeque<(i64, RequestKey)>,

@@ -16,7 +16,7 @@ const GROUPS: usize = 64;
 /// Time between two looks for spans that have to move.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// Most spans in one message. With long names it has some megabytes.
+/// Maximum number of spans in one message. With long names it has some megabytes.
 const MESSAGE_SPANS_MAX: usize = 10_000;
 
 /// The other nodes of a cluster that generate span metrics.

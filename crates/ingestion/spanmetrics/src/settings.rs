@@ -59,11 +59,11 @@ pub struct Settings {
     pub has_side_prefix: bool,
     /// Attributes that name a service which sends no spans.
     pub peer_attributes: Vec<String>,
-    /// Most unpaired spans.
+    /// Maximum number of unpaired spans.
     pub max_unpaired: usize,
     /// Time for which a span waits for its counterpart, in nanoseconds.
     pub wait_ns: i64,
-    /// Most series.
+    /// Maximum number of series.
     pub max_series: usize,
     /// Time between two samples of a series, in nanoseconds.
     pub interval_ns: i64,

@@ -11,7 +11,7 @@ use serde_json::{Map, Value};
 /// Largest answer as JSON, in bytes: about 4,000 tokens.
 pub const ANSWER_BYTES_MAX: usize = 12_000;
 
-/// Most labels of a thing, and most characters of their names and values.
+/// Maximum number of labels of a thing, and of characters of their names and values.
 const LABELS_MAX: usize = 20;
 pub const VALUE_CHARS_MAX: usize = 150;
 

@@ -7,12 +7,12 @@ use model::{BoxFuture, TimeRange};
 use serde_json::Value;
 use std::sync::Mutex;
 
-/// Most notes in an answer, and most characters of each and of an error.
+/// Maximum number of notes in an answer, and of characters of each and of an error.
 const NOTES_MAX: usize = 6;
 const NOTE_CHARS_MAX: usize = 250;
 const ERROR_CHARS_MAX: usize = 1500;
 
-/// Most reasons why data may be missing in an answer.
+/// Maximum number of reasons why data may be missing in an answer.
 const REASONS_MAX: usize = 3;
 
 /// The HTTP API of a server, with the permissions of one caller.
@@ -67,7 +67,7 @@ pub enum Language {
 
 pub struct Call<'a> {
     api: &'a dyn Api,
-    /// They were checked.
+    /// The arguments have already been validated.
     arguments: Value,
     pub now_ns: i64,
     notes: Mutex<Vec<String>>,

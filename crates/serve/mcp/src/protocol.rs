@@ -17,7 +17,7 @@ const VERSION_KEY: &str = "io.modelcontextprotocol/protocolVersion";
 const CAPABILITIES_KEY: &str = "io.modelcontextprotocol/clientCapabilities";
 const SERVER_KEY: &str = "io.modelcontextprotocol/serverInfo";
 
-/// Most messages in a batch, which the revision 2025-03-26 has.
+/// Maximum number of messages in a batch, which the revision 2025-03-26 has.
 const BATCH_MAX: usize = 16;
 
 /// Time for which clients may keep the list of tools.

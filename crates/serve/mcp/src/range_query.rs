@@ -14,14 +14,15 @@ use std::collections::BTreeMap;
 /// Longest step that sees every sample at the usual scrape intervals.
 const EXACT_STEP_SECONDS: i64 = 15;
 
-/// Most steps and most points of one request, within the limits of the API.
+/// Maximum number of steps and of points of one request, within the limits of the API.
 const REQUEST_STEPS_MAX: i64 = 10_000;
 const REQUEST_POINTS_MAX: i64 = 100_000;
 
-/// Most requests for one query. They cover a month of ten series, or a day of 300.
+/// Maximum number of requests for one query. They cover a month of ten series, or a day of 300.
 const REQUESTS_MAX: i64 = 20;
 
-/// Most steps within the longest window of a query. Each step reads its whole window, and a long window hardly changes in a few seconds.
+/// Maximum number of steps within the longest window of a query. Each step reads its whole window, and a long window hardly
+/// changes in a few seconds.
 const WINDOW_STEPS_MAX: i64 = 240;
 
 /// Runs any query but one that finds traces, at few steps.

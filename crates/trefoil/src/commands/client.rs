@@ -38,7 +38,7 @@ pub struct Client {
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(300);
 /// Longest wait for a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// Most warnings that are remembered as printed.
+/// Maximum number of warnings that are remembered as printed.
 const WARNINGS_MAX: usize = 1000;
 /// Header with which structured metadata and parsed labels come apart from the labels of a stream.
 const CATEGORIZE: (&str, &str) = ("x-loki-response-encoding-flags", "categorize-labels");

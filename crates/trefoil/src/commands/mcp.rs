@@ -17,7 +17,7 @@ use std::io::{BufRead as _, Read as _};
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::mpsc;
 
-/// Most messages that are answered at the same time. Further ones are not read meanwhile.
+/// Maximum number of messages that are answered at the same time. Further ones are not read meanwhile.
 const RUNNING_MAX: usize = 32;
 
 /// Answers messages until standard input ends and all are answered.

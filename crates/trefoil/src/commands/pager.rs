@@ -21,7 +21,7 @@ pub struct Pager {
     is_forward: bool,
     /// Number of lines per request.
     page_lines: usize,
-    /// Most lines that the server returns for a request, once it has said so.
+    /// Maximum number of lines that the server returns for a request, once it has said so.
     page_lines_max: usize,
     /// Timestamps whose lines filled the largest page, so that some may be missing.
     crowded: Option<CrowdedTimes>,

@@ -32,7 +32,7 @@ impl TimeAxis {
     pub fn draw(&self, points: &[(i64, f64)]) -> String {
         let mut columns = vec![f64::NAN; self.width];
         for (ts_ns, value) in points.iter().filter(|(_, value)| !value.is_nan()) {
-            // A point stands for the time until the next one.
+            // Each point fills the columns up to the next step.
             let last = self.column(ts_ns.saturating_add(self.step_ns).saturating_sub(1));
             for column in columns.iter_mut().take(last + 1).skip(self.column(*ts_ns)) {
                 *column = column.max(*value);

@@ -134,7 +134,7 @@ impl LineSource {
 
     fn read(&mut self, mut text: LogText<'_>) -> base::Result<()> {
         let mut chunk = Chunk::new(with_filename(&self.labels, &text.name));
-        // Standard input ends by itself, behind what was read.
+        // Only files need to check for a stop. Standard input ends by itself, after the lines that were already read.
         let is_file = text.name != "-";
         while !(is_file && self.stop.is_set()) {
             let Some(line) = text.lines.next_line()? else { break };

@@ -6,7 +6,7 @@ use crate::output::visible;
 use anyhow::{Result, bail};
 use reqwest::Method;
 
-/// Most characters of the response that an error repeats.
+/// Maximum number of characters of the response that an error repeats.
 const REASON_CHARS_MAX: usize = 500;
 
 /// Runs `trefoil ready`. Servers and agents answer `/ready` without credentials.

@@ -16,7 +16,6 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use server::Installation;
 
-/// Path of the API for tokens.
 const PATH: &str = "/trefoil/api/v1/tokens";
 
 /// Index of the permissions in a row of the list.
@@ -31,7 +30,6 @@ pub async fn run(command: TokenCommand) -> Result<()> {
     }
 }
 
-/// The place with the tokens.
 enum TokenStore {
     Server(Box<Client>),
     File(TokenFile, Box<Config>),

@@ -10,7 +10,7 @@ use std::fmt;
 pub enum Permission {
     /// Queries of the tenant's data, and lists.
     Read,
-    /// All changes of the tenant's data: those of [`Permission::PARTS_OF_WRITE`], and others such as `/flush/tenant`.
+    /// Allows every change to the tenant's data: [`Permission::PARTS_OF_WRITE`], and other operations such as `/flush/tenant`.
     Write,
     /// Requests that concern the whole server, such as `/metrics`, `/config` and `/flush`.
     Admin,

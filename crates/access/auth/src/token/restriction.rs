@@ -11,7 +11,7 @@ const TEXT_BYTES_MAX: usize = 8 << 10;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Restriction {
-    /// Selectors of which a stream must match one. Empty: all streams.
+    /// A stream must match at least one of these selectors. An empty list allows all streams.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub selectors: Vec<String>,
     /// Names of rules in `trefoil.hidden_fields`. A change of a rule thus reaches existing tokens.

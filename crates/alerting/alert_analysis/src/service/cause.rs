@@ -130,7 +130,7 @@ impl OngoingFindings {
         let Some(caller) = service.name_among(graph.services()) else { return Vec::new() };
         let mut callees = graph.failing_callees(caller);
         let Some(service) = service.name_among(&self.services) else { return callees };
-        // A mark hides a finding from people, but does not change what causes what.
+        // A finding that is marked as expected is hidden from users, but still counts when causes are determined.
         let incidents =
             || self.findings.iter().filter(|finding| finding.section == Section::Now || finding.is_expected);
         if incidents().any(|finding| finding.service == service && OWN_FAILURES.contains(&finding.kind)) {

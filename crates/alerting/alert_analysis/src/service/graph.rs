@@ -20,7 +20,7 @@ const EXPLAINED_SHARE_MIN: f64 = 0.5;
 /// The ends of an edge.
 const SIDES: [&str; 2] = ["client", "server"];
 
-/// Most services because of which one fails.
+/// Maximum number of services because of which one fails.
 const CAUSES_MAX: usize = 20;
 
 /// Requests from one service to another.

@@ -126,7 +126,7 @@ impl AlertStore {
         is_new
     }
 
-    /// The alert that ended first, if that was not after `time_ns`. Overdue ones do not count.
+    /// Returns the alert that ended first, if it ended at or before `time_ns`. Overdue alerts are ignored.
     pub fn first_ended(&self, time_ns: i64) -> Option<&Arc<Alert>> {
         self.by_end
             .first()

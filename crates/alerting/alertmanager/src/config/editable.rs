@@ -7,7 +7,7 @@ use base::{Error, Result};
 use config::{Secret, yaml};
 use std::ops::Range;
 
-/// Most bytes that secrets add to a text. A placeholder of a long one can be copied many times.
+/// Maximum number of bytes that secrets add to a text. A placeholder of a long one can be copied many times.
 const RESTORED_BYTES_MAX: usize = 16 << 20;
 
 /// Configuration whose secrets have placeholders.

@@ -5,7 +5,7 @@ use crate::alert::Alert;
 use model::Labels;
 use std::cmp::{Ordering, Reverse};
 
-/// Most alerts in a notification, and the largest size of their labels and annotations.
+/// Maximum number of alerts in a notification, and the largest size of their labels and annotations.
 const ALERTS_MAX: usize = 10_000;
 const TEXT_BYTES_MAX: usize = 4 << 20;
 

@@ -17,7 +17,8 @@ pub(super) const UNSTORED_NS_MAX: i64 = 10 * MINUTE_NS;
 /// Memory of the posted alerts while the log is read.
 const RESTORED_BYTES_MAX: u64 = 32 << 20;
 
-/// Most ends that are remembered while the log is read. An alert whose end is forgotten resolves when its validity is over.
+/// Maximum number of ends that are remembered while the log is read. An alert whose end is forgotten resolves when its validity
+/// is over.
 const ENDED_MAX: usize = 100_000;
 
 /// Earlier releases ignore a follow-up without a receiver and without fingerprints of firing alerts.

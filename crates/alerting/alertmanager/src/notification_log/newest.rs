@@ -77,7 +77,7 @@ pub struct SharedEntry(Key, Entry);
 pub struct OpenAlert {
     pub group: Arc<GroupId>,
     pub key: Arc<NotificationKey>,
-    /// It ends when its sender should have repeated it.
+    /// The alert's end time is the deadline by which its sender should have repeated it.
     pub alert: Alert,
     /// Whether it comes from a rule of an earlier release, which stored it nowhere else.
     pub has_no_other_record: bool,

@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Most clients that are kept. The one that was not used for the longest time makes room.
+/// Maximum number of clients that are kept. The one that was not used for the longest time makes room.
 const CLIENTS_MAX: usize = 32;
 
 /// Everything that distinguishes one client from another.
@@ -24,7 +24,7 @@ pub struct ClientSettings {
 #[derive(Default)]
 pub struct Clients {
     pub firewall: Firewall,
-    /// The one that was used last stands at the end.
+    /// The most recently used client is last.
     clients: Mutex<Vec<(ClientSettings, HttpClient)>>,
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-/// Most words of a name within a longer title.
+/// Maximum number of words of a name within a longer title.
 const NAME_WORDS_MAX: usize = 6;
 
 /// Splits off the level of Grafana OnCall, as in `[L1] anna`. A title without one has level 0.

@@ -27,7 +27,7 @@ pub(super) struct Condition {
 
 #[derive(Debug)]
 enum Test {
-    /// The sorted values that match: one, or those of an expression such as `a|b`.
+    /// The matching values, sorted: a single value, or the alternatives of an expression such as `a|b`.
     Values(Vec<Vec<u8>>),
     /// An expression, and a text that each of its matches contains.
     Regex(meta::Regex, String),

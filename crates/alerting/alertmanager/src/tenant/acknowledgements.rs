@@ -17,13 +17,13 @@ use tenant_state::{Documents, Erasure};
 /// Memory of an acknowledgement besides its texts, with its record in the collection.
 const ACKNOWLEDGEMENT_BYTES: u64 = 750;
 
-/// Most bytes of the name of a rule that are kept.
+/// Maximum number of bytes of the name of a rule that are kept.
 const RULE_BYTES_MAX: usize = 1024;
 
-/// Most bytes of the labels of an alert that are kept.
+/// Maximum number of bytes of the labels of an alert that are kept.
 const LABELS_BYTES_MAX: usize = 2048;
 
-/// Most characters in the name of a person.
+/// Maximum number of characters in the name of a person.
 const NAME_CHARS_MAX: usize = 100;
 
 pub(super) const ACKNOWLEDGEMENTS: List<Acknowledgements> =

@@ -78,7 +78,7 @@ impl Problems {
         }
     }
 
-    /// One error about all of them, among `total` alerts.
+    /// Combines all rejections into one error. `total` is the number of alerts that were posted.
     fn error(&self, total: usize) -> Option<Error> {
         let texts =
             self.refused.iter().map(|(error, _)| error.to_string()).chain(self.invalid.iter().cloned());
@@ -102,7 +102,7 @@ impl Alertmanager {
         self.put_all(&mut alerts.into_iter(), &mut AcceptedAlerts::default())
     }
 
-    /// The same for messages that are parsed as they are needed. Adds the posted alerts to `accepted`.
+    /// Like [`Alertmanager::put`], for messages that are parsed lazily. Adds the posted alerts to `accepted`.
     ///
     /// # Errors
     /// The errors of [`Alertmanager::put`].

@@ -17,7 +17,7 @@ pub struct EditableConfig {
     pub version: u64,
     /// Files with placeholders for all secrets.
     pub files: ConfigFiles,
-    /// The same configuration as it is used.
+    /// The configuration in the form that the Alertmanager uses at runtime.
     pub setup: Arc<Setup>,
 }
 

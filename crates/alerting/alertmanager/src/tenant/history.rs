@@ -13,10 +13,10 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Time that the history covers.
 pub(super) const HISTORY_NS: i64 = 30 * DAY_NS;
 
-/// Most notifications in an answer.
+/// Maximum number of notifications in an answer.
 pub const HISTORY_LIMIT_MAX: usize = 1000;
 
-/// Most firing and most resolved alerts of a notification that are listed. Their number is always right.
+/// Maximum number of firing and of resolved alerts of a notification that are listed. Their number is always right.
 const ALERTS_MAX: usize = 20;
 
 /// Label with the name of the rule that an alert comes from.

@@ -26,7 +26,7 @@ const GROUPS_MAX: usize = 64;
 const JOB_BYTES: u64 = 16 << 10;
 const COPIES: u64 = 2;
 
-/// Memory of the notifications under way at which further groups wait: those of one receiver, and those of all.
+/// Memory limits for the notifications in progress, per receiver and per tenant. Further groups wait once a limit is reached.
 const RECEIVER_BYTES_MAX: u64 = 8 << 20;
 const TENANT_BYTES_MAX: u64 = 64 << 20;
 

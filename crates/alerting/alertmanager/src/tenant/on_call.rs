@@ -20,7 +20,7 @@ pub(super) const OVERRIDES: List<Overrides> =
 /// Time from now on for which shifts are taken from a calendar.
 const CALENDAR_NS: i64 = 366 * DAY_NS;
 
-/// Most shifts of one level at a time. Each shift of a higher level splits all of them.
+/// Maximum number of shifts of one level at a time. Each shift of a higher level splits all of them.
 const PEERS_MAX: i32 = 50;
 
 /// Beginning of the identities of overrides from a calendar.
@@ -52,7 +52,8 @@ pub struct OnCall {
 /// The overrides of all schedules.
 #[derive(Debug, Default)]
 pub(super) struct Overrides {
-    /// The imported ones come first, so that those made by hand win: the last override for a time counts. Lists share them.
+    /// Imported overrides come first, so that manual overrides win: the last override for a time applies. Listings share this
+    /// vector.
     pub value: Arc<Vec<Override>>,
     /// No override ends before this time.
     first_end_ns: Option<i64>,

@@ -11,7 +11,7 @@ use model::{Labels, Tenant};
 use quota::{ObjectKind, Quotas};
 use std::sync::Arc;
 
-/// Most looks at groups that are due.
+/// Maximum number of looks at groups that are due.
 const ROUNDS_MAX: usize = 500_000;
 
 /// Alert of the past. Times are Unix nanoseconds.

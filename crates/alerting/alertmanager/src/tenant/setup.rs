@@ -28,7 +28,7 @@ receivers:
   - name: none
 ";
 
-/// Most named templates of a tenant. Each text of a notification is formatted with all of them.
+/// Maximum number of named templates of a tenant. Each text of a notification is formatted with all of them.
 const DEFINITIONS_MAX: u64 = 2000;
 
 /// Configuration file with its templates. The YAML form is that of Mimir's API.

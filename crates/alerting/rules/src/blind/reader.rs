@@ -14,10 +14,10 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Longest range of one query, which bounds its memory and lets a search end early.
 const PART_NS: i64 = HOUR_NS;
 
-/// Most lines or spans that are read as examples.
+/// Maximum number of lines or spans that are read as examples.
 const EXAMPLES_MAX: usize = 500;
 
-/// Most fields that are kept of the examples, most values of each, and the longest value.
+/// Maximum number of fields that are kept of the examples, of values of each, and the longest value.
 const FIELDS_MAX: usize = 500;
 pub(super) const VALUES_MAX: usize = 5000;
 const VALUE_BYTES_MAX: usize = 1000;

@@ -50,8 +50,8 @@ impl Environment {
         (state.series, state.series_reading) = (series, reading);
     }
 
-    /// Ends those of the series of `state` that `has_ended` chooses. One with a deleted value gets no stale marker, because that would
-    /// store its labels again.
+    /// Ends the series of `state` for which `has_ended` is true. A series with a deleted value gets no stale marker, because the
+    /// marker would store its labels again.
     pub(super) fn end_series(
         &self,
         recorder: &mut Recorder,

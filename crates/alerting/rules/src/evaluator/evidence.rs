@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
 
-/// Most alerts of an evaluation that are explained.
+/// Maximum number of alerts of an evaluation that are explained.
 const ALERTS_MAX: usize = 1000;
 
 /// Longest time for which alerts wait for the analysis.

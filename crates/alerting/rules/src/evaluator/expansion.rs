@@ -20,7 +20,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use template::Outcome;
 
-/// Most rounds in which the queries of an alert's templates are evaluated. A query can depend on the result of another.
+/// Maximum number of rounds in which the queries of an alert's templates are evaluated. A query can depend on the result of
+/// another.
 const QUERY_ROUNDS_MAX: usize = 10;
 
 /// Memory of a query besides its text and its result, with room for an error.

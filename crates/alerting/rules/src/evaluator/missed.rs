@@ -10,10 +10,10 @@ use query::promql::run::MetricSeries;
 use query::shared::eval::window::Steps;
 use std::ops::Range;
 
-/// Most evaluations that are made up for at once.
+/// Maximum number of evaluations that are made up for at once.
 pub(super) const STEPS_MAX: i64 = 10_000;
 
-/// Most separate ranges of missed evaluations.
+/// Maximum number of separate ranges of missed evaluations.
 const RANGES_MAX: usize = 16;
 
 /// Evaluation times that were missed.
@@ -153,7 +153,7 @@ impl GroupEvaluator {
         self.environment.engines.has_rows(&self.scope, &rule.expression, range).await
     }
 
-    /// Moves the beginning of pending alerts back to the first missed evaluation from which on the expression held.
+    /// Moves the start of pending alerts back to the first missed evaluation since which the expression has held.
     async fn extend_alerts(
         &mut self,
         at: usize,

@@ -17,7 +17,7 @@ const LAST_WRITES_NS: i64 = 15 * SECOND_NS;
 /// Time in which a source or this server delivered no data.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Outage {
-    /// It began between these two times.
+    /// The outage began between `earliest_ns` and `since_ns`.
     earliest_ns: i64,
     since_ns: i64,
     ended_ns: Option<i64>,

@@ -31,7 +31,7 @@ pub fn groups(groups: Vec<WithLocation<raw::Group>>, errors: &mut Vec<RuleError>
     checked
 }
 
-/// The same for groups from the bucket, which may have an owner.
+/// Like [`groups`], for groups from the bucket, which may have an owner.
 pub fn stored_groups(
     mut stored: Vec<WithLocation<raw::Group>>,
     errors: &mut Vec<RuleError>,
@@ -101,7 +101,7 @@ fn slo_rules(slos: Vec<WithLocation<Slo>>, errors: &mut Vec<RuleError>) -> Vec<W
     all
 }
 
-/// Returns the rule with all that is wrong with it.
+/// Returns the rule and a list of its problems.
 fn check_rule(raw: &raw::Rule) -> (Rule, Vec<String>) {
     let is_alert = raw.alert.is_some();
     let rule = raw.to_rule();

@@ -40,7 +40,7 @@ const SHARED_PROGRAM_BYTES_MAX: u64 = 64 << 10;
 /// The measures of a group that have limits.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct GroupSize {
-    /// Rules, with those that are made of SLOs.
+    /// Number of rules, including rules that are generated from SLOs.
     pub rules: usize,
     pub slos: usize,
     /// Estimated memory.

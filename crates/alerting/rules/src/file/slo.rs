@@ -32,7 +32,7 @@ const RATE_RANGE: Period = Period(5 * MINUTE_NS);
 
 pub const RULES_PER_SLO: usize = 9;
 
-/// Most copies of a name, and of a selector, in these rules.
+/// Maximum number of copies of a name, and of a selector, in these rules.
 const NAME_COPIES_MAX: usize = 80;
 const SELECTOR_COPIES_MAX: usize = 64;
 

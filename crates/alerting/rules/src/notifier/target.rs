@@ -18,7 +18,7 @@ use tenant_state::KnownErasures;
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 
-/// Most alerts in a request.
+/// Maximum number of alerts in a request.
 const BATCH_MAX: usize = 256;
 
 /// Shortest and longest pause before a request is repeated. After a few minutes without a message, alerts count as resolved.

@@ -15,7 +15,7 @@ use tokio::time::Instant;
 const PREFIX: &str = "file-";
 const EXTENSION: &str = "json";
 
-/// Most files that are listed.
+/// Maximum number of files that are listed.
 const FILES_MAX: usize = 1000;
 
 /// A directory with dashboards.

@@ -9,10 +9,10 @@ use serde_json::value::RawValue;
 /// Folder of the histories.
 pub const FOLDER: &str = "board-history";
 
-/// Most versions that are kept.
+/// Maximum number of versions that are kept.
 const VERSIONS_MAX: usize = 50;
 
-/// Most bytes of all versions. Large dashboards keep fewer.
+/// Maximum number of bytes of all versions. Large dashboards keep fewer.
 pub const BYTES_MAX: u64 = 8 << 20;
 
 /// Version of a dashboard.

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 /// Longest time for which an answer is shared. For a short range, it is one of [`PARTS`] of that range.
 const AGE_NS_MAX: i64 = 30 * SECOND_NS;
-/// The same for rules, whose notifications must describe the present.
+/// Replaces [`AGE_NS_MAX`] for rules, whose notifications must describe the present.
 const RULES_AGE_NS_MAX: i64 = 5 * SECOND_NS;
 /// An answer is stale once its range or the amount of its data has changed by one of this many parts.
 const PARTS: u32 = 100;

@@ -10,7 +10,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Most sources that are remembered. Without its source, a group has a query that also selects its namesakes.
+/// Maximum number of sources that are remembered. Without its source, a group has a query that also selects its namesakes.
 const SOURCES_MAX: usize = 10_000;
 
 impl Collector {
@@ -27,7 +27,7 @@ impl Collector {
         names.into_iter().cloned().collect()
     }
 
-    /// Replaces the groups by one for each error and service, without those that the filters on the place exclude.
+    /// Merges the groups so that each pair of error and service has one group. Groups that the place filters exclude are dropped.
     pub fn join(&mut self, services: Arc<Services>) {
         let mut parts = Vec::from_iter(std::mem::take(&mut self.groups).into_values());
         // The first part gives the group its id. Traces may be sampled and logs are not, so lines are the steadier choice.

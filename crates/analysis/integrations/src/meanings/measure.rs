@@ -53,11 +53,11 @@ pub enum Reading {
 #[derive(Clone, Debug)]
 pub enum Formula {
     Sum,
-    /// One minus their mean.
+    /// One minus the mean of the series.
     NotIdle,
     /// Their sum divided by that of another metric.
     Share(Selector),
-    /// One minus that share.
+    /// One minus the ratio that `Share` computes.
     NotFree(Selector),
     /// The amount by which their sum is below that of another metric.
     Shortfall(Selector),

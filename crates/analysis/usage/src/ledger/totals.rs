@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use tenant_state::Erasure;
 
-/// Most memory of the groups of a month, which is enough for about 50,000.
+/// Maximum memory of the groups of a month, which is enough for about 50,000.
 const BYTES_MAX: u64 = 16 << 20;
 
 /// Name of the group that stands for the smallest ones when there are too many.

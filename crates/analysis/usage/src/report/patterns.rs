@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 const SERVICES_MAX: usize = 10;
 
-/// Most selectors of a service that are sampled.
+/// Maximum number of selectors of a service that are sampled.
 const SELECTORS_MAX: usize = 4;
 
 /// Steps in which patterns have the same shares.

@@ -13,8 +13,8 @@ use std::collections::{BTreeSet, HashMap};
 const STREAM_BYTES: u64 = 96;
 /// Approximate memory of a [`SeenSeries`] in its table.
 const SERIES_BYTES: u64 = 32;
-/// Most memory of new streams that wait to be matched with reads, and of the series of past days. Each also gets at most an eighth of
-/// the memory of the query.
+/// Maximum memory of new streams that wait to be matched with reads, and of the series of past days. Each also gets at most an
+/// eighth of the memory of the query.
 const BUFFER_BYTES_MAX: u64 = 64 << 20;
 
 /// The streams with one name.
@@ -105,7 +105,7 @@ impl Tally {
         BUFFER_BYTES_MAX.min(self.source.memory.limit_bytes() / 8)
     }
 
-    /// Says that the next streams are those of an earlier day, which also stands for `weight - 1` days before it.
+    /// Starts counting the streams of an earlier day, which also represents the `weight - 1` days before it.
     pub fn begin_day(&mut self, weight: i64) {
         let count = self.series.len();
         if count as u64 * SERIES_BYTES > self.buffer_bytes_max() {

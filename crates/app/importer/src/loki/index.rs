@@ -60,7 +60,7 @@ pub async fn read_all(inventory: &mut Inventory<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Returns the tables of which a file has disappeared. The compactor has then written another one.
+/// Returns the tables in which a file has disappeared, which means that the compactor has replaced the file.
 async fn read_folder(
     inventory: &mut Inventory<'_>,
     bucket: &ReadOnlyBucket,

@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 /// Records that are sorted in memory: 56 MiB.
 const RUN_RECORDS: usize = 1 << 20;
-/// Most tenants of a bucket.
+/// Maximum number of tenants of a bucket.
 pub const TENANTS_MAX: usize = 100_000;
 /// Words of a record that identify its chunk. The last word has a [`Fact`].
 const KEY_WORDS: usize = 6;

@@ -17,8 +17,8 @@ const HARMLESS: Harmless = &[
 const LIMITS: &[&str] =
     &["limit", "limit_mib", "limit_percentage", "spike_limit", "spike_limit_mib", "spike_limit_percentage"];
 
-/// Adds the soft limit in `keys`, from which on the Collector rejects data, to the keys of `limits_config`. Of several
-/// limiters, the smallest counts.
+/// Translates the soft limit in `keys`, at which the Collector starts to reject data, into keys of `limits_config`. If there are
+/// several limiters, the smallest limit applies.
 pub fn translate(keys: &Keys, limits: &mut Map<String, Value>) -> KeyEffect {
     keys.allow(HARMLESS);
     let settings = Value::from(keys.renamed(LIMITS));

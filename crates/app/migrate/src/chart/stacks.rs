@@ -14,7 +14,7 @@ use crate::tree::{self, at, is_empty, take};
 use crate::walk::Table;
 use serde_json::{Value, json};
 
-/// Keys of which each tells values for kube-prometheus-stack.
+/// Any of these keys identifies a values file of kube-prometheus-stack.
 const PROMETHEUS_STACK_KEYS: [&str; 11] = [
     "/prometheus/additionalServiceMonitors",
     "/prometheus/additionalPodMonitors",

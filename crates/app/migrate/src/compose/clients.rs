@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 
 /// Largest file that is searched.
 const FILE_BYTES_MAX: u64 = 1 << 20;
-/// Most places that one note lists.
+/// Maximum number of places that one note lists.
 const PLACES_MAX: usize = 8;
 
 /// Parts of the names of images that forward requests from outside.

@@ -27,7 +27,7 @@ fn networks_of(source: &Source) -> BTreeSet<String> {
     }
 }
 
-/// Adds the networks of `sources` to `service`, with their names as aliases, except those of the `proxied` ones.
+/// Adds the networks of `sources` to `service`. The name of each source becomes an alias unless the source is `proxied`.
 pub fn add_networks(
     service: &mut Map<String, Value>,
     sources: &[Source],

@@ -29,7 +29,7 @@ const OF_PROCESS: [&str; 11] = [
 
 /// Lists that are joined.
 const LISTS: [&str; 2] = ["remote_write", "trefoil.allowed_origins"];
-/// Keys of which the value of the first service is as good as that of the others.
+/// Keys on which the services may disagree harmlessly. The first service's value is used.
 const FIRST_WINS: [&str; 2] = ["server.log_level", "server.grpc_listen_port"];
 /// Starts of the keys of which the greater value suits all services.
 const GREATER_WINS: [&str; 7] = [

@@ -7,7 +7,8 @@ use regex::Regex;
 use serde_json::Value;
 use std::path::{Component, Path, PathBuf};
 
-/// Most directory entries that are visited below one mount, and their greatest depth. A mount may be a whole source tree or disk.
+/// Maximum number of directory entries that are visited below one mount, and their greatest depth. A mount may be a whole source
+/// tree or disk.
 const ENTRIES_MAX: usize = 5000;
 const DEPTH_MAX: usize = 6;
 

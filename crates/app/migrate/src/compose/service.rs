@@ -19,7 +19,7 @@ const CONFIG_PATH: &str = "/etc/trefoil/trefoil.yaml";
 /// Name of the volume for new data.
 const VOLUME: &str = "trefoil-data";
 
-/// Keys of which the new service gets the value of the first service that has them.
+/// Keys that the new service copies from the first original service that sets them.
 const COPIED: [&str; 2] = ["restart", "user"];
 /// Lists of which the new service gets the items of all services.
 const JOINED: [&str; 4] = ["dns", "dns_search", "extra_hosts", "group_add"];
@@ -119,7 +119,7 @@ impl Parts<'_> {
         service
     }
 
-    /// The services that the replaced ones wait for, except those that would in turn wait for the new one.
+    /// Returns the dependencies of the replaced services, except services that would in turn depend on the new service.
     fn dependencies(&self) -> Map<String, Value> {
         let all = self.sources.iter().flat_map(|source| conditions(&source.service));
         all.filter(|(name, _)| !self.waits_for_replaced(name)).collect()

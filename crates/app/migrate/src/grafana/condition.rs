@@ -11,7 +11,7 @@ use base::{Error, Result};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Most parts that are translated for a rule. It ends expressions that refer to each other.
+/// Maximum number of parts that are translated for a rule. It ends expressions that refer to each other.
 const PARTS_MAX: usize = 300;
 
 /// Longest operand that is written twice.

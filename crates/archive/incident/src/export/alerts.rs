@@ -9,7 +9,7 @@ use redact::Redactor;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
-/// Most alerts in a manifest. The metric has all.
+/// Maximum number of alerts in a manifest. The metric has all.
 const ALERTS_MAX: usize = crate::bounded::ITEMS_MAX;
 
 /// Time without a sample after which an alert counts as resolved, as for PromQL.

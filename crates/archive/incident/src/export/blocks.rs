@@ -10,7 +10,7 @@ use std::collections::HashMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-/// Most bytes of rows in a block, and the largest share of the memory that they take.
+/// Maximum number of bytes of rows in a block, and the largest share of the memory that they take.
 const BLOCK_BYTES_MAX: u64 = 32 << 20;
 const MEMORY_SHARES: u64 = 8;
 

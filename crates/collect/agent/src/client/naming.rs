@@ -40,7 +40,7 @@ pub struct Naming {
     pub promotes_resource: bool,
     /// Whether the attributes that make up `job` and `instance` are exempt from that.
     pub excludes_service: bool,
-    /// Labels for all series that do not have them.
+    /// Labels that are added to every series. The labels of the series take precedence.
     pub constant_labels: BTreeMap<String, String>,
 }
 
@@ -79,7 +79,7 @@ pub fn is_described(resource: &[KeyValue<'_>]) -> bool {
     resource.iter().any(|pair| !IDENTIFYING.contains(&&*pair.key))
 }
 
-/// The labels `job` and `instance` of a resource, as far as it has them.
+/// Derives the labels `job` and `instance` from a resource. A label is omitted if its attribute is missing.
 pub fn identity<'a>(resource: &'a [KeyValue<'_>]) -> LabelMap<'a> {
     let [namespace, name, instance] =
         IDENTIFYING.map(|key| attribute(resource, key).map(|value| text(value.text())));

@@ -100,7 +100,7 @@ impl OtlpFormat {
         Ok(match self.compression {
             None => message,
             Some("zstd") => zstd::bulk::compress(&message, 1)?.into(),
-            // The same name stands for a stream in gRPC, and for a block in HTTP.
+            // `snappy` means the framed format in gRPC, but the block format in HTTP.
             Some("snappy") if self.transport == Transport::Grpc => {
                 let mut encoder = snap::write::FrameEncoder::new(Vec::new());
                 encoder.write_all(&message)?;

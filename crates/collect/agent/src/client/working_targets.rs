@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 use xxhash_rust::xxh3::xxh3_64;
 
 const DIRECTORY: &str = "accepted";
-/// Most pairs that are remembered. Senders may choose the tenants. Beyond it, one mark stands for all tenants of an address.
+/// Maximum number of pairs that are remembered. Senders may choose the tenants. Beyond it, one mark stands for all tenants of an
+/// address.
 const TARGETS_MAX: usize = 10_000;
 /// No tenant can have this name.
 const ALL_TENANTS: &str = "*/*";

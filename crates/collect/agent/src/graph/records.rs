@@ -12,7 +12,7 @@ use wire::otlp::encode_logs::LABELS;
 use wire::otlp::value::KeyValue;
 use wire::protobuf::{put_bytes, put_message};
 
-/// Most records in a request. This many always fit the budget for decoding it.
+/// Maximum number of records in a request. This many always fit the budget for decoding it.
 const RECORDS_MAX: usize = 1024;
 
 /// Room for an encoded line of a container with its parsed fields, so that the buffer of a request seldom has to grow.
@@ -55,7 +55,7 @@ impl Graph {
             SignalRequest { protocol: Protocol::OtlpLogs, tenant: None, body: encode(items).into() };
         match self.request(route, request, None, now_ns, out) {
             Ok(()) => {}
-            // One record that is nested too deeply must not take the others with it.
+            // The records are retried one by one, so that only a record that is nested too deeply is dropped.
             Err(_) if items.len() > 1 => {
                 items.chunks(1).for_each(|item| self.send_records(route, item, now_ns, out));
             }

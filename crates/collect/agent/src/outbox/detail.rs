@@ -214,7 +214,7 @@ impl Detail {
         Ok(())
     }
 
-    /// Tenants of which `server` may get detail. [`crate::outbox::CLIENT_TENANT`] stands for that of its client.
+    /// Returns the tenants whose detail may be sent to `server`. [`crate::outbox::CLIENT_TENANT`] means the client's own tenant.
     pub fn tenants(&self, server: &str) -> BTreeSet<String> {
         self.segments.lock().values().flat_map(|summary| summary.tenants(server)).map(str::to_owned).collect()
     }

@@ -16,7 +16,7 @@ use xxhash_rust::xxh3::xxh3_64;
 const FILE: &str = "destinations.json";
 /// The aliases of each component, in a buffer without [`FILE`].
 const ALIASES_FILE: &str = "former-names.json";
-/// Most removed destinations that are remembered, in case they return.
+/// Maximum number of removed destinations that are remembered, in case they return.
 const REMOVED_MAX: usize = 1000;
 
 /// Where one signal of a client goes.
@@ -98,7 +98,7 @@ enum Likeness {
     Moved,
 }
 
-/// The destinations of a disk buffer: those of the configuration, then the removed ones, the newest first.
+/// The destinations of a disk buffer. Configured destinations come first, followed by removed destinations from newest to oldest.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Destinations {
     list: Vec<Destination>,
@@ -106,7 +106,7 @@ pub struct Destinations {
 }
 
 impl Destinations {
-    /// Reads those of the disk buffer at `directory`.
+    /// Reads the destinations of the disk buffer at `directory`.
     pub fn load(directory: &Path) -> Self {
         Self { list: read(directory, FILE), earlier_aliases: read(directory, ALIASES_FILE) }
     }

@@ -75,7 +75,7 @@ const OPTIONAL: [&str; 3] = ["interrupts", "processes", "tcpstat"];
 /// The collector of metrics about the agent's process and about the other collectors.
 const EXPORTER: &str = "exporter";
 
-/// The host, and what is wanted of it.
+/// The paths of the host, and the settings that select which metrics are collected.
 struct Host {
     paths: KernelPaths,
     collectors: Vec<(&'static str, Collect)>,

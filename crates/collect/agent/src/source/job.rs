@@ -52,7 +52,7 @@ pub struct JobContext {
     pub job_names: Arc<Vec<String>>,
     /// Metrics of the process.
     pub registry: base::metrics::Registry,
-    /// Place of this agent among those of its cluster.
+    /// This agent's membership in the group of agents in its cluster.
     pub group: Group,
     /// Programs that sources may start.
     pub programs: Programs,
@@ -193,7 +193,7 @@ impl Job {
         &self.context.graph
     }
 
-    /// Place of this agent among those of its cluster.
+    /// Returns this agent's membership in the group of agents in its cluster.
     pub fn group(&self) -> &Group {
         &self.context.group
     }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 /// Ticks of the kernel in a second, on every architecture that this program runs on.
 pub const TICKS_PER_SECOND: f64 = 100.0;
-/// Most bytes that are read of a file. The tables of sockets are the longest.
+/// Maximum number of bytes that are read of a file. The tables of sockets are the longest.
 const FILE_BYTES_MAX: u64 = 64 << 20;
 
 /// Places of the host's files.

@@ -316,7 +316,7 @@ impl StateSource {
         self.store(std::iter::once(round.series("up", &[], f64::from(u8::from(is_up)))), round).await;
     }
 
-    /// Marks all series as ended, because those of the exporter take their place.
+    /// Writes stale markers for all series, because the exporter's series replace them.
     async fn end(&self, watched: &[KindState]) {
         let labels = self.labels();
         let round = Round { labels: &labels, ts_ms: self.clock.now_ns() / 1_000_000 };

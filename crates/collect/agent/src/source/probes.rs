@@ -21,7 +21,7 @@ use tokio::task::AbortHandle;
 /// Longest time over which the first probes are spread.
 const SPREAD_MAX: Duration = Duration::from_secs(10);
 
-/// Most targets that are taken from `target_files`.
+/// Maximum number of targets that are taken from `target_files`.
 const LISTED_MAX: usize = 10_000;
 
 /// Time that is left for the answer, so that a probe that times out is a failed probe and no failed scrape.

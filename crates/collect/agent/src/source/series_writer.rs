@@ -49,7 +49,7 @@ impl Samples {
 /// Samples of one thing, such as a container.
 #[derive(Debug, Default)]
 pub struct SampleGroup {
-    /// Labels that all samples get unless they have them.
+    /// Labels that are added to every sample. A sample's own labels take precedence.
     pub labels: Pairs,
     pub samples: Samples,
 }

@@ -200,7 +200,7 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// The outer error is that of the broker, the inner one that of the partition.
+    /// The outer error concerns the broker, and the inner error concerns the partition.
     async fn offset_at(&self, address: &str, partition: &Partition, end: End) -> Result<Result<i64>> {
         let answer = self.consumer.client.call(address, &ListOffsets(&[(partition.id.clone(), end)])).await?;
         let (code, offset) = answer.first().map_or((Code::UNKNOWN_TOPIC, 0), |(_, found)| *found);

@@ -4,7 +4,7 @@ use super::{Code, PartitionId};
 use base::{Error, Result};
 use bytes::{Buf as _, Bytes};
 
-/// Most items in an array. A cluster has fewer partitions.
+/// Maximum number of items in an array. A cluster has fewer partitions.
 const ITEMS_MAX: i32 = 1 << 20;
 
 /// Bytes that are being written.

@@ -110,7 +110,7 @@ impl Request for JoinGroup<'_> {
 /// Partitions of a member, sorted.
 pub type Assignment = Vec<(PartitionId, ())>;
 
-/// Requests the partitions of a member. The leader of the group tells those of all.
+/// Requests the partitions of a member. The group leader also sends the assignments of all members.
 pub struct SyncGroup<'a> {
     pub member: &'a Member,
     pub assignments: &'a [(String, Assignment)],

@@ -28,7 +28,7 @@ const RENAMED: [(&str, &str, &str); 11] = [
 pub enum MatcherStrategy {
     /// Alerts of its own namespace.
     OnNamespace,
-    /// The same, but an object in this namespace applies to all alerts.
+    /// Like `OnNamespace`, except that an object in the given namespace applies to all alerts.
     OnNamespaceExcept(String),
     /// All alerts.
     None,

@@ -32,7 +32,7 @@ struct Offsets {
 pub struct Moments {
     /// The earlier one.
     pub first_ns: i64,
-    /// The later one; the same if there is only one.
+    /// The later moment; equal to `first_ns` if the local time is unambiguous.
     pub second_ns: i64,
 }
 

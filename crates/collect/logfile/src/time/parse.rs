@@ -45,7 +45,7 @@ pub struct WrittenTime {
 pub const UNIX_SECONDS: std::ops::Range<i64> = 1_000_000_000..4_200_000_000;
 /// Years of logs.
 const YEARS: std::ops::Range<i32> = 1970..2200;
-/// Most characters between date and time of day, as in `2026-12-20 - 10:00:00`.
+/// Maximum number of characters between date and time of day, as in `2026-12-20 - 10:00:00`.
 const GAP_BYTES_MAX: usize = 3;
 /// Longest word that can be the name of a month.
 const WORD_BYTES_MAX: usize = 32;

@@ -49,7 +49,7 @@ pub struct Scope<'a> {
     work_bytes: Cell<usize>,
 }
 
-/// One more variable in front of the others.
+/// A scope that adds one variable to the `outer` scope.
 struct Binding<'a> {
     name: &'a str,
     value: Operand<'a>,

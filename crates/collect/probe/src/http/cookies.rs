@@ -4,7 +4,7 @@ use hyper::header::{HeaderMap, SET_COOKIE};
 use reqwest::Url;
 use std::time::SystemTime;
 
-/// Most cookies of a probe. Later ones are not kept.
+/// Maximum number of cookies of a probe. Later ones are not kept.
 const COOKIES_MAX: usize = 300;
 
 /// Cookies that answers have set (RFC 6265).

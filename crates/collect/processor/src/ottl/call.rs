@@ -119,7 +119,7 @@ impl Expression {
     }
 }
 
-/// Whether one of `parts` has the truth value `wanted`. Those behind it are not evaluated.
+/// Whether any of `parts` evaluates to `wanted`. Evaluation stops at the first such part.
 fn any<'a>(parts: &'a [Expression], wanted: bool, ctx: &mut EvalContext<'_, 'a>) -> Result<bool> {
     for part in parts {
         if part.is_true(ctx)? == wanted {

@@ -327,7 +327,7 @@ fn in_map<'a>(map: &Attributes<'a>, keys: &[Value<'_>]) -> Result<AnyValue<'a>> 
     }
 }
 
-/// The value behind `keys` in another one.
+/// Looks up the path `keys` in the nested maps and lists of `value`.
 pub(super) fn in_value<'a>(value: &AnyValue<'a>, keys: &[Value<'_>]) -> Result<AnyValue<'a>> {
     let Some((first, rest)) = keys.split_first() else { return Ok(value.clone()) };
     match (value, first) {

@@ -76,7 +76,7 @@ impl<'a> Groups<'a> {
     }
 }
 
-/// The same items, with those of equal resources together.
+/// Groups the items of `data` that have equal resources.
 pub fn grouped(data: Telemetry<'_>) -> Telemetry<'_> {
     if data.resources.len() < 2 {
         return data;

@@ -376,7 +376,7 @@ fn is_known(name: &str) -> bool {
         )
 }
 
-/// A fact about a pod, of which `container` is one.
+/// Returns the value of the attribute `name` for the pod to which `container` belongs.
 fn value_of(name: &str, container: &Labels, has_one: bool) -> Option<String> {
     let get = |name: &str| fact(container, name).map(str::to_owned);
     let kind = fact(container, "pod_controller_kind").unwrap_or_default();

@@ -60,7 +60,7 @@ fn matches(patterns: &[GoRegex], text: &[u8]) -> bool {
     patterns.iter().any(|regex| regex.is_match(text))
 }
 
-/// Whether `key` is one of those in which a processor before this one has noted what it did.
+/// Whether `key` is a summary attribute that an earlier redaction processor may have written.
 fn is_of_summary(key: &[u8]) -> bool {
     const ENDS: [&[u8]; 7] = [
         b"redacted.keys",
@@ -257,7 +257,7 @@ impl Redaction {
         }
     }
 
-    /// Notes in `pairs` what was done, together with what processors before this one have noted.
+    /// Writes the summary attributes for `findings` to `pairs`, merging them with the summaries of earlier processors.
     fn note(&self, findings: Findings, prefix: &str, pairs: &mut Attributes<'_>) {
         if self.summary == Summary::None {
             return;

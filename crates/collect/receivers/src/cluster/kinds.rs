@@ -18,7 +18,7 @@ enum Reading {
     Amounts,
     /// The position of a word in the list, counted from the first number. Other words give the second number.
     Code(&'static [&'static str], i64, i64),
-    /// One point for each word, which is 1 for the current one.
+    /// Emits a point for each listed state. The point of the current state has the value 1.
     States(&'static [&'static str]),
 }
 

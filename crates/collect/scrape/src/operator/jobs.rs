@@ -9,7 +9,7 @@ use config::scrape::ScrapeConfig;
 use kubernetes::is_object_name;
 use serde_json::{Map, Value, json};
 
-/// Most endpoints of a monitor. Each is a job with a client of its own.
+/// Maximum number of endpoints of a monitor. Each is a job with a client of its own.
 const ENDPOINTS_MAX: usize = 100;
 
 /// Fields with the keys of Prometheus.
@@ -106,7 +106,8 @@ fn label_name(name: &str) -> String {
     name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_")
 }
 
-/// Lets a Probe ask the prober at `address`, which needs no credentials and must not get those of another one.
+/// Points a Probe at the prober at `address`. That prober needs no credentials, and must not receive another prober's
+/// credentials.
 pub fn use_local_prober(spec: &mut Value, address: &str) {
     let Some(spec) = spec.as_object_mut() else { return };
     for key in ["authorization", "basic_auth", "bearer_token", "oauth2", "tls_config"] {

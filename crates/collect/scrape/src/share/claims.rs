@@ -70,7 +70,7 @@ impl Rank {
 struct Peer {
     /// `None` until it has learnt that this node lacks them.
     claims: Option<Claims>,
-    /// Digest of this node's claims as it has them.
+    /// Digest of the peer's copy of this node's claims.
     known_digest: Option<u64>,
     heard_at: Instant,
 }

@@ -28,9 +28,9 @@ pub enum Message {
 pub struct Exchange {
     /// Name of the sender.
     pub node: Arc<str>,
-    /// Its claims, unless the receiver has them.
+    /// The sender's claims; `None` if the receiver already has them.
     pub claims: Option<Claims>,
-    /// Digest of the receiver's claims as the sender has them.
+    /// Digest of the sender's copy of the receiver's claims.
     pub known_digest: Option<u64>,
 }
 

@@ -11,9 +11,9 @@ use std::ops::Range;
 const DEFAULT_BYTES: usize = 1 << 20;
 /// Longest record, whatever `max_log_size` says.
 const RECORD_BYTES_MAX: u64 = 16 << 20;
-/// Most records of one call. A record takes far more memory than a short line.
+/// Maximum number of records of one call. A record takes far more memory than a short line.
 const TOKENS_MAX: usize = 1024;
-/// Most digits of an octet count.
+/// Maximum number of digits of an octet count.
 const DIGITS_MAX: usize = 9;
 
 /// The boundary between two records.

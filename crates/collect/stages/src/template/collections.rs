@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashSet};
 use template::Type::{Any, Int, Text};
 use template::{Function, TEXT_BYTES_MAX, Value, function, int, text, too_long};
 
-/// Most numbers that `until` makes.
+/// Maximum number of numbers that `until` makes.
 const NUMBERS_MAX: i64 = 100_000;
 
 #[rustfmt::skip]

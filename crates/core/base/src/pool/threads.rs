@@ -17,7 +17,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Work for a thread.
 pub type Task = Box<dyn FnOnce() + Send>;
 
-/// Any number of threads, of which the idle ones are reused.
+/// An unbounded thread pool that reuses idle threads.
 #[derive(Default)]
 pub struct Threads {
     state: Mutex<State>,

@@ -23,7 +23,7 @@ pub fn decode_utf8(bytes: &[u8]) -> Cow<'_, str> {
 /// Way in which an expression matches the replacement character, and thus an invalid byte.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ReplacementMatch {
-    /// It does not match it.
+    /// The expression never matches the replacement character.
     Never,
     /// By `.` or another class with many characters.
     ByClass,

@@ -20,7 +20,7 @@ pub struct CustomBuckets<'v> {
 
 /// Series of a classic histogram that were seen.
 struct BucketSeries {
-    /// Name and labels without those of buckets.
+    /// The name and labels of the series, without bucket labels.
     series: String,
     kind: MetricType,
     ts_ms: Option<i64>,

@@ -11,7 +11,7 @@ pub type LabelText<'a> = (Cow<'a, str>, Cow<'a, str>);
 /// Label with the name of the metric.
 const METRIC_NAME: &str = "__name__";
 
-/// Most labels of a series. Admission has a lower limit, which operators set.
+/// Maximum number of labels of a series. Admission has a lower limit, which operators set.
 const LABELS_MAX: usize = 10_000;
 
 /// The labels of `series`, with the name as `__name__`. Bounds of buckets and quantiles are written as in OpenMetrics, whatever the
@@ -92,7 +92,7 @@ pub(super) fn label_list<'a>(text: &'a str, labels: &mut Vec<LabelText<'a>>) -> 
     }
 }
 
-/// The text up to the closing quote without its escapes, and what stands behind the quote.
+/// Returns the unescaped text before the closing quote, and the input after the quote.
 fn unquote(text: &str) -> Result<(Cow<'_, str>, &str), WireError> {
     let end = text.find(['"', '\\']).ok_or_else(|| WireError::invalid("a quote is not closed"))?;
     if text.as_bytes()[end] == b'"' {

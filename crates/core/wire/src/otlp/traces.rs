@@ -38,7 +38,7 @@ pub struct DecodedTraces {
 pub struct RejectedSpans {
     /// Number of spans.
     pub count: u64,
-    /// Reason for the first one; empty when there is none.
+    /// Reason why the first span was rejected; empty if no span was rejected.
     pub reason: String,
 }
 

@@ -16,7 +16,7 @@ const GRPC_MESSAGE: HeaderName = HeaderName::from_static("grpc-message");
 /// Bytes before a message: a flag for compression, and the length.
 pub const PREFIX_BYTES: usize = 5;
 
-/// Most bytes of an error text in a header.
+/// Maximum number of bytes of an error text in a header.
 const ERROR_BYTES_MAX: usize = 4096;
 
 /// Status codes of gRPC for errors.

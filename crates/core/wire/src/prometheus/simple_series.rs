@@ -110,7 +110,7 @@ fn read(message: &[u8], input: &[u8], out: &mut [u8]) -> Option<(SimpleSeries<'s
     is_ascii(labels).then_some((series, written))
 }
 
-/// The same as [`slice::is_ascii`], which looks at the last bytes one by one.
+/// A faster [`slice::is_ascii`]. The standard version checks the trailing bytes one by one.
 #[inline]
 fn is_ascii(bytes: &[u8]) -> bool {
     const HIGH_BITS: u128 = u128::from_ne_bytes([0x80; 16]);

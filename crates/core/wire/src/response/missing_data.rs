@@ -10,7 +10,7 @@ pub const HEADER: HeaderName = HeaderName::from_static("x-trefoil-missing-data")
 /// Stands between two reasons in the header. Reasons contain commas and semicolons themselves.
 const SEPARATOR: &str = " | ";
 
-/// Most bytes of the header's value. By default nginx rejects a response whose headers exceed 4 kB together.
+/// Maximum number of bytes of the header's value. By default nginx rejects a response whose headers exceed 4 kB together.
 const VALUE_BYTES_MAX: usize = 1500;
 
 /// Value of [`HEADER`]: as many of `reasons` as fit, with `?` for characters that a header cannot hold.

@@ -34,7 +34,7 @@ const JITTER_MAX: f64 = 0.1;
 /// Error of the average, as a part of both the mean magnitude and the spread of the values.
 const AVERAGE_ERROR_MAX: f64 = 0.01;
 
-/// Most samples among which pairs are tried for the average. Among more, a single one mostly fits.
+/// Maximum number of samples among which pairs are tried for the average. Among more, a single one mostly fits.
 const PAIR_SEARCH_MAX: usize = 64;
 
 /// Returns the ascending positions of the samples that remain of `line`, which is not empty.
@@ -66,7 +66,7 @@ fn is_straight(line: &[Point]) -> bool {
         || first.value < last.value && line.iter().all(is_on_line)
 }
 
-/// Adds samples until those between them are evenly spaced, so that a segment can stand for them.
+/// Adds samples to `kept` until the samples between any two kept samples are evenly spaced, so that a segment can replace them.
 fn add_irregular(line: &[Point], kept: &mut Vec<usize>) {
     let mut parts = vec![(0, line.len() - 1)];
     while let Some((first, last)) = parts.pop() {

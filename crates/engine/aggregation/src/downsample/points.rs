@@ -7,7 +7,7 @@ use model::RowColumns;
 use model::sample::{Histogram, ResetHint, Sample, is_stale};
 use model::segment::{Segment, locate};
 
-/// Magnitude from which on the difference of two floats, or a sum of many, may overflow.
+/// At this magnitude and above, the difference of two floats or the sum of many may overflow.
 const INTERPOLATED_MAX: f64 = 1e290;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

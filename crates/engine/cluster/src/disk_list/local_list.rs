@@ -21,7 +21,7 @@ pub struct LocalList {
 }
 
 impl LocalList {
-    /// The list in the local copy of `bucket`, if that has one.
+    /// Opens the list in the local copy of `bucket`, if the bucket has a local copy.
     pub fn new(bucket: &Bucket) -> Self {
         Self { bucket: bucket.local_copy(), written: Mutex::default() }
     }

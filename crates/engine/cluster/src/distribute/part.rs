@@ -4,7 +4,7 @@ use base::{Error, Result};
 use bytes::Bytes;
 use model::{Batch, varint};
 
-/// Most bytes before the batch.
+/// Maximum number of bytes before the batch.
 pub const HEADER_BYTES_MAX: usize = 11;
 
 /// Encodes `part`, an encoded batch with streams of `whole`, from which it has its properties that are not encoded in a batch.

@@ -4,7 +4,7 @@ use std::sync::{Mutex, PoisonError};
 
 /// One byte in this many may be sent a second time.
 const SHARE: usize = 20;
-/// Most bytes that are saved up for second tries.
+/// Maximum number of bytes that are saved up for second tries.
 const SAVED_BYTES_MAX: usize = 16 << 20;
 
 /// Bytes that may be sent a second time.

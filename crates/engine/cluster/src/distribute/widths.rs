@@ -20,7 +20,7 @@ const LEADER_BYTES_PER_S: u64 = 1 << 20;
 const WINDOW: Duration = Duration::from_secs(10);
 /// Time for which a tenant keeps its leaders after its load has fallen.
 const KEPT_FOR: Duration = Duration::from_secs(3600);
-/// Number of tenants from which on idle ones are forgotten.
+/// Idle tenants are forgotten once this many tenants are tracked.
 const TENANTS_MANY: usize = 1024;
 
 /// Widths of all tenants.

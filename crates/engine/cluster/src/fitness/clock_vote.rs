@@ -5,7 +5,8 @@ use base::unit::SECOND_NS;
 /// Largest distance between clocks that agree. It is far above the error of a sample, and far below the minutes after which alerts
 /// expire and series end.
 pub const TOLERANCE_NS: i64 = 30 * SECOND_NS;
-/// The same for a clock that counts as wrong, so that one at the limit does not move work back and forth.
+/// A clock that counts as wrong must come this close to recover, so that a clock near the limit does not move work back and
+/// forth.
 pub const RECOVERY_TOLERANCE_NS: i64 = TOLERANCE_NS / 2;
 /// Smallest change of the wall clock against the monotonic one that counts as a step.
 const STEP_MIN_NS: i64 = 5 * SECOND_NS;

@@ -31,9 +31,9 @@ const POLL_MARGIN: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// Time without a query after which a subscription ends.
 const EXPIRY: Duration = Duration::from_secs(30);
-/// Most subscriptions of a node.
+/// Maximum number of subscriptions of a node.
 const SUBSCRIPTIONS_MAX: usize = 10_000;
-/// Size of an answer from which on no further batch is added.
+/// No further batch is added to an answer that has reached this size.
 const ANSWER_BYTES: usize = 4 << 20;
 /// Events of other nodes that wait for the caller.
 const QUEUED_EVENTS: usize = 64;

@@ -15,7 +15,7 @@ const PUBLISH_TIMEOUT: Duration = Duration::from_millis(500);
 
 struct GossipedCounters {
     members: Members,
-    /// It owns the bucket, which owns these counters.
+    /// The reference is weak to avoid a cycle: `Gossip` owns the bucket, which owns these counters.
     gossip: Weak<Gossip>,
 }
 

@@ -16,7 +16,7 @@ use std::time::Duration;
 const TIMEOUT: Duration = Duration::from_secs(1);
 /// Time after which a failing flush is reported. Shorter failures are usual, and harmless.
 const FLUSH_FAILURE_MIN: Duration = Duration::from_secs(120);
-/// Most nodes that a sentence names.
+/// Maximum number of nodes that a sentence names.
 const NAMES_MAX: usize = 5;
 
 /// Outages, losses, repairs and conflicts that some nodes have seen.

@@ -35,7 +35,7 @@ impl Handoff {
                 if number != usize::from(signal.tag()) {
                     continue;
                 }
-                // One after the other: the second finds what the first has written.
+                // The holders write in sequence, so that each finds the data that the previous holders have written.
                 for holder in holders {
                     self.write_copies_at(&survey, &holder, signal, &log).await?;
                 }

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 /// Name of the file in the data directory.
 const FILE: &str = "cluster.json";
 
-/// The note, and what it says.
+/// The path and content of the note `cluster.json` in the data directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Home {
     path: PathBuf,

@@ -27,7 +27,7 @@ use tokio::time::{Instant, sleep};
 const PREFIX: &str = "cluster/presence";
 /// End of the name of a renamed record. The record stays so that other starting processes wait, too.
 const RENAMED: &str = ".asked";
-/// Most records that are read or deleted at a time.
+/// Maximum number of records that are read or deleted at a time.
 const RECORDS_MAX: usize = 8;
 /// Time between two looks of a cluster at its record: in an object store, and in a directory, where requests cost nothing.
 const INTERVAL: Duration = Duration::from_secs(10);

@@ -27,7 +27,7 @@ use tokio::net::TcpStream;
 use tokio::time::Instant;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
-/// Fewest characters of a secret. What is shorter could be guessed from a recorded handshake.
+/// Minimum number of characters of a secret. What is shorter could be guessed from a recorded handshake.
 const SECRET_CHARS_MIN: usize = 16;
 /// Value of `trefoil.previous_cluster_secret` for nodes that had none.
 const NO_SECRET: &str = "none";

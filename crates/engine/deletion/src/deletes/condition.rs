@@ -31,7 +31,7 @@ pub struct RowDeletion {
     is_in_backup: bool,
     matchers: Vec<Matcher>,
     condition: Condition,
-    /// Whether these are lines, and those of the alert history and the notification log stay.
+    /// Whether the condition applies to logs but spares the alert history and the notification log.
     spares_alert_logs: bool,
     values: Arc<NamedValues>,
 }
@@ -75,7 +75,7 @@ impl RowDeletion {
         })
     }
 
-    /// Whether these are lines, and those of the alert history and the notification log stay.
+    /// Whether the condition applies to logs but spares the alert history and the notification log.
     pub(super) fn spares_alert_logs(&self) -> bool {
         self.spares_alert_logs
     }
@@ -112,7 +112,7 @@ impl RowDeletion {
         has(MatchOp::Equal) && has(MatchOp::NotEqual)
     }
 
-    /// The same without rows that were received after `time_ns`.
+    /// Excludes the rows that were received after `time_ns` from the condition.
     #[must_use]
     pub fn received_until(self, time_ns: i64) -> Self {
         Self { received_until_ns: time_ns, ..self }

@@ -11,7 +11,7 @@ use regex_automata::util::syntax;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Most memory of one query that is kept.
+/// Maximum memory of one query that is kept.
 pub const QUERY_BYTES_MAX: u64 = 32 << 20;
 
 /// Memory of any parsed query, and of each byte of its text: the text, the syntax tree and the compiled stages.

@@ -22,7 +22,7 @@ pub const TIMEOUT: Duration = Duration::from_secs(30);
 pub struct MatchingRows {
     /// Number of rows.
     pub rows: u64,
-    /// Number of the streams or series that have them.
+    /// Number of streams or series that contain the matching rows.
     pub streams: u64,
     /// Whether a limit has ended the count, so that there may be more.
     pub is_cut: bool,

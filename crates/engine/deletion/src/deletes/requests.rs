@@ -25,8 +25,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tenant_state::{Document, Documents, StateKind, Turn};
 
-/// Most requests of a tenant with the finished ones, and the size of all their queries: they are one document. [`ObjectKind`] has the
-/// limit for those that are not finished, because each query applies all of them.
+/// Maximum number of requests of a tenant with the finished ones, and the size of all their queries: they are one document.
+/// [`ObjectKind`] has the limit for those that are not finished, because each query applies all of them.
 const KEPT_MAX: Limit = Limit::fixed(10_000);
 const TEXT_BYTES_MAX: Limit = Limit::fixed(4 << 20);
 

@@ -141,7 +141,7 @@ impl Sampler {
         }
     }
 
-    /// Samples `window` unless it is empty or another process has done that. Returns the start of the next one.
+    /// Samples `window` unless it is empty or another process has already sampled it. Returns the start of the next window.
     async fn pass_window(&self, tenant: &Tenant, window: TimeRange, limits: &Limits) -> Result<i64> {
         let is_empty = self.visit(tenant, window, |_, _| false).await?;
         if is_empty {

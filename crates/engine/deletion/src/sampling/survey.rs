@@ -22,7 +22,7 @@ const BUCKETS: usize = 200;
 /// `StatusCode` of OTLP for errors.
 const STATUS_ERROR: u8 = 2;
 
-/// Most traces of a window that are kept for a reason. They take about 100 MB.
+/// Maximum number of traces of a window that are kept for a reason. They take about 100 MB.
 const KEPT_MAX: usize = 4_000_000;
 
 /// Durations of the spans of an operation.

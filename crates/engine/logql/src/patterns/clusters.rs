@@ -10,7 +10,7 @@ use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// Most templates that a line is compared with. Beyond them it joins the most similar one.
+/// Maximum number of templates that a line is compared with. Beyond them it joins the most similar one.
 const LEAF_TEMPLATES_MAX: usize = 100;
 /// Least fraction of equal words with which a line joins a template.
 const SIMILARITY_MIN: f64 = 0.3;

@@ -8,13 +8,13 @@ use hashbrown::HashMap;
 
 /// Largest distance between the words of a phrase, in tokens. The values of two `key=value` pairs are further apart.
 const DISTANCE_MAX: usize = 2;
-/// Fewest lines of a phrase.
+/// Minimum number of lines of a phrase.
 const LINES_MIN: usize = 3;
 /// Share of the lines with either word that must have the other, in percent.
 const TOGETHER_PERCENT_MIN: usize = 90;
-/// Most phrases at one place. More are values with two words, such as full names.
+/// Maximum number of phrases at one place. More are values with two words, such as full names.
 const PHRASES_MAX: usize = 32;
-/// Most positions that are examined, which bounds the memory for their words.
+/// Maximum number of positions that are examined, which bounds the memory for their words.
 const POSITIONS_MAX: usize = 32;
 
 /// The word of each line at one position; `None` for a word with a digit.

@@ -2,7 +2,7 @@
 
 /// Placeholder for the parts that differ between the lines of a pattern.
 pub const PLACEHOLDER: &str = "<_>";
-/// Most tokens of a line. The last one holds the rest of the line. A field of JSON has about eight.
+/// Maximum number of tokens of a line. The last one holds the rest of the line. A field of JSON has about eight.
 const TOKENS_MAX: usize = 300;
 
 /// A word or a single punctuation mark.

@@ -11,8 +11,8 @@ use model::{FieldValue, MatchOp, Matcher, Needle, Predicate};
 use query_shared::join::{Join, trace_id};
 use std::sync::Arc;
 
-/// Most labels that pushed-down label filters may name. Each label doubles the number of selections, because
-/// streams that have the label and streams that lack it are read separately.
+/// Maximum number of labels that pushed-down label filters may name. Each label doubles the number of selections, because streams
+/// that have the label and streams that lack it are read separately.
 const FILTERED_LABELS_MAX: usize = 2;
 
 /// A pipeline divided between store and engine.

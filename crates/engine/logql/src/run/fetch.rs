@@ -18,7 +18,7 @@ use std::time::Instant;
 const JOB_ROWS: usize = 4096;
 /// Most runs of a job.
 const JOB_RUNS: usize = 512;
-/// Most runs taken from a selection at once, so the store may be that far ahead.
+/// Maximum number of runs taken from a selection at once, so the store may be that far ahead.
 const READY_RUNS_MAX: usize = 8;
 
 /// Consumer of the runs of a query. Several threads feed it at once.

@@ -220,7 +220,7 @@ async fn collect_keys(
 /// Collects the values of the lines that pass a pipeline.
 struct LineKeys {
     stages: SplitPipeline,
-    /// Labels of which the first one with a value counts.
+    /// Candidate labels for the join key. The first label that has a value is used.
     labels: Vec<String>,
     searches_text: bool,
     /// Number of values beyond which the rest is not needed.

@@ -66,8 +66,8 @@ impl StreamGroups {
 /// Approximate bytes of a stream group besides its labels.
 const GROUP_BYTES: u64 = 256;
 
-/// Most results in a memo. The hit rate is judged only when the memo is full: the rows of one page may all
-/// differ and still come again in the next page.
+/// Maximum number of results in a memo. The hit rate is judged only when the memo is full: the rows of one page may all differ
+/// and still come again in the next page.
 const RESULTS_MAX: usize = 1 << 16;
 
 /// Results of a pipeline by stream group and row content.

@@ -9,7 +9,7 @@ use model::{BoxFuture, Limits, Matcher, Tenant, TimeRange};
 
 /// Bounds of the sample from which patterns are made.
 const SAMPLE_SIZE: SampleSize = SampleSize { lines: 20_000, probes: 128 };
-/// Most patterns in an answer.
+/// Maximum number of patterns in an answer.
 const PATTERNS_MAX: usize = 300;
 /// Shortest step, as in Loki.
 const STEP_SECONDS_MIN: i64 = 10;

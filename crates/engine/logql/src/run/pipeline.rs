@@ -359,7 +359,7 @@ impl<'s> ProcessedLine<'s> {
         self.text
     }
 
-    /// All labels, with those of errors.
+    /// Returns all labels, including error labels.
     pub fn labels(&mut self) -> LabelsRef<'_> {
         if self.labels.is_unchanged() {
             return self.stream.as_ref();
@@ -380,7 +380,7 @@ impl<'s> ProcessedLine<'s> {
         self.write_labels(|category| category == Category::Metadata)
     }
 
-    /// Labels made by the pipeline, with those of errors.
+    /// Returns the labels that the pipeline has created, including error labels.
     pub fn parsed_labels(&mut self) -> LabelsRef<'_> {
         self.write_labels(|category| category == Category::Parsed)
     }

@@ -7,7 +7,7 @@ use model::{Labels, RowColumns, RunStats, StreamStats, TimeRange};
 const RUN_COST_BYTES: u64 = 4096;
 const ROW_COST_BYTES: u64 = size_of::<RunStats>() as u64;
 
-/// Most windows that are read one by one. More are read as one.
+/// Maximum number of windows that are read one by one. More are read as one.
 const WINDOWS_MAX: usize = 4;
 
 /// Way to get exact sums for some time ranges.

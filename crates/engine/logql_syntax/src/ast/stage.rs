@@ -233,7 +233,7 @@ impl Display for SortKey {
 pub enum LabelFilter {
     /// Both sides hold; written with `and`, `,` or a space.
     And(Box<LabelFilter>, Box<LabelFilter>),
-    /// One side holds.
+    /// At least one of the two filters matches.
     Or(Box<LabelFilter>, Box<LabelFilter>),
     /// `name="x"`, `!=`, `=~`, `!~`
     Text(Matcher),

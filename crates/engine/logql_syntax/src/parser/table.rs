@@ -8,7 +8,7 @@ use model::STATISTIC_LABEL;
 use query_shared::syntax::concrete::Kind;
 use query_shared::syntax::{Position, parse_error};
 
-/// Most columns of a table.
+/// Maximum number of columns of a table.
 const COLUMNS_MAX: usize = 64;
 
 fn refuse<T>(message: &str) -> Result<T> {

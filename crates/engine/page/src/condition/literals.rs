@@ -8,18 +8,18 @@ use std::sync::Arc;
 
 /// Shortest useful literal. Most lines contain shorter ones, and then it is cheaper to test each line.
 const LITERAL_BYTES_MIN: usize = 2;
-/// Most literals of an expression, over all alternatives.
+/// Maximum number of literals of an expression, over all alternatives.
 const LITERALS_MAX: usize = 64;
-/// Most texts in lower case that are searched in columns.
+/// Maximum amount of texts in lower case that are searched in columns.
 const LOWERCASE_TEXTS_MAX: usize = 8;
 /// Shortest useful text in lower case.
 const LOWERCASE_BYTES_MIN: usize = 3;
-/// Most alternatives of an expression that are examined for texts in lower case.
+/// Maximum number of alternatives of an expression that are examined for texts in lower case.
 const ALTERNATIVES_MAX: usize = 32;
-/// Most positions of a concatenation that are tried as the start of a literal.
+/// Maximum number of positions of a concatenation that are tried as the start of a literal.
 const STARTS_MAX: usize = 64;
 
-/// Literals of which each match contains at least one.
+/// A set of literals such that every match of an expression contains at least one of them.
 #[derive(Clone, Debug)]
 pub struct Literals {
     all: Vec<Vec<u8>>,
@@ -74,7 +74,7 @@ fn escape(literal: &[u8]) -> String {
     literal.iter().map(|byte| format!("\\x{byte:02X}")).collect()
 }
 
-/// Best set of literals of which each match contains at least one.
+/// Returns the best set of literals such that every match contains at least one of them.
 fn required(hir: &Hir) -> Option<Vec<Vec<u8>>> {
     let own = prefixes(hir);
     let inner = match hir.kind() {
@@ -97,7 +97,7 @@ fn required(hir: &Hir) -> Option<Vec<Vec<u8>>> {
     }
 }
 
-/// Set of literals of which each match starts with one.
+/// Returns literals such that every match starts with one of them; `None` if they are too many or too short to be useful.
 fn prefixes(hir: &Hir) -> Option<Vec<Vec<u8>>> {
     let mut seq: Seq = Extractor::new().extract(hir);
     seq.optimize_for_prefix_by_preference();
@@ -141,7 +141,7 @@ pub fn lowercase_pieces(regex: &GoRegex) -> Vec<Vec<Vec<u8>>> {
     pieces_of_alternatives(regex, None)
 }
 
-/// The same with the byte `boundary` wherever a word must begin or end, as at `\b`.
+/// Like [`lowercase_pieces`], but inserts the byte `boundary` wherever a word must begin or end, as at `\b`.
 pub fn pieces_of_alternatives(regex: &GoRegex, boundary: Option<u8>) -> Vec<Vec<Vec<u8>>> {
     let Some(hir) = parse(regex) else { return vec![Vec::new()] };
     let alternatives = alternatives(without_groups(&hir));

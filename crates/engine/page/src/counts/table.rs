@@ -6,7 +6,7 @@ use base::{Error, Result};
 use model::varint;
 use std::ops::Range;
 
-/// Most cells of a merged table, from the first to the last cell of each merge group.
+/// Maximum number of cells of a merged table, from the first to the last cell of each merge group.
 const MERGED_CELLS_MAX: usize = 1 << 14;
 
 /// Row counts of a page by run, time cell and level.

@@ -10,7 +10,7 @@ use std::sync::LazyLock;
 /// Number of letters in a gram.
 pub const GRAM_LETTERS: usize = 4;
 
-/// Most grams of a page with a filter of words.
+/// Maximum number of grams of a page with a filter of words.
 pub const GRAMS_MAX: usize = 8192;
 
 /// Bits that distinguish 26 letters and other bytes.

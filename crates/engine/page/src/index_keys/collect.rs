@@ -11,7 +11,7 @@ use model::Signal;
 use model::span::{LONG_SPAN_NS, duration_ns_of, trace_id_of};
 use xxhash_rust::xxh3::xxh3_64;
 
-/// Most keys of a block. One with more, such as of encoded files, is searched without an index.
+/// Maximum number of keys of a block. One with more, such as of encoded files, is searched without an index.
 const KEYS_MAX: usize = 4 << 20;
 /// Keys for short parts of long ids take five times the space of the others. A block may have one such key for this many of its
 /// bytes.

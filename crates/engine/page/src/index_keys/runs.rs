@@ -70,7 +70,7 @@ pub struct ByteBitmaps {
 }
 
 impl ByteBitmaps {
-    /// Replaces the bitmaps by those of `text`.
+    /// Recomputes the bitmaps for `text`.
     pub fn classify(&mut self, text: &[u8]) {
         let (chunks, rest) = text.as_chunks::<WORD_BYTES>();
         let mut last = [[0; WORD_BYTES]; 2];

@@ -13,13 +13,13 @@ pub mod table;
 /// Largest text of a column page in bytes. A page aims at a fraction of it; a page with more is a text page.
 pub const TEXT_BYTES_MAX: usize = 16 << 20;
 
-/// Most rows of the outermost table.
+/// Maximum number of rows of the outermost table.
 pub const ROWS_MAX: usize = 1 << 16;
 
-/// Most templates of a table. A template number fits in 16 bits.
+/// Maximum number of templates of a table. A template number fits in 16 bits.
 pub const TEMPLATES_MAX: usize = 1 << 16;
 
-/// Most columns of a table. The merged column of rare values comes on top.
+/// Maximum number of columns of a table. The merged column of rare values comes on top.
 pub const COLUMNS_MAX: usize = 4096;
 
 /// Depth of the innermost table. The table of the lines has depth 0, a table in one of its columns depth 1.

@@ -19,7 +19,7 @@ use std::ops::Range;
 
 /// If fewer than one row in this many is needed, only those bodies are restored from columns.
 const SPARSE_ONE_IN: usize = 4;
-/// Most literals of an expression that are searched in columns. With more, its texts in lower case are searched.
+/// Maximum number of literals of an expression that are searched in columns. With more, its texts in lower case are searched.
 const LITERALS_MAX: usize = 4;
 
 /// Reads bodies of a page.

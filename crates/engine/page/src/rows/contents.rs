@@ -15,8 +15,8 @@ use model::{NumberBodies, ReducedBodies, ReducedRows, Reduction, TimeGrid};
 use std::ops::Range;
 use std::sync::Arc;
 
-/// Most contents that are counted one after the other. Comparing many rows at once with each of them is quicker than incrementing
-/// the same few counters, each of which must wait for its last increment.
+/// Maximum number of contents that are counted one after the other. Comparing many rows at once with each of them is quicker than
+/// incrementing the same few counters, each of which must wait for its last increment.
 const COMPARED_CONTENTS_MAX: usize = 8;
 
 /// Distinct contents of the rows that a scan returns.

@@ -12,7 +12,7 @@ use model::varint;
 use std::cmp::Reverse;
 use std::ops::Range;
 
-/// Most places of one timestamp that are compared with the start of a lane.
+/// Maximum number of places of one timestamp that are compared with the start of a lane.
 const PLACES_MAX: usize = 8;
 
 /// Appends the timestamps of `lanes`, none of which may be empty.

@@ -10,7 +10,6 @@ pub struct RowKinds {
     pub rows: usize,
     /// Positions of the rows that are not floats, ascending. Empty if no row is a float.
     others: Vec<u32>,
-    /// Whether no row is a float.
     has_no_floats: bool,
 }
 

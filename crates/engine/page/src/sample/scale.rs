@@ -119,7 +119,7 @@ pub fn from_ordered_bits(bits: i64) -> f64 {
 
 /// Number of values that are examined to find candidate scales.
 const EXAMINED_VALUES: usize = 32;
-/// Most candidates for each of division and multiplication.
+/// Maximum number of candidates for each of division and multiplication.
 const CANDIDATES_MAX: usize = 3;
 
 /// Scales that can represent at least three quarters of `values`, the largest exponent first. With `is_multiplied` only

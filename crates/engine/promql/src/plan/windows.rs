@@ -38,7 +38,7 @@ impl Windows {
 pub enum Need {
     /// The newest one, even if it is a staleness marker.
     Newest,
-    /// The first one, the last one, and their number.
+    /// The first sample, the last sample, and the number of samples.
     Ends,
     /// The last two.
     LastTwo,

@@ -18,7 +18,7 @@ pub struct Annotations {
     pub infos: BTreeSet<String>,
 }
 
-/// Most warnings, and most infos. Without a limit a query over many series could return one for each.
+/// Maximum number of warnings, and of infos. Without a limit a query over many series could return one for each.
 const ANNOTATIONS_MAX: usize = 10;
 
 impl Annotations {

@@ -46,7 +46,7 @@ pub(super) struct Evaluator<'a> {
     pub data: &'a FetchedData,
     annotations: RefCell<Annotations>,
     memory: OperandMemory,
-    /// Samples held: those that were read, and those of intermediate results.
+    /// Number of samples in memory, including intermediate results.
     samples: Cell<u64>,
     samples_max: u64,
     largest_result_points: Cell<u64>,

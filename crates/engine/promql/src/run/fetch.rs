@@ -102,7 +102,7 @@ pub(super) struct SeriesFetcher<'a> {
     pub budget: ByteBudget,
     pub scan_stats: Arc<ScanStats>,
     pub series: FetchedSeriesLimit,
-    /// Most samples of a scan, and of a batch with its intermediate results.
+    /// Maximum number of samples of a scan, and of a batch with its intermediate results.
     pub samples_max: u64,
     /// Whether long scans are read in slices of time.
     pub is_sliced: bool,

@@ -151,8 +151,8 @@ fn current_info_series(candidates: &[InfoSeries], step: u32) -> Result<Vec<usize
     Ok(newest.into_values().map(|(_, at)| at).collect())
 }
 
-/// Labels of a series with those of its info series. `None` if it has no info series although `label_matchers` require
-/// a label of one.
+/// Adds the labels of the info series to `labels`. Returns `None` if there is no info series but `label_matchers` require an info
+/// label.
 fn enriched_labels<'a>(
     labels: &Labels,
     info_labels: impl Iterator<Item = &'a Labels>,

@@ -14,11 +14,11 @@ use query_shared::eval::kahan::KahanSum;
 use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
-/// Average number of samples in a pane from which on pruning saves memory. A pane keeps about 60 bytes.
+/// Pruning saves memory if a pane has at least this many samples on average. A pane keeps about 60 bytes.
 const PANE_SAMPLES_MIN: u64 = 12;
-/// Most windows of a scan that is pruned, so that the list of panes stays small.
+/// Maximum number of windows of a scan that is pruned, so that the list of panes stays small.
 const WINDOWS_MAX: u64 = 1 << 17;
-/// Magnitude from which on floats are never omitted, so that a sum of omitted ones cannot overflow.
+/// Floats of at least this magnitude are never omitted, so that the sum of omitted floats cannot overflow.
 const OMITTED_FLOAT_MAX: f64 = 1e290;
 
 /// Rules by which the series of one scan are pruned.

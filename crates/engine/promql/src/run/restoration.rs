@@ -60,7 +60,7 @@ impl Restoration {
         }
     }
 
-    /// Whether a series with `segments` may get samples.
+    /// Whether samples may have to be restored for a series with `segments`.
     pub fn concerns(&self, segments: &[Segment]) -> bool {
         self.legacy.is_some() || !segments.is_empty()
     }

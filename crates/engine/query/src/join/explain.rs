@@ -11,11 +11,11 @@ use query_shared::join::{JoinScope, JoinedQuery, Language};
 use std::sync::Arc;
 use traceql::parse::ast::Expr as TraceExpr;
 
-/// A joined query, and what the query around it takes from it.
+/// A joined query, by the kind of result that the outer query uses.
 enum JoinedInput {
     /// Its values, for rows in a time range.
     Values(JoinedQuery, TimeRange),
-    /// Its series.
+    /// The series of the query at the given steps.
     Series(JoinedQuery, Steps),
 }
 

@@ -16,7 +16,7 @@ const STEP_NS: i64 = 15 * SECOND_NS;
 /// Most steps that are evaluated at once. The memory of a join grows with this number, not with its range.
 const PART_STEPS: i64 = 1000;
 
-/// Most steps of a join: more than a year at [`STEP_NS`].
+/// Maximum number of steps of a join: more than a year at [`STEP_NS`].
 const STEPS_MAX: i64 = 2_500_000;
 
 /// Steps within `range`. The last one is its end.

@@ -16,8 +16,8 @@ const TARGET_BYTES_MAX: u64 = 256 << 20;
 const GROWTH_MAX: u64 = 16;
 /// Factor by which a batch is divided when it does not fit.
 const DIVISOR: u32 = 4;
-/// Most times that a sample is read, for several shards and for batches that are shorter than a window. A query that needs more gets
-/// the error of its memory limit at once, instead of a timeout.
+/// Maximum number of times that a sample is read, for several shards and for batches that are shorter than a window. A query that
+/// needs more gets the error of its memory limit at once, instead of a timeout.
 const READS_MAX: u64 = 64;
 
 /// Whether it is worth reducing a batch that begins now. Smaller batches cannot free what the results of earlier ones hold, and would

@@ -10,7 +10,7 @@ use model::{Labels, LabelsBuilder};
 /// Labels that must be equal for two series to match: `on (…)` or `ignoring (…)`.
 #[derive(Clone, Copy, Debug)]
 pub struct MatchingLabels<'a> {
-    /// Whether `labels` are those of `on`, otherwise of `ignoring`.
+    /// True for `on(labels)`, false for `ignoring(labels)`.
     pub on: bool,
     /// Label names.
     pub labels: &'a [String],
@@ -200,7 +200,7 @@ impl Join<'_> {
     ) -> Result<Vec<StepSeries<V>>, MatchError> {
         let is_swapped = matches!(self.group, Some((GroupSide::Right, _)));
         let (many, one) = if is_swapped { (right, left) } else { (left, right) };
-        // Prometheus uses `fill_left` for the "many" side, also if that is the right one.
+        // Prometheus uses `fill_left` for the "many" side, even if that side is the right operand.
         let (fill_many, fill_one) = (fill.left, fill.right);
         // Where a side is empty nothing can match, so series that would match twice are no error.
         let matching_steps = (fill_many.is_none() && fill_one.is_none()).then(|| steps_of(many));

@@ -16,7 +16,7 @@ pub const LABELS: [&str; 6] = [OTLP_LABEL, "traceid", "traceID", "traceId", "Tra
 /// Part of each name after which [`find`] looks for an id.
 pub const NAME_PART: &[u8] = b"race";
 
-/// Fewest digits of an id in a text. Jaeger's clients write ids of 16 digits without the zeros at their front.
+/// Minimum number of digits of an id in a text. Jaeger's clients write ids of 16 digits without the zeros at their front.
 const DIGITS_MIN: usize = 12;
 
 static NAME_FINDER: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(NAME_PART));
@@ -80,7 +80,7 @@ fn after_id_word(text: &[u8]) -> Option<&[u8]> {
     word.eq_ignore_ascii_case(b"id").then_some(rest)
 }
 
-/// Text after the signs between a name and its value, of which there must be one.
+/// Skips the separator characters between a name and its value. Returns `None` if `text` does not start with a separator.
 fn after_separator(text: &[u8]) -> Option<&[u8]> {
     let signs =
         text.iter().take_while(|byte| matches!(byte, b'"' | b'\'' | b'\\' | b'=' | b':' | b' ')).count();

@@ -95,7 +95,7 @@ impl HiddenPages {
 }
 
 impl Block {
-    /// The verdict of each page: the `known` ones, of which those in `found` are replaced.
+    /// Returns a verdict for each page. A verdict in `found` overrides the `known` verdict of its page.
     pub fn with_verdicts(&self, known: &[PageVerdict], found: &[(u32, PageVerdict)]) -> Arc<[PageVerdict]> {
         let mut verdicts = known.to_vec();
         verdicts.resize_with(self.page_count(), PageVerdict::default);

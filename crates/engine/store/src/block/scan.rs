@@ -146,7 +146,7 @@ impl Block {
         runs.filter(|(_, run)| request.may_match_times(run.stats.min_ns, run.stats.max_ns))
     }
 
-    /// The same for one page of a block with time slices.
+    /// Like `candidate_runs`, for one page of a block with time slices.
     fn sliced_candidates(
         &self,
         page: u32,

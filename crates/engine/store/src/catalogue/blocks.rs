@@ -12,7 +12,7 @@ use std::sync::{Arc, Weak};
 use unloaded::UnloadedBlocks;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// Number of blocks from which on a day has [`SHARDS`] tables. Each entry of the log would otherwise copy all blocks of its day.
+/// A day with this many blocks is split into [`SHARDS`] tables. Each log entry would otherwise copy all blocks of its day.
 const SHARDED_BLOCKS: usize = 4096;
 const SHARDS: usize = 256;
 
@@ -92,7 +92,7 @@ impl ListedBlock {
 /// Blocks whose names have the same folder.
 #[derive(Clone, Debug)]
 pub struct Day {
-    /// One table, or [`SHARDS`]. Clones share them.
+    /// Holds either one hash table or [`SHARDS`] tables. Clones share the tables.
     shards: Vec<Arc<HashTable<ListedBlock>>>,
     /// Number of blocks in the tables.
     len: usize,
@@ -312,7 +312,7 @@ impl TenantBlocks {
         }
     }
 
-    /// Adds a block at the position that it has. New blocks come behind it.
+    /// Inserts `block` at its recorded position. Blocks that are added later get higher positions.
     pub(super) fn place(&mut self, block: &ListedBlock) {
         self.end = self.end.max(block.position.0 + 1);
         self.insert(block.position.clone(), block.meta.clone());

@@ -18,7 +18,7 @@ const UNANNOUNCED_NS: i64 = 8 * MINUTE_NS;
 const MARK_AGE: Duration = Duration::from_secs(5);
 /// Time between two listings of the log, unless there is a reason for one.
 const AUDIT_NS: i64 = HOUR_NS;
-/// Most entries that a query reads one by one. For more, the whole log is read, unless the process does without it.
+/// Maximum number of entries that a query reads one by one. For more, the whole log is read, unless the process does without it.
 const FOLLOWED_MAX: u64 = 128;
 
 impl Catalogue {

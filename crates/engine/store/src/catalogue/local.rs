@@ -13,7 +13,7 @@ use model::BoxFuture;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Most blocks of the local outline, which is about a megabyte. The bucket has outlines of larger catalogues.
+/// Maximum number of blocks of the local outline, which is about a megabyte. The bucket has outlines of larger catalogues.
 const BLOCKS_MAX: usize = 2 * OUTLINE_BLOCKS;
 
 /// Status of the local copy.

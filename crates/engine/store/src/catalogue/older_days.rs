@@ -23,7 +23,7 @@ use std::sync::atomic::Ordering;
 
 /// Memory of a block in a cached part and in the view.
 const BLOCK_BYTES: u64 = 500;
-/// Most lines of the entries that are kept for the next view.
+/// Maximum number of lines of the entries that are kept for the next view.
 const ENTRY_LINES_MAX: usize = 1 << 15;
 /// Time after which a view is made of a newer snapshot. The parts of an older one stay in the bucket for an hour.
 const SNAPSHOT_AGE_NS: i64 = 10 * MINUTE_NS;

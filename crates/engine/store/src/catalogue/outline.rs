@@ -23,7 +23,7 @@ use std::sync::atomic::Ordering;
 pub const OUTLINE_ENTRIES: u64 = 64;
 /// Blocks of an outline. A catalogue gets none unless it has twice as many.
 pub(super) const OUTLINE_BLOCKS: usize = 2048;
-/// Most entries behind an outline that is used.
+/// Maximum number of entries behind an outline that is used.
 const ENTRIES_MAX: usize = 1024;
 
 impl Catalogue {

@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// The newest days stay loaded until they have this fraction of the blocks from which on a catalogue is large.
+/// The newest days stay loaded until their blocks reach this fraction of the threshold for a large catalogue.
 const NEWEST_SHARE: usize = 8;
 /// Attempts to load days that keep changing. The next round of maintenance goes on with them.
 const LOAD_ATTEMPTS: usize = 3;
@@ -55,7 +55,7 @@ type Source = (Arc<Snapshot>, Vec<(u64, Arc<Change>)>);
 pub(super) struct DayReader<'c> {
     catalogue: &'c Catalogue,
     sequence: u64,
-    /// It is read when the first day needs it.
+    /// Loaded lazily, when the first day needs the snapshot.
     source: Option<Source>,
 }
 

@@ -55,8 +55,8 @@ pub struct PartPolicy {
     pub shares_maintenance: Condition,
     /// Tells which days of a tenant a compactor keeps loaded.
     pub held_days: HeldDays,
-    /// Number of blocks from which on a catalogue is large. A process that does without older blocks keeps between half as many and
-    /// this many.
+    /// A catalogue with this many blocks counts as large. A process that unloads older blocks keeps between half as many and this
+    /// many.
     pub large_blocks: usize,
     /// Mean number of blocks in a part.
     pub part_blocks: usize,

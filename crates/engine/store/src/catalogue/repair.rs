@@ -24,7 +24,7 @@ use std::sync::atomic::Ordering;
 
 /// Least distance of a jump, for a clock that is behind.
 const JUMP_MIN: u64 = 1 << 20;
-/// Most rounds of loading and repairing.
+/// Maximum number of rounds of loading and repairing.
 const ROUNDS_MAX: usize = 8;
 
 impl Catalogue {

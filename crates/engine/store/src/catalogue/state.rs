@@ -116,7 +116,7 @@ impl State {
         }
     }
 
-    /// The same with at most `count` blocks, the newest. Returns also the time from which on no other block has rows.
+    /// Returns a snapshot with at most the `count` newest blocks, and the time starting at which no omitted block has rows.
     pub(super) fn outline(&self, count: usize, now_ns: i64) -> (i64, Change) {
         let since_ns = self.start_of_newest(count);
         let newest =
@@ -127,7 +127,7 @@ impl State {
         )
     }
 
-    /// Earliest time from which on at most `count` blocks have rows, and none is missing.
+    /// Returns the earliest start of an open-ended range in which at most `count` blocks have rows and no block is missing.
     fn start_of_newest(&self, count: usize) -> i64 {
         let mut days: Vec<_> = self.blocks.values().flat_map(|blocks| blocks.all_days()).collect();
         days.sort_unstable_by_key(|(_, day)| Reverse(day.max_ns()));

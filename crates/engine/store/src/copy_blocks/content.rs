@@ -66,7 +66,7 @@ impl BlockContent {
 
     /// Encodes the rows that `deletion` leaves, in the formats of this block.
     pub fn without(&self, deletion: Arc<dyn Deletion>) -> Result<Vec<(BlockMeta, Bytes)>> {
-        // One block bounds the memory.
+        // No memory budget is needed, because only one block is processed.
         let (meta, budget) = (self.block.meta(), ByteBudget::unbounded("restore"));
         let target = MergeTarget {
             tenant: meta.tenant.clone(),

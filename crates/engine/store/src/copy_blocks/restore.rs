@@ -27,7 +27,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 
-/// Most comparisons in a row that the storage may outdate before a commit succeeds.
+/// Maximum number of comparisons in a row that the storage may outdate before a commit succeeds.
 const ATTEMPTS_MAX: usize = 10;
 
 /// A restore of the blocks of one signal. It removes nothing from the storage, and adds no row that would count twice.

@@ -46,7 +46,7 @@ pub struct Disk {
     pub kind: DiskKind,
     /// Its size and free space.
     pub space: DiskSpace,
-    /// The free bytes, and those of the write-ahead logs if flushes make room for blocks on this disk.
+    /// The free bytes, plus the size of the write-ahead logs if they share the disk with blocks, since a flush frees that space.
     pub usable_bytes: u64,
     /// Size of the blocks on it, or else of the write-ahead logs. Blocks count as 0 until the whole catalogue is read.
     pub stored_bytes: u64,

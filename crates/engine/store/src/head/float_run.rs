@@ -19,13 +19,13 @@ use model::varint::{self, unzigzag, zigzag};
 use model::{FLOAT_BODY_BYTES, ReducedRows, RowColumns, RunStats, TimeRange, decode_float, float_body};
 use tail::Tail;
 
-/// Most samples of a run.
+/// Maximum number of samples of a run.
 const ROWS_MAX: u32 = 512;
 /// Samples of a segment. A reader decodes those before the ones that it needs, and each segment takes about 12 bytes more.
 const SEGMENT_ROWS: u32 = 128;
 /// The buffer grows by at least this many bytes, and otherwise by half.
 const GROWTH_BYTES: usize = 48;
-/// Most bytes of a sample, and most that are overwritten when one is appended.
+/// Maximum number of bytes of a sample, and of bytes that are overwritten when one is appended.
 const SAMPLE_BYTES_MAX: usize = 17;
 /// Largest buffer with which a run begins.
 const FIRST_BYTES_MAX: usize = 512;

@@ -12,7 +12,7 @@ use std::hash::BuildHasher as _;
 
 /// Label with the name of a metric.
 const METRIC_NAME: &str = "__name__";
-/// Streams of a metric from which on they are also listed by the values of labels. Comparing fewer takes no time.
+/// Once a metric has this many streams, they are also listed by label value. Fewer streams are quick to compare one by one.
 const LISTED_BY_VALUE: usize = 64;
 /// Maximum number of labels by whose values the streams of a metric are listed.
 const VALUE_LISTS_MAX: usize = 4;

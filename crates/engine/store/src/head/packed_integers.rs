@@ -55,7 +55,7 @@ pub fn take<const COUNT: usize>(input: &mut &[u8], out: &mut [i64; COUNT]) -> Op
     Some(())
 }
 
-/// The first eight bytes, of which missing ones count as 0.
+/// Reads the first eight bytes as a little-endian integer, padding shorter input with zeros.
 #[inline]
 fn first_word(bytes: &[u8]) -> u64 {
     match bytes.first_chunk() {

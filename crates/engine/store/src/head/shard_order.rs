@@ -3,7 +3,7 @@
 
 use super::SHARDS;
 
-/// Most streams that are ordered at once, so that a position takes a byte.
+/// Maximum number of streams that are ordered at once, so that a position takes a byte.
 pub const STREAMS_MAX: usize = 256;
 
 /// Positions of streams, grouped by shard.

@@ -21,7 +21,7 @@ use tokio::task::JoinHandle;
 /// A part takes at most this many bytes, and this fraction of the memory for compaction.
 pub const PART_BYTES_MAX: u64 = 16 << 20;
 const PART_SHARE: u64 = 32;
-/// Most blocks that are read for a new index, so that work is stored from time to time.
+/// Maximum number of blocks that are read for a new index, so that work is stored from time to time.
 const NEW_BLOCKS_MAX: usize = 1024;
 /// Parts that a merge reads ahead, and that it puts while it goes on.
 const PARALLEL_PARTS: usize = 3;

@@ -17,11 +17,11 @@ use std::sync::atomic::Ordering::Relaxed;
 
 /// A key that fills more segments is in thousands of blocks, and rules out none.
 const SEGMENTS_MAX: usize = 4;
-/// Most keys that are looked up for one condition.
+/// Maximum number of keys that are looked up for one condition.
 const KEYS_MAX: usize = 4096;
 /// Lookups that cost as much as searching a block.
 const KEYS_PER_BLOCK: usize = 16;
-/// The same for blocks whose tails have the keys of their rows.
+/// Replaces [`KEYS_PER_BLOCK`] for blocks whose tails contain the keys of their rows.
 const KEYS_PER_SUMMARIZED_BLOCK: usize = 4;
 /// Number of keys of each alternative that are looked up first. The remaining keys are looked up only if more than this number
 /// of blocks are left.
@@ -136,8 +136,8 @@ impl Lookup<'_> {
         self.choose(blocks, hits).await.map(Some)
     }
 
-    /// The same for blocks that are not in memory. It reads only the parts of the catalogue that have a hit or an unindexed block.
-    /// Returns `None` if all parts of the range are needed.
+    /// Like [`Self::blocks`], for blocks that are not in memory. Reads only the catalogue parts that have a hit or an unindexed
+    /// block. Returns `None` if all parts of the range are needed.
     async fn blocks_of_few_parts(&self) -> Result<Option<Vec<Arc<BlockMeta>>>> {
         let Self { engine, tenant, range, .. } = *self;
         let has_coverage = !self.conditions.is_empty()

@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-/// Fewest blocks that the background work reads for an index.
+/// Minimum number of blocks that the background work reads for an index.
 const NEW_BLOCKS_MIN: usize = 4;
 /// Time after its last row until a full block in no index is read. Its writer may flush it after half an hour, and then holds its keys.
 const WRITER_NS: i64 = HOLD_NS + 45 * MINUTE_NS;

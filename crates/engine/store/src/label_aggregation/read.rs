@@ -10,7 +10,7 @@ use hashbrown::HashMap;
 use model::{Labels, RowColumns, ScanStats, TimeRange};
 use std::collections::BTreeMap;
 
-/// Most bytes of rows of one series. Decoded histograms take up to 16 times as much.
+/// Maximum number of bytes of rows of one series. Decoded histograms take up to 16 times as much.
 const SERIES_BYTES_MAX: u64 = 6 << 20;
 
 /// Rows of each series without duplicates; `None` if there are too many.

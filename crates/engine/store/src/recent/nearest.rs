@@ -16,13 +16,14 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-/// Most bytes that are returned, also if more rows have the same time. An answer must fit into a message between nodes.
+/// Maximum number of bytes that are returned, also if more rows have the same time. An answer must fit into a message between
+/// nodes.
 const BYTES_MAX: u64 = 40 << 20;
 /// Memory of a row in an answer, in addition to its body and metadata.
 const ROW_BYTES: u64 = 32;
 /// Runs that each thread reads before the rows are compared with the limit.
 const RUNS_PER_THREAD: usize = 8;
-/// The same for samples of which all are needed. Their runs are small and many.
+/// Replaces [`RUNS_PER_THREAD`] when all samples are read, because samples come in many small runs.
 const RUNS_PER_THREAD_ALL: usize = 256;
 
 /// Place of a row in the read order: ascending by time in the read direction, then by fingerprint.

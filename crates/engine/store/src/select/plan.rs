@@ -18,7 +18,8 @@ use std::sync::atomic::Ordering::Relaxed;
 
 /// Approximate bytes of rows in one task: enough to be worth a request, few enough to be held in memory.
 const TASK_BYTES: u64 = 8 << 20;
-/// The same for samples. Queries of metrics hold little else, so the rows of all running tasks are a large part of their memory.
+/// Replaces [`TASK_BYTES`] for samples. Metric queries hold little else, so the rows of running tasks are a large part of their
+/// memory.
 const FLOAT_TASK_BYTES: u64 = 4 << 20;
 /// Approximate bytes of rows in one task if the selection is selective.
 const SELECTIVE_TASK_BYTES: u64 = 16 << 20;

@@ -31,7 +31,8 @@ const HEAD_ROW_BYTES: u64 = 24;
 /// Samples of a head that are read without another thread.
 const SHORT_SCAN_FLOATS: u64 = 4096;
 
-/// Most scans of a page that lacks large sections. Each but the last one fetches the section that it needs, and the last one all.
+/// Maximum number of scans of a page that lacks large sections. Each but the last one fetches the section that it needs, and the
+/// last one all.
 const ATTEMPTS_MAX: u32 = 3;
 
 /// Unit of work of a scan. Returns the rows of some streams from one source.
@@ -190,7 +191,7 @@ impl ScanTask {
         }
     }
 
-    /// Starts the task without the rows of `deletions`. Searches its pages for them first, unless they are known.
+    /// Starts the task so that it skips deleted rows. Pages that have not been searched for `deletions` yet are searched first.
     pub fn start_without(
         self,
         deletions: Arc<PageDeletions>,

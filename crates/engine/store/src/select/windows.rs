@@ -23,7 +23,7 @@ const FIRST_BYTES_LIMITED: u64 = 256 << 10;
 /// Bytes that each node returns first if all rows are needed.
 const FIRST_BYTES: u64 = 8 << 20;
 
-/// Most keys that other nodes search.
+/// Maximum number of keys that other nodes search.
 const SENT_KEYS_MAX: usize = 64;
 
 /// Temporary head with rows of another node.

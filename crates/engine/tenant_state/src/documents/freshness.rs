@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// Age from which on knowledge is refreshed before its use. Background tasks look at least every 15 seconds by default.
+/// State of this age is refreshed before it is used. Background tasks refresh it at least every 15 seconds by default.
 const AGE_NS_MAX: i64 = 20 * SECOND_NS;
 
 /// Longest wait for a refresh. An outage of the bucket is recognized sooner.

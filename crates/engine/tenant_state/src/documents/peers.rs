@@ -94,7 +94,7 @@ async fn newer_documents(copy: &DocumentCopy<'_>, known: &Versions) -> Result<An
         bytes += listing.sizes.range(known_version + 1..).map(|(_, bytes)| bytes).sum::<u64>();
         match newer_document(copy, name, &listing, known_version).await {
             Ok(document) => answer.newer.push(document),
-            // It has just been replaced.
+            // The document has just been replaced.
             Err(_) => answer.is_complete = false,
         }
     }
@@ -117,7 +117,8 @@ async fn newer_document(
 }
 
 impl Documents {
-    /// Adds to `copy` what some peers have beyond it, unless that was done a moment ago. Callers at the same time share one exchange.
+    /// Updates `copy` with newer documents from some peers, unless it was updated a moment ago. Concurrent callers share one
+    /// exchange.
     pub(crate) fn catch_up_with_peers<'a>(&'a self, copy: &'a DocumentCopy<'a>) -> BoxFuture<'a, ()> {
         Box::pin(async move {
             let Some(peers) = Parts::of(&self.root).peers.get() else { return };

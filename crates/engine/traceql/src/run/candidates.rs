@@ -27,7 +27,7 @@ const FIRST_SLICE_NS: i64 = 15 * MINUTE_NS;
 /// Factor by which each slice is longer than the one before. Each slice with candidates costs a read of their traces.
 const SLICE_GROWTH: i64 = 4;
 
-/// A time range, with the prefilters of which a span in it must pass one.
+/// A time range and its prefilters. A span in the range must pass at least one prefilter.
 pub(super) type Pass = (TimeRange, Vec<Prefilter>);
 
 /// Iterator over candidates, which reads spans only as far as necessary.

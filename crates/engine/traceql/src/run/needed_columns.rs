@@ -25,7 +25,7 @@ impl NeededColumns {
         Self { fields, attributes: Some(Vec::new()) }.with_distinct_values()
     }
 
-    /// The same columns, of which only the distinct values matter.
+    /// Declares that only the distinct values of the columns are needed.
     #[must_use]
     pub fn with_distinct_values(mut self) -> Self {
         self.fields.distinct_values = true;
@@ -49,14 +49,14 @@ impl NeededColumns {
         needed
     }
 
-    /// The same columns, and those that the relations between spans and the results of a search need.
+    /// Adds the columns that structural operators and search results need.
     #[must_use]
     pub fn with_relations(mut self) -> Self {
         self.fields = SpanFields { durations: true, parents: true, ..self.fields };
         self
     }
 
-    /// The same columns, and those from which `weights` are read.
+    /// Adds the columns from which `weights` are read.
     #[must_use]
     pub fn with_weights(mut self, weights: &SpanWeights) -> Self {
         self.fields.trace_states = weights.reads_trace_state;

@@ -65,7 +65,7 @@ pub(super) struct RunFilter {
     only_roots: bool,
     /// Least and greatest duration in nanoseconds.
     durations_ns: Vec<RangeInclusive<i64>>,
-    /// Sets that have the trace id.
+    /// A span passes only if its trace id is in these sets.
     trace_ids: Vec<KeySet>,
     of_span: Vec<FieldExpr>,
 }

@@ -24,7 +24,7 @@ use traceql_syntax::prefilter::{self, Prefilter};
 /// Names of tags in each scope.
 pub type TagNames = Vec<(TagScope, Vec<String>)>;
 
-/// Most names of one scope in the result. One more is collected, which shows that there are too many.
+/// Maximum number of names of one scope in the result. One more is collected, which shows that there are too many.
 const NAMES_MAX: usize = 10_000;
 
 /// Estimated memory of a decoded origin for each byte of its labels.

@@ -15,16 +15,16 @@ use std::collections::VecDeque;
 use traceql_syntax::ast::Pipeline;
 use traceql_syntax::prefilter::{Prefilter, required_prefilters};
 
-/// Fewest traces of a batch.
+/// Minimum number of traces of a batch.
 const BATCH_LEN_MIN: usize = 8;
 
-/// Most traces of a batch.
+/// Maximum number of traces of a batch.
 const BATCH_LEN_MAX: usize = 1 << 20;
 
 /// Number of parts into which a batch is divided that exceeds the memory.
 const DIVISION: usize = 8;
 
-/// Most stored traces with the spans of an operand that counts as rare.
+/// Maximum number of stored traces with the spans of an operand that counts as rare.
 const RARE_TRACES_MAX: usize = 64;
 
 /// Iterator over the complete traces of candidates.
@@ -34,7 +34,7 @@ pub(super) struct TraceReader<'a> {
     columns: NeededColumns,
     /// Time range of all passes.
     range: TimeRange,
-    /// Most traces of a batch for which the memory suffices, as far as known.
+    /// Maximum number of traces of a batch for which the memory suffices, as far as known.
     batch_len_max: usize,
     /// Candidates that a batch had no memory for.
     postponed: VecDeque<TraceId>,

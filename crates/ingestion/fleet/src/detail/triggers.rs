@@ -11,7 +11,7 @@ use model::{Labels, MatchOp, Matcher, TimeRange};
 /// Annotation of an alert with the selector of its detail, or with `off`.
 pub const ALERT_ANNOTATION: &str = "detail";
 
-/// Most memory of a compiled selector. Every agent of the tenant compiles it.
+/// Maximum memory of a compiled selector. Every agent of the tenant compiles it.
 const SELECTOR_MEMORY_BYTES_MAX: u64 = 1 << 20;
 
 /// Labels of alerts that identify what fails, each with the corresponding label of log lines. The first one that an alert has is

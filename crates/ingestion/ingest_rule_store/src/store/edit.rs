@@ -12,7 +12,7 @@ use std::sync::Arc;
 /// Size of all rules of a tenant as JSON.
 pub const TEXT_BYTES: Limit = Limit::fixed(256 << 10);
 
-/// Most times at which a rule was saved that are remembered.
+/// Maximum number of times at which a rule was saved that are remembered.
 const SAVE_TIMES_MAX: usize = 4;
 
 /// A change of the rules of a tenant.

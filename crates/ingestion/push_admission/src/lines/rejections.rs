@@ -99,7 +99,7 @@ impl LineTotals {
     }
 }
 
-/// Most different texts in a response; further ones are only counted.
+/// Maximum number of different texts in a response; further ones are only counted.
 const TEXTS_MAX: usize = 100;
 
 static DISCARDED_SAMPLES: Metric = Metric::counter(

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use std::fmt;
 use wire::series::{Label, METRIC_NAME, SimpleSeries};
 
-/// Most bytes of labels that an error text quotes.
+/// Maximum number of bytes of labels that an error text quotes.
 const SHOWN_BYTES_MAX: usize = 1024;
 
 /// Labels sorted by name, without those that have an empty value, as in Prometheus.

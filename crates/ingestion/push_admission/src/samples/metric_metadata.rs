@@ -6,10 +6,10 @@ use model::Tenant;
 use parking_lot::Mutex;
 use wire::series::{MetricMetadata, MetricType};
 
-/// Most bytes for all tenants. Metadata that exceeds a budget is dropped.
+/// Maximum number of bytes for all tenants. Metadata that exceeds a budget is dropped.
 const BYTES_MAX: usize = 64 << 20;
 
-/// Most bytes for one tenant.
+/// Maximum number of bytes for one tenant.
 const TENANT_BYTES_MAX: usize = 16 << 20;
 
 /// Approximate bytes of an entry besides its texts.

@@ -33,7 +33,7 @@ impl AcceptedTimes {
         Self { min_ns: min_ns.max(i64::MIN + 1), max_ns: now_ns.saturating_add(future_ns).min(i64::MAX - 1) }
     }
 
-    /// The same without a limit on their age.
+    /// Removes the limit on age.
     pub(super) fn of_any_age(self) -> Self {
         Self { min_ns: i64::MIN + 1, ..self }
     }

@@ -40,7 +40,7 @@ impl StoredMetricMetadata {
         Self { state, documents }
     }
 
-    /// Loads all metadata. From then on it stores what changes, and loads what a restore adds.
+    /// Loads all metadata, then periodically saves changes and loads any metadata that a restore has added.
     pub async fn run(self: Arc<Self>) {
         let mut loaded = Versions::new();
         while let Err(error) = self.load(&mut loaded).await {

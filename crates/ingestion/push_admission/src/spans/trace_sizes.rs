@@ -11,7 +11,7 @@ use model::Tenant;
 use model::span::TraceId;
 use parking_lot::Mutex;
 
-/// Most traces in a generation; they take about 10 MB.
+/// Maximum number of traces in a generation; they take about 10 MB.
 const TRACES_MAX: usize = 100_000;
 
 /// Longest time during which a generation gets new traces, in nanoseconds.

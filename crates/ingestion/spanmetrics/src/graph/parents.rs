@@ -22,7 +22,7 @@ pub struct Parent {
     pub is_shared: bool,
 }
 
-/// Services by spans.
+/// Remembers the service of each recent span that may be the parent of a server span.
 #[derive(Debug, Default)]
 pub struct Parents {
     services: HashMap<RequestKey, Parent>,

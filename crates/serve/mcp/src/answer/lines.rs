@@ -4,7 +4,7 @@ use super::{cut, fields, integer_of, items, labels, text_of, time_text};
 use crate::schema::{self, object, text};
 use serde_json::{Value, json};
 
-/// Most characters of a line.
+/// Maximum number of characters of a line.
 const LINE_CHARS_MAX: usize = 400;
 
 /// A line in an answer of the API.

@@ -118,7 +118,8 @@ fn service_of(alert: &Value) -> Option<&str> {
     if alert["labels"]["job"] == value { value.rsplit('/').next() } else { Some(value) }
 }
 
-/// The active alerts called `name`, or all without one, followed by those of that name that fired in `range`.
+/// Returns the active alerts called `name`, followed by the past alerts of that name that fired in `range`. An empty `name`
+/// selects all active alerts.
 async fn alerts(call: &Call<'_>, name: &str, range: TimeRange) -> ToolResult<Vec<Value>> {
     let mut active = active_alerts(call).await?;
     active.retain(|alert| {

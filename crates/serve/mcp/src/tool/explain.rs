@@ -7,7 +7,7 @@ use crate::parameter::{END, SINCE, START, required};
 use crate::schema::{integer, list, object, text};
 use serde_json::{Value, json};
 
-/// Most characters of a part of a query, and of a sentence about it.
+/// Maximum number of characters of a part of a query, and of a sentence about it.
 const TEXT_CHARS_MAX: usize = 400;
 
 pub const TOOL: Tool = Tool {

@@ -89,7 +89,7 @@ pub async fn active_alerts(call: &Call<'_>) -> ToolResult<Vec<Value>> {
     Ok(alerts)
 }
 
-/// Adds the alerts that the Alertmanager has `received` from others to those `of_rules`, and marks all that are muted.
+/// Merges the alerts that the Alertmanager has `received` from other senders into `of_rules`, and marks the muted alerts.
 fn with_received(of_rules: &[Value], received: &[Value]) -> Vec<Value> {
     let mut positions = HashMap::new();
     // The lists of label names that the alerts of each alert name have.

@@ -11,7 +11,7 @@ use wire::series::Series;
 /// Size of each push request before compression. Larger ones cost the server less for each sample.
 const REQUEST_BYTES: usize = 1 << 20;
 
-/// Most samples of a series in a request.
+/// Maximum number of samples of a series in a request.
 const SERIES_SAMPLES_MAX: usize = 20_000;
 
 /// Errors that are kept.
@@ -124,7 +124,7 @@ fn read_source(
         Ok(())
     });
     if result.is_ok() {
-        // Deleted series may stand behind the last one with samples.
+        // Deleted series may follow the last series that has samples.
         position.offset = end.unwrap_or(position.offset.max(1));
     }
     // Samples that were read before an error count.

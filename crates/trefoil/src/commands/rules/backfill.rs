@@ -22,7 +22,7 @@ use wire::series::Series;
 /// Maximum number of evaluations in one query.
 const STEPS_MAX: usize = 1000;
 
-/// Most samples in a push.
+/// Maximum number of samples in a push.
 const PUSH_SAMPLES_MAX: usize = 20_000;
 
 const SAMPLES_PATH: &str = "/api/v1/push";

@@ -29,7 +29,7 @@ const VALUE_CHARS_MAX: usize = 200;
 pub struct Layout {
     /// Width in characters.
     pub width: usize,
-    /// Most spans that are shown, besides their ancestors.
+    /// Maximum number of spans that are shown, besides their ancestors.
     pub spans_max: usize,
     /// Also show attributes and events.
     pub is_verbose: bool,

@@ -111,7 +111,7 @@ impl<'a> Component<'a> {
         self.all(name).next().map_or("", |property| property.value)
     }
 
-    /// The same without the escapes of texts.
+    /// Returns the value of the first property `name`, with text escapes decoded.
     pub fn text(&self, name: &'static str) -> String {
         self.value(name).replace("\\n", " ").replace('\\', "")
     }

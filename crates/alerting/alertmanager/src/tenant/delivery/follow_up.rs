@@ -33,8 +33,9 @@ impl State {
 }
 
 impl AlertmanagerState {
-    /// The integrations that know firing alerts of the group and get no regular notification: those of former recipients, and those
-    /// of current ones whose entry must be renewed because an acknowledgement suppresses the repeats. `notified` do get one.
+    /// Returns the integrations that know of firing alerts of the group but are not among the regularly `notified` targets. They
+    /// belong to former recipients, or to current recipients whose entry must be renewed because an acknowledgement suppresses
+    /// repeats.
     pub(super) fn follow_up_targets<'a>(
         &self,
         setup: &'a Setup,

@@ -183,7 +183,7 @@ fn semaphore<K: Hash + Eq>(all: &Semaphores<K>, key: K, permits: usize) -> Arc<S
     semaphore
 }
 
-/// One large group leaves room for the other groups of its receiver.
+/// Caps the bytes that one group is charged, so that a large group cannot block the other groups of its receiver.
 fn receivers_share(bytes: usize) -> usize {
     bytes.min(RECEIVER_WAITING_BYTES_MAX / 2)
 }

@@ -25,7 +25,7 @@ use std::time::Duration;
 /// Age up to which a sample counts while rows are unavailable. An older one probably has a successor among them.
 const FRESH_NS: i64 = 75 * SECOND_NS;
 
-/// Most readings of frozen rules behind one alerting rule. Rules that read each other would have no end.
+/// Maximum number of readings of frozen rules behind one alerting rule. Rules that read each other would have no end.
 const READINGS_MAX: usize = 64;
 
 /// Least time for computing the frozen rules behind one alerting rule. It has more as long as the next evaluation is not due. A

@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 /// Beginnings of the names of sources.
 const SOURCES: &[&str] = &["loki.source.", "prometheus.scrape", "prometheus.operator.", "otelcol.receiver."];
-/// Components that get data from others, although their names begin like those of sources.
+/// Components that receive data from other components, although their names have the prefix of a source.
 const TAKERS: &[&str] = &["otelcol.receiver.loki", "otelcol.receiver.prometheus"];
 /// Beginnings of the names of steps between sources and servers.
 const STEPS: &[&str] = &[

@@ -16,7 +16,7 @@ const NO_QUEUE: &str = "the agent adds up values as they arrive, without a queue
 const NOT_OF_LISTENERS: &str = "Alloy does not apply it to a listener either";
 const METADATA: &str = "it is about the help texts and types of metrics, and changes no sample";
 
-/// Keys by the name of their component. A name that ends in a dot stands for all that begin with it.
+/// Harmless keys by component name. A name that ends in a dot matches every component with that prefix.
 const COMPONENTS: &[(&str, Harmless)] = &[
     ("argument", &[("comment", "it is a comment")]),
     ("discovery.relabel", &[("targets", "only the rules of this component are used")]),

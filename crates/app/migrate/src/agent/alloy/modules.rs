@@ -137,7 +137,7 @@ impl<'v> Modules<'v> {
                 own.push(block);
             }
         }
-        // A use can refer to what others export.
+        // One use of a module can refer to the exports of other uses.
         let mut waiting = HashMap::<String, usize>::new();
         uses.iter().for_each(|block| *waiting.entry(id(block)).or_default() += 1);
         while let (Some(first), Some(last)) = (uses.front(), uses.back()) {
@@ -198,7 +198,7 @@ impl<'v> Modules<'v> {
             }
         }
         let declared: Vec<&Block> = blocks.iter().filter(|block| block.name == "declare").collect();
-        // Definitions can use those that stand before or behind them, but not themselves.
+        // A definition can use earlier and later definitions, but not itself.
         let mut known = scope.definitions.clone();
         let mut rest = declared;
         while !rest.is_empty() {

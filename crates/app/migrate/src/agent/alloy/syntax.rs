@@ -6,13 +6,13 @@ use serde_json::{Number, Value};
 /// Deepest nesting of blocks and expressions.
 const DEPTH_MAX: usize = 64;
 
-/// Name of the call that stands for a field or item of a value.
+/// Name of the pseudo-function that represents access to a field or an item.
 pub const ACCESS: &str = "[]";
 
-/// Most operators behind a value. Each nests the values before it once more.
+/// Maximum number of operators behind a value. Each nests the values before it once more.
 const OPERATORS_MAX: usize = 1000;
 
-/// Most names in a path. Each may become a level of nested values.
+/// Maximum number of names in a path. Each may become a level of nested values.
 const PATH_PARTS_MAX: usize = 64;
 
 /// Each beginning of `path` that can be the name of a component or of a value, with the rest. Modules can make a path longer than
@@ -63,7 +63,7 @@ impl Block {
 }
 
 impl Expression {
-    /// The text, if it is one that stands in the file.
+    /// Returns the string if this expression is a string literal.
     pub fn text(&self) -> Option<&str> {
         match self {
             Self::Literal(value) => value.as_str(),

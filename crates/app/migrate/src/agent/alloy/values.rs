@@ -24,7 +24,7 @@ const READ_FROM_FILES: &[&str] = &[
     "token",
     "username",
 ];
-/// Most files that are read to find the name of another file. The limit also ends circles.
+/// Maximum number of files that are read to find the name of another file. The limit also ends circles.
 const NESTED_FILES_MAX: usize = 32;
 
 /// All components of a file.

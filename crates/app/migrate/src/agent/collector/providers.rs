@@ -6,9 +6,9 @@ use anyhow::{Context as _, Result, bail};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-/// Most files that may name each other in a row.
+/// Maximum number of files that may name each other in a row.
 const DEPTH_MAX: usize = 8;
-/// Most files that one configuration may include.
+/// Maximum number of files that one configuration may include.
 const FILES_MAX: usize = 1000;
 
 /// Replaces the references in one file.

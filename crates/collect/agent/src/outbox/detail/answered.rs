@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::path::PathBuf;
 use wire::agents::DetailProgress;
 
-/// Most requests that are remembered. Servers name each for an hour.
+/// Maximum number of requests that are remembered. Servers name each for an hour.
 const REQUESTS_MAX: usize = 2000;
 
 /// The newest answered requests, each by a key of server, tenant and request.

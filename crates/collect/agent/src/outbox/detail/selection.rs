@@ -94,7 +94,7 @@ impl DetailSelection {
     fn lines(&self, batch: &Batch, count: &mut u64) -> Option<Content> {
         let mut selected = BatchBuilder::new(batch.tenant().clone(), batch.signal(), batch.received_ns());
         for stream in batch.streams() {
-            // The labels as the server will have them.
+            // The matchers are applied to the labels that the stream will have on the server.
             let own = |name: &str| stream.labels.get(name).or_else(|| self.external_labels.get(name));
             let service = || self.service_labels.iter().find_map(|name| own(name)).unwrap_or(UNKNOWN_SERVICE);
             let value =

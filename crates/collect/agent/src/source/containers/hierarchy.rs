@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-/// Most cgroups that are looked at.
+/// Maximum number of cgroups that are looked at.
 const CGROUPS_MAX: usize = 20_000;
 /// Digits in the id of a container.
 const ID_DIGITS: usize = 64;

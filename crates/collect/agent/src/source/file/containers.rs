@@ -48,7 +48,7 @@ enum Filter {
     Name(Vec<GoRegex>),
     /// Expressions, one of which matches the id.
     Id(Vec<GoRegex>),
-    /// One of these is the state.
+    /// Matches a container that is in any of these states.
     Status(Vec<String>),
     /// One of these is the name or id of a network.
     Network(Vec<String>),
@@ -289,7 +289,7 @@ pub struct FileLabels {
 }
 
 impl FileLabels {
-    /// Adds the labels of lines from `stream`; without one, those of all lines.
+    /// Adds the labels for lines from `stream`. If `stream` is `None`, the labels apply to all lines.
     pub fn add(&mut self, stream: Option<&'static str>, labels: Labels) {
         if stream.is_none() {
             self.by_stream.clear();

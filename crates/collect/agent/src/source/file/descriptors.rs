@@ -10,7 +10,7 @@ use std::os::fd::AsRawFd as _;
 use std::path::Path;
 use std::time::Duration;
 
-/// Most descriptors that are left for connections, the disk buffer and the search of rotated files.
+/// Maximum number of descriptors that are left for connections, the disk buffer and the search of rotated files.
 const RESERVE_MAX: u64 = 4096;
 /// Once the limit was reached, a file without new lines for this long leaves its descriptor to a busier one.
 const IDLE_WAIT: Duration = Duration::from_secs(60);

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 const PACKED: &[&str] = &[".gz", ".xz", ".zst", ".bz2", ".lz4"];
 /// Characters between the name of a log and the number or date of a rotation.
 const SEPARATORS: [char; 3] = ['.', '-', '_'];
-/// Fewest digits of a date. Shorter numbers count rotations.
+/// Minimum number of digits of a date. Shorter numbers count rotations.
 const DATE_DIGITS_MIN: usize = 6;
 
 /// Whether the name of a file says that it is compressed.

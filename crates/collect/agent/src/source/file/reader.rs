@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 /// Bytes that are read at once.
 pub const READ_BYTES: usize = 256 << 10;
-/// Most bytes that are read at once in search of the end of a log record.
+/// Maximum number of bytes that are read at once in search of the end of a log record.
 const WINDOW_BYTES_MAX: usize = 64 << 20;
 /// Longer lines are split. Servers reject longer ones.
 const LINE_BYTES_MAX: usize = 192 << 10;
@@ -58,7 +58,7 @@ enum Input {
 /// Result of looking for new text.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Chunk {
-    /// Text behind the last line; empty if there is none.
+    /// The text after the last line, which may be empty.
     Text(Vec<u8>),
     /// The file was cut, or overwritten.
     Truncated,

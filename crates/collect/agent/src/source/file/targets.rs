@@ -31,7 +31,7 @@ const PATH_EXCLUDE: &str = "__path_exclude__";
 const DEPTH_MAX: usize = 8;
 /// More files are a mistake, such as a whole disk.
 const FILES_MAX: usize = 100_000;
-/// Most pairs of braces in a pattern.
+/// Maximum number of pairs of braces in a pattern.
 const BRACES_MAX: usize = 64;
 /// Files in log folders that are no text logs. They may be empty, so their content does not tell.
 const IGNORED_FILES: &[&str] = &["README", "btmp", "wtmp", "faillog", "lastlog"];
@@ -62,7 +62,7 @@ pub enum RemovedFile {
     Unknown,
     /// A relabeling rule drops it.
     Dropped,
-    /// It is read with these labels.
+    /// The file is read with these labels.
     Kept(Labels),
 }
 
@@ -112,7 +112,7 @@ impl Targets {
         })
     }
 
-    /// The settings of the job, or those that its receiver stands for.
+    /// Returns the settings of the job, which may have been derived from its receiver.
     pub fn config(&self) -> &LogSourceConfig {
         &self.config
     }
@@ -279,7 +279,7 @@ impl Targets {
         Some((path, labels.build()))
     }
 
-    /// Folders in which new files are likely: those of `found`, and those that the settings name.
+    /// Returns the folders in which new files are likely to appear: the folders of the `found` files, and the configured folders.
     pub fn folders(&self, found: &FoundFiles) -> BTreeSet<PathBuf> {
         let config = &self.config;
         let mut folders: BTreeSet<PathBuf> = self.static_patterns().map(folder_of).collect();

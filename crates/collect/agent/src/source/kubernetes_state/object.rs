@@ -118,7 +118,7 @@ fn snake_case(name: &str) -> String {
 /// Time and labels that all series of a round have.
 #[derive(Clone, Copy, Debug)]
 pub struct Round<'a> {
-    /// Labels that a series gets unless it has them.
+    /// Labels that are added to every series. The labels of the series take precedence.
     pub labels: &'a [(String, String)],
     pub ts_ms: i64,
 }

@@ -126,7 +126,7 @@ impl AgentGroup {
         }
     }
 
-    /// Sends spans to another agent. Returns whether it has them.
+    /// Forwards spans to another agent. Returns whether that agent accepted them.
     async fn pass_on(&self, member: Member, request: &SignalRequest) -> bool {
         if member.is_self {
             return true;

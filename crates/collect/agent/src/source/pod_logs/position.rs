@@ -8,7 +8,7 @@ use std::fmt;
 
 /// Lines are at most this much older than one before them. Older ones show that the clock was set back.
 const DISORDER_NS: i64 = SECOND_NS;
-/// Most bytes of lines that wait until it is known whether they were read before.
+/// Maximum number of bytes of lines that wait until it is known whether they were read before.
 const UNDECIDED_BYTES_MAX: usize = 256 << 10;
 
 /// A line of a container.
@@ -72,7 +72,8 @@ pub struct Resumption {
     position: Option<Position>,
     /// Lines that were seen of those which the position counts.
     counted: u64,
-    /// Older lines before the place. They are new if the place never comes, because the log was rotated right behind it.
+    /// Older lines that arrived before the saved position was found. They count as new if the position never appears, which
+    /// happens when the log was rotated right after it.
     undecided: Vec<Line>,
     undecided_bytes: usize,
 }

@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use tokio::time::{Instant, timeout};
 
-/// Most bytes that all readers of a job have handed over, and that are not in the outbox yet.
+/// Maximum number of bytes that all readers of a job have handed over, and that are not in the outbox yet.
 pub const WAITING_BYTES_MAX: usize = 4 << 20;
 /// Bytes that are cut into lines at once. Hundreds of readers may each wait for room with such a piece.
 const PIECE_BYTES: usize = 16 << 10;

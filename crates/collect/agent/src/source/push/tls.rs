@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
 
-/// Most handshakes in progress. Further connections wait in the backlog of the socket.
+/// Maximum number of handshakes in progress. Further connections wait in the backlog of the socket.
 const HANDSHAKES_MAX: usize = 512;
 
 /// Reads the certificates of a port for HTTP and gRPC; `None` without TLS.

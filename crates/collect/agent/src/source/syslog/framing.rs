@@ -1,6 +1,6 @@
 //! Splits a TCP stream into messages (RFC 6587): `12 <34>1 - …` with the length in front, or one message in each line.
 
-/// Most digits of a length.
+/// Maximum number of digits of a length.
 const DIGITS_MAX: usize = 9;
 
 /// The part of a long message that is still to be discarded.

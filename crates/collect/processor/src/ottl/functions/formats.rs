@@ -266,7 +266,7 @@ fn clf(line: &str, is_combined: bool) -> Result<Pairs> {
     if behind.trim().is_empty() { Ok(pairs) } else { Err(wrong()) }
 }
 
-/// The text in quotes at the beginning, with what its escape sequences mean, and what follows.
+/// Parses the quoted string at the start of `line`. Returns its unescaped text and the rest of the line.
 fn quoted(line: &str) -> Option<(String, &str)> {
     let inner = line.strip_prefix('"')?;
     let (mut out, mut letters) = (Vec::new(), inner.bytes().enumerate());

@@ -10,10 +10,11 @@ use model::sample::{Buckets, Histogram, ResetHint, STALE_BITS, is_stale};
 /// Schema of histograms with custom buckets.
 const CUSTOM_SCHEMA: i32 = -53;
 
-/// Most buckets and spans of a histogram.
+/// Maximum number of buckets and spans of a histogram.
 const PARTS_MAX: u64 = 1 << 16;
 
-/// Most buckets and spans of all histograms of a chunk together. In a chunk they take a few bits, in memory 8 bytes each.
+/// Maximum number of buckets and spans of all histograms of a chunk together. In a chunk they take a few bits, in memory 8 bytes
+/// each.
 const CHUNK_PARTS_MAX: usize = 1 << 24;
 
 /// Buckets that all histograms of a chunk have.

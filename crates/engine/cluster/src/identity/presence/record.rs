@@ -13,7 +13,7 @@ use std::sync::Arc;
 const MAGIC: &str = "trefoil presence";
 /// Size from which an object is not read.
 pub const BYTES_MAX: u64 = 256 << 10;
-/// Most members that a record names.
+/// Maximum number of members that a record names.
 const NAMES_MAX: usize = 10;
 
 /// A running cluster or single server, as one of its processes describes it.

@@ -11,7 +11,7 @@ use tenant_state::{Document, Edit};
 /// End of the keys of cancellations.
 const CANCELLED: &str = "/cancelled";
 
-/// Most cancellations that are remembered. The oldest go first.
+/// Maximum number of cancellations that are remembered. The oldest go first.
 const CANCELLATIONS_MAX: usize = 1000;
 
 /// Unix nanoseconds by keys that begin with the identity of a request.
@@ -33,7 +33,7 @@ impl RestoredTimes {
         self.0.contains_key(&format!("{}{CANCELLED}", request.id))
     }
 
-    /// Adds the times of `request`. Those of others stay: somebody may be about to restore them.
+    /// Adds the times of `request`. The times of other requests are kept, because those requests may be about to be restored.
     pub fn add(&mut self, request: &DeleteRequest) {
         self.0.extend(request.received_until_ns.map(|until_ns| (request.id.clone(), until_ns)));
         if request.has_kept_separation {

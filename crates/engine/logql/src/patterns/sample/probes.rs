@@ -115,7 +115,8 @@ impl Probes {
 }
 
 impl Probe {
-    /// A probe that stands for `rows`, which are some of those of `runs`. It reads at the fraction `offset` of them.
+    /// Creates a probe that represents the range `rows` within the rows of `runs`. It reads at the fraction `offset` of that
+    /// range.
     fn new(
         streams: &[Vec<StreamStats>],
         runs: &[NumberedRun],

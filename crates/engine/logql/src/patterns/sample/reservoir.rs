@@ -19,7 +19,7 @@ pub struct Reservoir {
     strata: BTreeMap<(usize, Option<usize>), Stratum>,
     lines: usize,
     lines_max: usize,
-    /// Most lines of a stratum: the largest number with which all strata together fit.
+    /// Maximum number of lines of a stratum: the largest number with which all strata together fit.
     stratum_lines_max: usize,
     held_bytes: u64,
     lease: Lease,

@@ -8,7 +8,7 @@ use model::FieldProjection;
 use model::fields::{Comparisons, LineFormat, TestedField};
 use std::sync::Arc;
 
-/// Most conditions on a tested field: each has a bit of the outcome.
+/// Maximum number of conditions on a tested field: each has a bit of the outcome.
 const CONDITIONS_MAX: usize = u8::BITS as usize;
 
 /// Everything that reads labels in a pipeline whose parsers need only fields.

@@ -13,7 +13,7 @@ use query_shared::eval::accumulator::{Accumulator, AccumulatorKind, WeightedSamp
 use query_shared::eval::aggregate::group_labels;
 use std::hash::BuildHasher as _;
 
-/// Most label sets that a thread keeps for its next job.
+/// Maximum number of label sets that a thread keeps for its next job.
 const LABEL_SETS_MAX: usize = 16_384;
 
 /// Bytes that the allocations of a series take besides its labels: the header of the label set and the first pane.

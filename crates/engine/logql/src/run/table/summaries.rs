@@ -6,9 +6,9 @@ use hashbrown::{HashMap, HashSet};
 use query_shared::eval::kahan::KahanSum;
 use query_shared::eval::quantile::weighted_quantile;
 
-/// Most distinct numbers that are kept for quantiles.
+/// Maximum number of distinct numbers that are kept for quantiles.
 pub const NUMBERS_MAX: usize = 4096;
-/// Most hashes that are kept for a distinct count.
+/// Maximum number of hashes that are kept for a distinct count.
 pub const HASHES_MAX: usize = 16_384;
 /// Low bits that numbers lose first. The 12 bits that remain of their fractions are nearly 4 digits.
 const FIRST_DROPPED_BITS: u32 = 40;

@@ -25,7 +25,7 @@ use model::FieldProjection;
 use model::fields::{ByteSet, PatternPiece, RegexpPiece};
 use std::ops::Range;
 
-/// Most nested templates that are tried for one template.
+/// Maximum number of nested templates that are tried for one template.
 const VARIANTS_MAX: usize = 512;
 /// Longest template in bytes and slots.
 const TEMPLATE_LEN_MAX: usize = 16 << 10;
@@ -44,7 +44,7 @@ struct Piece<'p> {
 enum PieceKind<'p> {
     /// Literal bytes.
     Text(&'p [u8]),
-    /// Any bytes. The replacement stands for them if they are left out.
+    /// Matches any bytes. If the bytes are left out, `replacement` is used instead.
     Capture { replacement: &'p [u8] },
 }
 

@@ -12,10 +12,10 @@ use crate::value_ids::ValueIds;
 use base::Result;
 use model::fields::Comparisons;
 
-/// Most classes: each is a byte.
+/// Maximum number of classes: each is a byte.
 const CLASSES_MAX: usize = 1 << u8::BITS;
 
-/// Most entries of a dictionary that each request parses for its comparisons. Larger ones are cached as numbers.
+/// Maximum number of entries of a dictionary that each request parses for its comparisons. Larger ones are cached as numbers.
 const COMPARED_ENTRIES_MAX: u32 = 64;
 
 /// Classes of values that may stand for each other.
@@ -33,8 +33,8 @@ impl ValueClasses {
         self.classes.len()
     }
 
-    /// Divides the classes by those of `other`, which has as many values. Returns false, and changes nothing, if that would give
-    /// too many.
+    /// Splits each class by the classes of `other`, which must cover the same number of values. Returns false and changes nothing
+    /// if the result would have too many classes.
     pub fn divide_by(&mut self, other: &Self) -> bool {
         let count = self.count * other.count;
         if count > CLASSES_MAX {

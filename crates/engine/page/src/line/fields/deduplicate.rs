@@ -13,7 +13,7 @@ use crate::value_ids::ValueIds;
 use base::Result;
 use std::borrow::Cow;
 
-/// Most values of a text that are compared one by one. Texts with more are restored and compared.
+/// Maximum number of values of a text that are compared one by one. Texts with more are restored and compared.
 pub const COMPARED_VALUES_MAX: usize = 8;
 
 /// Length of values that are compared as integers.

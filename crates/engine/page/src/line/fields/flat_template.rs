@@ -206,7 +206,7 @@ impl<'s> Cursor<'s> {
         }
     }
 
-    /// Moves behind `byte` if it comes next, and returns whether it did.
+    /// Consumes the next byte if it equals `byte`, and returns whether it did.
     pub fn take(&mut self, byte: u8) -> bool {
         let is_next = matches!(self.peek(), Next::Byte(next) if next == byte);
         if is_next {

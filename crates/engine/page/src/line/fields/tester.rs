@@ -22,7 +22,7 @@ const NUMBER_TABLE_LENS: [usize; 3] = [1 << 12, 1 << 15, 1 << 18];
 const TEXT_POSITION_BITS: u32 = 13;
 /// Longest text that is remembered. It shares an entry of eight bytes with its class.
 const TEXT_BYTES_MAX: usize = 7;
-/// Fewest texts for which the table is worth its memory.
+/// Minimum number of texts for which the table is worth its memory.
 const REMEMBERED_TEXTS_MIN: usize = 64;
 
 /// Divides the values of a tested field into classes. Values of one class, except [`IRREPLACEABLE`], have the same outcome.

@@ -3,8 +3,7 @@
 //! The numbers 1000, 1003, 1300 have the base 1000. The differences 0, 3, 300 are stored as two planes: first
 //! the lowest byte of each (`00 03 2c`), then the next byte of each (`00 00 01`).
 
-/// Most digits of a number in an integer column. Such numbers are below 2^63, so a difference fits in 64
-/// bits.
+/// Maximum number of digits of a number in an integer column. Such numbers are below 2^63, so a difference fits in 64 bits.
 pub const DIGITS_MAX: usize = 18;
 
 /// Parameters of an integer column.
@@ -38,7 +37,7 @@ impl IntegerLayout {
         self.base.saturating_add(range)
     }
 
-    /// Most digits that a number of this column can have.
+    /// Maximum number of digits that a number of this column can have.
     pub fn digits_max(&self) -> usize {
         match (self.fixed_digits, 1u64.checked_shl(8 * u32::from(self.plane_count))) {
             (0, Some(_)) if !self.is_delta => self.upper_bound().to_string().len(),

@@ -12,7 +12,7 @@ pub const ID_LENS: RangeInclusive<usize> = 8..=64;
 pub const CLOCK_LEN: usize = 8;
 /// Digits of a fraction of a second in nanoseconds.
 pub const FRACTION_DIGITS_MAX: u8 = 9;
-/// Most digits of a [`TimeStyle::Number`], as many as Unix nanoseconds have.
+/// Maximum number of digits of a [`TimeStyle::Number`], as many as Unix nanoseconds have.
 pub const NUMBER_DIGITS_MAX: u8 = 19;
 
 /// A column that refers to rows.

@@ -19,7 +19,7 @@ pub const SMALL_TAG: Tag = Tag::body(10);
 pub const ALPHABETS_TAG: Tag = Tag::optional(26);
 /// Number of section LONG 0. The other long streams follow.
 pub const LONG_NUMBER: u16 = 128;
-/// Most LONG sections. Further long streams go to section SMALL.
+/// Maximum number of LONG sections. Further long streams go to section SMALL.
 const LONG_SECTIONS_MAX: usize = 512;
 /// Length in bytes from which a stream of numbers has a section of its own.
 const LONG_STREAM_BYTES: usize = 1024;

@@ -36,11 +36,11 @@ pub struct ColumnStats {
     pub stored_bytes: u64,
 }
 
-/// Most templates in a description.
+/// Maximum number of templates in a description.
 const TEMPLATES_MAX: usize = 1000;
 /// Longest literal or constant in the text of a template, in bytes.
 const LITERAL_BYTES_MAX: usize = 200;
-/// Length in bytes from which on the text of a template is cut.
+/// The text of a template is truncated at this many bytes.
 const TEXT_BYTES_MAX: usize = 1000;
 /// Longest name of a column in bytes.
 const NAME_BYTES_MAX: usize = 24;

@@ -26,9 +26,9 @@ use model::{LabelsRef, varint};
 const VALUES_MIN: usize = 32;
 /// Values, evenly distributed, by which it is decided whether a way is worth a try.
 const PROBE_VALUES: usize = 32;
-/// Most ids in the metadata of a row that are searched in its line, and most clocks of a text.
+/// Maximum number of ids in the metadata of a row that are searched in its line, and of clocks of a text.
 const SOURCES_MAX: usize = 4;
-/// Most columns of a table of references.
+/// Maximum number of columns of a table of references.
 const COLUMNS_MAX: usize = 32;
 /// Another way is taken if it needs at most this percentage of the bytes, because references take longer to read.
 const WORTH_PERCENT: usize = 90;
@@ -163,7 +163,8 @@ impl Encoder<'_> {
         best.encoding
     }
 
-    /// Runs `encode` and takes out what it has added. Positions in the result are right when that is appended again.
+    /// Runs `encode` and moves its output from the encoder into a [`Trial`]. The positions in the trial are valid once that
+    /// output is appended again.
     fn try_encoding(&mut self, encode: impl FnOnce(&mut Self) -> Option<ColumnEncoding>) -> Option<Trial> {
         let (first_stream, literals_len) = (self.streams.len(), self.literals.len());
         let encoding = encode(self);

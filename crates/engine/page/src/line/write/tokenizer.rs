@@ -28,7 +28,7 @@ pub enum TokenizerMode {
     NameParts,
 }
 
-/// Most values of one text. The last one takes the rest of the text.
+/// Maximum number of values of one text. The last one takes the rest of the text.
 pub const VALUES_MAX: usize = 128;
 
 /// Rule by which the end of a value follows from its start.

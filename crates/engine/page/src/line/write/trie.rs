@@ -25,7 +25,7 @@ pub type RandomState = foldhash::fast::RandomState;
 const ROOT: u32 = 0;
 /// No node.
 const NONE: u32 = u32::MAX;
-/// Most children that are tried before the text is tokenized.
+/// Maximum number of children that are tried before the text is tokenized.
 const GUESSES_MAX: usize = 6;
 /// Entries of the mismatch cache.
 const MISMATCH_CACHE_LEN: usize = 1 << 10;

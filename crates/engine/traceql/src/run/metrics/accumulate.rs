@@ -26,7 +26,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use traceql_syntax::ast::{Field, FirstStage, MetricsAggregate, Pipeline};
 use traceql_syntax::prefilter;
 
-/// Most series that a job holds while it evaluates traces. The memory of the query counts them only once they are merged.
+/// Maximum number of series that a job holds while it evaluates traces. The memory of the query counts them only once they are
+/// merged.
 const JOB_SERIES_MAX: usize = 4096;
 
 /// Length of a time slice if traces are evaluated. A trace is read for each slice in which it has a candidate span.
@@ -49,7 +50,7 @@ pub(super) struct AggregateSeries {
     pub series: Vec<StepSeries>,
     /// Lease on the memory of `series`.
     pub lease: Lease,
-    /// Spans that stand for others.
+    /// Example spans for the series.
     pub exemplars: Exemplars,
     /// Number of complete traces that were evaluated; 0 if spans were evaluated.
     pub traces: u64,

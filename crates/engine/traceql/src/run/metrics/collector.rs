@@ -28,7 +28,7 @@ const SKETCH_ROW_LEN: usize = 1 << 16;
 /// Accumulators of one reading of the spans.
 pub(super) struct Collector {
     budget: ByteBudget,
-    /// Most accumulators; `None` if only memory limits them.
+    /// Maximum number of accumulators; `None` if only memory limits them.
     count_max: Option<usize>,
     state: State,
 }

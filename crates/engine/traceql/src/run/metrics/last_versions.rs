@@ -24,8 +24,8 @@ use traceql_syntax::prefilter::{self, Prefilter};
 /// Most jobs that evaluate runs concurrently.
 const CONCURRENT_JOBS: usize = 8;
 
-/// Memory of runs from which on they get a job, however few spans they have. It is at most one part in [`JOB_BYTES_PARTS`] of the
-/// memory of the query.
+/// Runs that take this much memory get a job, however few spans they have. The threshold is at most one part in
+/// [`JOB_BYTES_PARTS`] of the memory of the query.
 const JOB_BYTES_MAX: u64 = 4 << 20;
 const JOB_BYTES_PARTS: u64 = 32;
 

@@ -13,8 +13,8 @@ use std::hash::BuildHasher as _;
 /// Greatest distance between the starts of versions.
 pub(super) const DISTANCE_NS: i64 = 10 * SECOND_NS;
 
-/// Most spans of a run that is searched for versions. Searching all spans of long runs would take as long as counting them, for
-/// clients that hardly exist.
+/// Maximum number of spans of a run that is searched for versions. Searching all spans of long runs would take as long as
+/// counting them, for clients that hardly exist.
 pub(super) const SEARCHED_SPANS_MAX: usize = 4096;
 
 /// Number of remembered spans at which the spans that are too far away in time are forgotten.
@@ -23,7 +23,7 @@ const FORGETTING_LEN_MIN: usize = 4096;
 /// Estimated memory of a remembered span.
 const SPAN_BYTES: u64 = 32;
 
-/// Most memory of all remembered spans. Beyond it all are forgotten.
+/// Maximum memory of all remembered spans. Beyond it all are forgotten.
 const HELD_BYTES_MAX: u64 = 16 << 20;
 
 /// Identity and start of a span. The identity is a seeded hash of stream, trace id, span id and kind, which takes a quarter of
@@ -33,7 +33,7 @@ type KnownSpan = (u64, i64);
 /// The newest versions of the spans that were read last.
 pub struct NewerVersions {
     spans: HashTable<KnownSpan>,
-    /// Number of spans from which on some are forgotten.
+    /// Some spans are forgotten once this many are remembered.
     forgetting_len: usize,
     hasher: DefaultHashBuilder,
     lease: Lease,

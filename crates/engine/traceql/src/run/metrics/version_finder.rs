@@ -11,13 +11,13 @@ use hashbrown::HashSet;
 use model::span::SpanId;
 use model::{SpanRef, SpanRows};
 
-/// Fewest words of the filter. It takes one id for each word, and is then wrong for about one id in 7,000.
+/// Minimum number of words of the filter. It takes one id for each word, and is then wrong for about one id in 7,000.
 const FILTER_WORDS_MIN: usize = 1024;
 
 /// Words of a new filter for each id that it has at the start. Older ids are dropped only when the filter is full.
 const WORDS_PER_KEPT_ID: usize = 3;
 
-/// Most memory of the recent runs. It is at most one part in [`HELD_BYTES_PARTS`] of the memory of the query.
+/// Maximum memory of the recent runs. It is at most one part in [`HELD_BYTES_PARTS`] of the memory of the query.
 const HELD_BYTES_MAX: u64 = 16 << 20;
 const HELD_BYTES_PARTS: u64 = 8;
 

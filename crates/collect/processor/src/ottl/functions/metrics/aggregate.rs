@@ -122,7 +122,7 @@ fn merge<'a>(mut group: Vec<Record<'a>>, kind: u32, function: &str) -> Option<Re
     Some(merged)
 }
 
-/// One number of several. Its type is that of the first.
+/// Aggregates `numbers` with `function`. The result has the type of the first number.
 fn combined(numbers: &[Number], function: &str) -> Option<Number> {
     let is_int = matches!(numbers.first()?, Number::Int(_));
     if is_int {

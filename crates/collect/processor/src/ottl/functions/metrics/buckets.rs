@@ -104,7 +104,7 @@ fn of_bounds(point: &mut Record<'_>, percentile: f64) -> Option<f64> {
     Some(lower + share * (upper - lower))
 }
 
-/// The same for an exponential histogram, whose buckets are interpolated by logarithms.
+/// Returns a percentile of an exponential histogram, interpolated logarithmically within its bucket.
 fn of_exponential(point: &mut Record<'_>, percentile: f64) -> Option<f64> {
     let (positive, negative) = (Buckets::of(point, 8), Buckets::of(point, 9));
     let (zero, scale) = (point.number(7), scale_of(point));

@@ -10,7 +10,7 @@ use std::sync::Arc;
 /// A join whose query was evaluated.
 #[derive(Debug)]
 pub struct JoinFilter {
-    /// Labels of which the first one with a value is compared.
+    /// Candidate labels for the join key. The first label that has a value is compared.
     labels: Vec<OwnedName>,
     searches_text: bool,
     is_negated: bool,

@@ -111,7 +111,8 @@ impl<'t> Elements<'t> {
         self.0.get(at)
     }
 
-    /// The element at `at`; if it is nested, with those behind it that replace the same value.
+    /// Returns the range of the element at `at`. For a nested element, the range includes the following elements that replace the
+    /// same value.
     pub fn group(&self, at: usize) -> Range<usize> {
         let rest = self.0.get(at..).unwrap_or(&[]);
         let Some(first) = rest.first().filter(|first| first.is_nested) else { return at..at + 1 };
