@@ -32,7 +32,7 @@ pub struct Walk<'a> {
     pub unknown: KeyEffect,
 }
 
-/// A file in other keys.
+/// The result of translating a file.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Translation {
     /// The translated keys.
@@ -50,48 +50,54 @@ impl Walk<'_> {
 
     /// Like [`Self::translate`], but `reviewer` has the last word on keys that the schema lacks.
     pub fn translate_with(&self, file: &Value, reviewer: Reviewer<'_>) -> Translation {
-        let mut found = Output { file: tree::empty(), older: tree::empty(), effects: Vec::new(), reviewer };
-        self.add_section("", file, &mut found);
-        for (path, effect) in &mut found.effects {
+        let mut output = Output { file: tree::empty(), legacy: tree::empty(), effects: Vec::new(), reviewer };
+        self.add_section("", file, &mut output);
+        for (path, effect) in &mut output.effects {
             if !matches!(effect, KeyEffect::Used | KeyEffect::UsedAs(_)) {
                 path.truncate(tree::without_value(path).len());
             }
         }
-        let mut file = found.older;
-        tree::merge(&mut file, found.file);
-        Translation { file, effects: found.effects }
+        let mut file = output.legacy;
+        tree::merge(&mut file, output.file);
+        Translation { file, effects: output.effects }
     }
 
-    fn add_section(&self, prefix: &str, section: &Value, found: &mut Output<'_>) {
+    fn add_section(&self, prefix: &str, section: &Value, output: &mut Output<'_>) {
         for (key, value) in section.as_object().into_iter().flatten() {
             let path = tree::joined(prefix, key);
             if tree::is_section(value) && has_entries_below(self.table, &path) {
-                self.add_section(&path, value, found);
+                self.add_section(&path, value, output);
                 continue;
             }
             match entry(self.table, &path) {
                 Some((rest, KeyEffect::UsedAs(target))) => {
-                    let target = continued(target, rest);
-                    if let Some(value) = self.own(&path, &target, value, found) {
-                        add(&mut found.file, &target, value);
+                    let target = append_path(target, rest);
+                    if let Some(value) = self.translate_value(&path, &target, value, output) {
+                        add(&mut output.file, &target, value);
                     }
                 }
                 // Such a key can have a meaning without a value.
-                Some(("", KeyEffect::Used)) => found.effects.push((path, KeyEffect::Used)),
+                Some(("", KeyEffect::Used)) => output.effects.push((path, KeyEffect::Used)),
                 other => {
                     let effect = other.map_or(&self.unknown, |(_, effect)| effect);
-                    if !found.review(&path, value, effect) {
-                        found.note(path.clone(), value, effect);
+                    if !output.review(&path, value, effect) {
+                        output.note(path.clone(), value, effect);
                     }
                 }
             }
         }
     }
 
-    /// The value of `target` in the schema, when `value` stands at `path` in the file.
-    fn own(&self, path: &str, target: &str, value: &Value, found: &mut Output<'_>) -> Option<Value> {
+    /// Translates `value`, which is at `path` in the file, into the value of the schema key `target`.
+    fn translate_value(
+        &self,
+        path: &str,
+        target: &str,
+        value: &Value,
+        output: &mut Output<'_>,
+    ) -> Option<Value> {
         let Some(schema) = tree::schema_at(self.schema, target) else {
-            self.add_other(path, target, value, found);
+            self.add_other(path, target, value, output);
             return None;
         };
         match value {
@@ -104,19 +110,24 @@ impl Walk<'_> {
                         .newer_name(target, key)
                         .filter(|newer| section.get(*newer).is_none())
                         .unwrap_or(key);
-                    Some((key.to_owned(), self.own(&path, &tree::joined(target, key), value, found)?))
+                    Some((
+                        key.to_owned(),
+                        self.translate_value(&path, &tree::joined(target, key), value, output)?,
+                    ))
                 });
                 Some(Value::Object(kept.collect()))
             }
             Value::Array(items) if tree::is_section(schema) => {
-                let items = items.iter().map(|item| self.own(path, target, item, found).unwrap_or_default());
+                let items = items
+                    .iter()
+                    .map(|item| self.translate_value(path, target, item, output).unwrap_or_default());
                 Some(items.collect())
             }
             _ => {
                 let is_same = path == target;
                 let effect =
                     if is_same { KeyEffect::Used } else { KeyEffect::UsedAs(target.to_owned().into()) };
-                found.note(path.to_owned(), value, &effect);
+                output.note(path.to_owned(), value, &effect);
                 (!value.is_null()).then(|| value.clone())
             }
         }
@@ -131,36 +142,36 @@ impl Walk<'_> {
     }
 
     /// Notes the effect of a key that the schema does not have at `target`.
-    fn add_other(&self, path: &str, target: &str, value: &Value, found: &mut Output<'_>) {
+    fn add_other(&self, path: &str, target: &str, value: &Value, output: &mut Output<'_>) {
         if tree::is_section(value) && has_entries_below(self.others, target) {
             for (key, value) in value.as_object().into_iter().flatten() {
-                self.own(&tree::joined(path, key), &tree::joined(target, key), value, found);
+                self.translate_value(&tree::joined(path, key), &tree::joined(target, key), value, output);
             }
             return;
         }
         let effect = entry(self.others, target);
         if let (Some((rest, KeyEffect::UsedAs(newer))), false) = (effect, value.is_null()) {
             let newer = tree::joined(newer, rest);
-            add(&mut found.older, &newer, value.clone());
-            found.effects.push((path.to_owned(), KeyEffect::UsedAs(newer.into())));
+            add(&mut output.legacy, &newer, value.clone());
+            output.effects.push((path.to_owned(), KeyEffect::UsedAs(newer.into())));
             return;
         }
-        if found.review(path, value, effect.map_or(&self.unknown, |(_, effect)| effect)) {
+        if output.review(path, value, effect.map_or(&self.unknown, |(_, effect)| effect)) {
             return;
         }
         match (effect, &self.unknown) {
             // The key is rejected even if it is null or off, because it may be a misspelling of a key that has a default.
-            (None, KeyEffect::Refused(_)) => found.effects.push((path.to_owned(), self.unknown.clone())),
-            (None, unknown) => found.note(path.to_owned(), value, unknown),
-            (Some((_, effect)), _) => found.note(path.to_owned(), value, effect),
+            (None, KeyEffect::Refused(_)) => output.effects.push((path.to_owned(), self.unknown.clone())),
+            (None, unknown) => output.note(path.to_owned(), value, unknown),
+            (Some((_, effect)), _) => output.note(path.to_owned(), value, effect),
         }
     }
 }
 
 struct Output<'a> {
     file: Value,
-    /// Keys with the meaning of newer ones.
-    older: Value,
+    /// Values of legacy keys under their current names. Values in `file` override them.
+    legacy: Value,
     effects: Effects,
     reviewer: Reviewer<'a>,
 }
@@ -192,14 +203,14 @@ fn add(file: &mut Value, path: &str, value: Value) {
     *file = under;
 }
 
-/// The effect of `path` in `table`, with the part of the path behind its entry.
+/// The effect of `path` in `table`, with the part of the path after its entry.
 fn entry<'t, 'p>(table: &'t Table<'_>, path: &'p str) -> Option<(&'p str, &'t KeyEffect)> {
-    let entries = table.iter().filter_map(|(entry, effect)| Some((rest_behind(entry, path)?, effect)));
+    let entries = table.iter().filter_map(|(entry, effect)| Some((rest_after(entry, path)?, effect)));
     entries.min_by_key(|(rest, _)| rest.len()).map(|(rest, effect)| (rest.trim_start_matches('.'), effect))
 }
 
-/// The part of `path` behind the entry of a table; `None` if that does not match.
-fn rest_behind<'p>(entry: &str, path: &'p str) -> Option<&'p str> {
+/// The part of `path` after the entry of a table; `None` if the entry does not match.
+fn rest_after<'p>(entry: &str, path: &'p str) -> Option<&'p str> {
     if entry.is_empty() {
         return Some(path);
     }
@@ -215,7 +226,7 @@ fn rest_behind<'p>(entry: &str, path: &'p str) -> Option<&'p str> {
 }
 
 /// Appends `rest` to the table path `start`. A path that ends with `_` is a prefix of a name, so no dot is inserted.
-fn continued(start: &str, rest: &str) -> String {
+fn append_path(start: &str, rest: &str) -> String {
     if start.ends_with('_') { format!("{start}{rest}") } else { tree::joined(start, rest) }
 }
 
@@ -229,7 +240,7 @@ pub fn paths_of(entry: &str) -> impl Iterator<Item = String> {
 pub fn paths_for(table: &Table<'_>, target: &str) -> Vec<String> {
     let path = |(entry, effect): &(&str, KeyEffect)| {
         let KeyEffect::UsedAs(start) = effect else { return None };
-        Some(continued(entry, rest_behind(start, target)?.trim_start_matches('.')))
+        Some(append_path(entry, rest_after(start, target)?.trim_start_matches('.')))
     };
     table.iter().filter_map(path).filter(|path| !path.is_empty()).collect()
 }

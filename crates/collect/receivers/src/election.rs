@@ -62,8 +62,9 @@ impl Election {
         }
         let name = format!("{}-{}", host_name(), std::process::id());
         let membership = Membership::with_api(self.access.connect()?, &self.config, &name)?;
-        let (group, (stop, stopped), lease) =
-            (Group::default(), oneshot::channel(), self.config.name.clone());
+        let group = Group::default();
+        let (stop, stopped) = oneshot::channel();
+        let lease = self.config.name.clone();
         group.set(membership.first_view());
         let report = move |error: Option<&Error>| {
             if let Some(error) = error {

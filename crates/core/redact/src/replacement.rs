@@ -8,7 +8,7 @@ use std::ops::Range;
 pub struct Edit<'a> {
     pub rule: &'a str,
     pub place: Range<usize>,
-    /// Stands on both sides of the replacement, where that takes the place of a number of JSON.
+    /// The quotation mark around the replacement of a JSON number; empty for other replacements.
     pub quote: &'a str,
 }
 
@@ -70,13 +70,16 @@ fn is_of_number(byte: u8) -> bool {
 
 /// Fits `edits` to the strings and numbers of `json`, which is valid: none takes structure, half an escape or part of a number.
 fn within_values<'a>(json: &str, edits: &[Edit<'a>]) -> Vec<Edit<'a>> {
-    let (bytes, mut fitted) = (json.as_bytes(), Vec::<Edit<'a>>::new());
-    let (mut at, mut next, mut is_in_string) = (0, 0, false);
+    let bytes = json.as_bytes();
+    let mut fitted = Vec::<Edit<'a>>::new();
+    let mut at = 0;
+    let mut edit_index = 0;
+    let mut is_in_string = false;
     // The edit from which the last fitted one was made.
-    let mut last = usize::MAX;
-    while let (Some(byte), Some(edit)) = (bytes.get(at), edits.get(next)) {
+    let mut last_fitted_index: Option<usize> = None;
+    while let (Some(byte), Some(edit)) = (bytes.get(at), edits.get(edit_index)) {
         if edit.place.end <= at {
-            next += 1;
+            edit_index += 1;
             continue;
         }
         let (length, quote) = match byte {
@@ -94,10 +97,12 @@ fn within_values<'a>(json: &str, edits: &[Edit<'a>]) -> Vec<Edit<'a>> {
             // Inside a string, only an escaped quote may be added.
             let quote = if is_in_string && quote.len() % 2 == 1 { "" } else { quote };
             match fitted.last_mut() {
-                Some(open) if last == next && open.place.end == at => open.place.end += length,
+                Some(open) if last_fitted_index == Some(edit_index) && open.place.end == at => {
+                    open.place.end += length;
+                }
                 _ => fitted.push(Edit { rule: edit.rule, place: at..at + length, quote }),
             }
-            last = next;
+            last_fitted_index = Some(edit_index);
         }
         at += length;
     }

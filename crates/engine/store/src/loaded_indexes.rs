@@ -130,7 +130,7 @@ pub struct KeyIndex {
     pub size_bytes: u64,
     /// Set when a part is damaged. The index is then not used, and is written again.
     pub is_damaged: AtomicBool,
-    /// Set when the label summary is damaged. The summary is then not used, and is written again.
+    /// Set when the label summary is damaged. The summary is then written again.
     pub has_damaged_summary: AtomicBool,
     /// Set when the catalogue of this process has all entries that added its blocks, so that a block that it lacks was removed.
     pub has_known_blocks: AtomicBool,
@@ -149,7 +149,6 @@ impl KeyIndex {
         });
         let times_ns = time_span(manifest.blocks.iter().map(|block| (block.min_ns, block.max_ns)));
         let size_bytes = manifest.parts.iter().fold(0u64, |sum, part| sum.saturating_add(part.size_bytes));
-        let (is_damaged, has_damaged_summary, has_known_blocks) = Default::default();
         Self {
             name,
             manifest,
@@ -157,15 +156,16 @@ impl KeyIndex {
             incomplete,
             times_ns,
             size_bytes,
-            is_damaged,
-            has_damaged_summary,
-            has_known_blocks,
+            is_damaged: AtomicBool::new(false),
+            has_damaged_summary: AtomicBool::new(false),
+            has_known_blocks: AtomicBool::new(false),
         }
     }
 
     /// A new index in `folder`, and the stored form of its manifest.
     pub fn encode(folder: &str, manifest: Manifest, encode: fn(&Manifest) -> Vec<u8>) -> (Self, Vec<u8>) {
-        let (bytes, mut index) = (encode(&manifest), Self::new(String::new(), manifest));
+        let bytes = encode(&manifest);
+        let mut index = Self::new(String::new(), manifest);
         let (min_ns, max_ns) = index.times_ns;
         index.name = format!("{folder}/{min_ns}_{max_ns}_{:032x}.manifest", xxh3_128(&bytes));
         (index, bytes)
@@ -173,14 +173,15 @@ impl KeyIndex {
 
     /// Number of the block with this name, if the index has it.
     pub fn number_of(&self, block: &str) -> Option<u32> {
-        let is_it = |number: &u32| self.manifest.blocks[*number as usize].name.is(block);
-        self.numbers.find(NameHash::of(block).0, is_it).copied()
+        let has_name = |number: &u32| self.manifest.blocks[*number as usize].name.is(block);
+        self.numbers.find(NameHash::of(block).0, has_name).copied()
     }
 
     /// Whether the index has the block whose name has this hash.
     pub fn has(&self, name: NameHash) -> bool {
-        let is_it = |number: &u32| NameHash::of(&self.manifest.blocks[*number as usize].name.text()) == name;
-        self.numbers.find(name.0, is_it).is_some()
+        let has_name =
+            |number: &u32| NameHash::of(&self.manifest.blocks[*number as usize].name.text()) == name;
+        self.numbers.find(name.0, has_name).is_some()
     }
 
     /// Like [`KeyIndex::number_of`], and faster for a block of another time.
@@ -275,29 +276,30 @@ impl TenantIndexes {
                 && known
                     .indexes
                     .iter()
-                    .all(|(index, times)| !range.overlaps(times.0, times.1) || is_given(index))
+                    .all(|(index, (min_ns, max_ns))| !range.overlaps(*min_ns, *max_ns) || is_given(index))
         };
         let known = self.unindexed.lock().get(folder).cloned().filter(is_valid);
-        let mut left: Vec<&ListedBlock> =
+        let mut remaining: Vec<&ListedBlock> =
             known.as_ref().map_or_else(|| day.blocks().collect(), |known| known.blocks.iter().collect());
-        // The current day changes with each flush, so a query of a small part of it works only for itself.
-        let is_kept =
-            known.is_some() || 2 * left.iter().filter(|block| block.overlaps(range)).count() >= left.len();
-        left.retain(|block| is_kept || block.overlaps(range));
-        let (min_ns, max_ns) = time_span(left.iter().map(|block| (block.meta.min_ns, block.meta.max_ns)));
-        let mut having = Vec::new();
+        // The current day changes with each flush, so the result for a small part of a day is not cached.
+        let should_cache = known.is_some()
+            || 2 * remaining.iter().filter(|block| block.overlaps(range)).count() >= remaining.len();
+        remaining.retain(|block| should_cache || block.overlaps(range));
+        let (min_ns, max_ns) =
+            time_span(remaining.iter().map(|block| (block.meta.min_ns, block.meta.max_ns)));
+        let mut covering = Vec::new();
         for index in indexes.iter().filter(|index| index.times_ns.0 <= max_ns && min_ns <= index.times_ns.1) {
-            let count = left.len();
-            left.retain(|block| index.number_of_listed(block).is_none());
-            having.extend((left.len() < count).then(|| (Arc::downgrade(index), index.times_ns)));
+            let count = remaining.len();
+            remaining.retain(|block| index.number_of_listed(block).is_none());
+            covering.extend((remaining.len() < count).then(|| (Arc::downgrade(index), index.times_ns)));
         }
-        if is_kept && (known.is_none() || !having.is_empty()) {
-            having.extend(known.iter().flat_map(|known| known.indexes.iter().cloned()));
-            let blocks = left.iter().copied().cloned().collect();
-            let new = UnindexedBlocks { day: Arc::downgrade(day), indexes: having, blocks };
+        if should_cache && (known.is_none() || !covering.is_empty()) {
+            covering.extend(known.iter().flat_map(|known| known.indexes.iter().cloned()));
+            let blocks = remaining.iter().copied().cloned().collect();
+            let new = UnindexedBlocks { day: Arc::downgrade(day), indexes: covering, blocks };
             self.unindexed.lock().insert(folder.clone(), Arc::new(new));
         }
-        left.into_iter().filter(|block| block.overlaps(range)).cloned().collect()
+        remaining.into_iter().filter(|block| block.overlaps(range)).cloned().collect()
     }
 
     fn free_memory(&self, now_ns: i64) {

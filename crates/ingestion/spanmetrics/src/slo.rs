@@ -20,6 +20,10 @@ pub const BAD_REQUESTS: &str = "traces_slo_bad_requests_total";
 /// First byte of the keys of these counters.
 const SLO_KEY: u8 = u8::MAX;
 
+/// Positions of the counters in [`FAMILY`].
+const REQUESTS_INDEX: usize = 0;
+const BAD_REQUESTS_INDEX: usize = 1;
+
 const FAMILY: Family<'static> = Family {
     counters: &[REQUESTS, BAD_REQUESTS],
     histograms: &[],
@@ -65,6 +69,6 @@ pub fn observe(
             set(labels, "latency", &(latency_ns as f64 / 1e9).to_string());
         }
     });
-    group.add(0, weight);
-    group.add(1, if is_bad { weight } else { 0.0 });
+    group.add(REQUESTS_INDEX, weight);
+    group.add(BAD_REQUESTS_INDEX, if is_bad { weight } else { 0.0 });
 }

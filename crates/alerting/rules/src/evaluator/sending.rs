@@ -1,4 +1,4 @@
-//! The way of alerts to the Alertmanagers. The built-in one gets the state of a group after each evaluation. Others resolve an alert
+//! Sends alerts to the Alertmanagers. The built-in one gets the state of a group after each evaluation. Others resolve an alert
 //! that is not repeated, so firing alerts are repeated whatever happens to the evaluation.
 
 use super::{GroupEvaluator, RULE_GROUP};
@@ -68,8 +68,8 @@ impl GroupEvaluator {
         let (environment, group) = (self.environment.clone(), self.group.clone());
         // After a slow evaluation, a validity from `ts_ns` on could be over already.
         let now_ns = environment.clock.now_ns().max(ts_ns);
-        let (resending, url) =
-            (Resending::new(environment.resend_ns, self.interval_ns, now_ns), &environment.external.url);
+        let resending = Resending::new(environment.resend_ns, self.interval_ns, now_ns);
+        let url = &environment.external.url;
         let frozen_url = result_url(url, &self.frozen_expression());
         let mut messages = self.frozen_alert.take_due(ts_ns, resending, &frozen_url, &group.provenance());
         messages.extend(self.blind.alerts.take_due(
@@ -82,10 +82,14 @@ impl GroupEvaluator {
             let url = result_url(url, &rule.definition.expr);
             messages.extend(state.alerts.take_due(ts_ns, resending, &url, &rule.provenance));
         }
-        let (key, name, grace_ns) =
-            (group.key.encode(), group.key.to_string(), resending.valid_until_ns - now_ns);
-        let mut state =
-            GroupState::new(Header { key, name, evaluated_ns: ts_ns, grace_ns, ..Header::default() });
+
+        let mut state = GroupState::new(Header {
+            key: group.key.encode(),
+            name: group.key.to_string(),
+            evaluated_ns: ts_ns,
+            grace_ns: resending.valid_until_ns - now_ns,
+            ..Header::default()
+        });
         state.rules.extend(self.trackers().into_iter().map(|(id, tracker)| (id, tracker.state(ts_ns))));
         state.date_back(ts_ns);
         environment.sink.send(
@@ -97,8 +101,9 @@ impl GroupEvaluator {
 
     /// Repeats the firing alerts while an evaluation takes long. Never returns.
     pub(super) fn repeat_alerts(&self) -> impl Future<Output = Infallible> + use<> {
-        let (environment, group, interval_ns) =
-            (self.environment.clone(), self.group.clone(), self.interval_ns);
+        let environment = self.environment.clone();
+        let group = self.group.clone();
+        let interval_ns = self.interval_ns;
         let pause = Duration::from_nanos(environment.resend_ns.unsigned_abs()).max(REPETITION_PAUSE_MIN);
         async move {
             loop {

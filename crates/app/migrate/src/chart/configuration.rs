@@ -40,11 +40,20 @@ pub const TRACE_RECEIVERS: [(&str, &str, u16); 5] = [
     ("zipkin", "zipkin", 9411),
 ];
 
+/// A part of the product's configuration that the Helm values contain.
+struct ConfigPart {
+    /// Path in the Helm values.
+    place: &'static str,
+    /// Path in the configuration; empty for the whole file.
+    section: &'static str,
+    value: Value,
+}
+
 /// Takes the configuration out of `file`, and adds its translation.
 pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
     let original = file.clone();
     let chart = translated.chart;
-    let mut found = Vec::new();
+    let mut parts = Vec::new();
     // A text replaces the template that has the chart's defaults. Only its sections that are templates can insert other values.
     let template = sections(chart).first().and_then(|(place, _)| tree::text(&original, place));
     let text = template.map(ConfigText::read);
@@ -76,7 +85,7 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
             }
             Some(value) => value,
         };
-        found.push((*place, *section, value.clone()));
+        parts.push(ConfigPart { place, section, value: value.clone() });
         let mut nested = tree::empty();
         match *section {
             "" => nested = value,
@@ -88,7 +97,7 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
     let Translation { file: mut own, effects } = product::translate(chart.product(), &configuration);
     for (path, effect) in effects {
         // Defaults of the chart have no place in the values.
-        match (place_of(&found, &path), &effect) {
+        match (place_of(&parts, &path), &effect) {
             (Some(place), _) => translated.report(place, effect_in_values(chart, &path, effect, &own)),
             (None, KeyEffect::Refused(_)) => translated.report(path, effect),
             (None, KeyEffect::Ignored(reason)) => translated.notes.push(format!("{path}: {reason}")),
@@ -207,10 +216,9 @@ fn note_defaults(original: &Value, configuration: &Value, own: &Value, translate
     }
 }
 
-/// Returns the path in the Helm values from which the configuration key `path` came. `found` has the path in the values, the
-/// configuration section and the value of each part of the configuration.
-fn place_of(found: &[(&str, &str, Value)], path: &str) -> Option<String> {
-    found.iter().rev().find_map(|(place, section, value)| {
+/// Returns the path in the Helm values from which the configuration key `path` came.
+fn place_of(parts: &[ConfigPart], path: &str) -> Option<String> {
+    parts.iter().rev().find_map(|ConfigPart { place, section, value }| {
         let rest = match *section {
             "" => path,
             section if path == section => "",

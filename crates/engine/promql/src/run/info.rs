@@ -18,8 +18,14 @@ const IDENTIFYING_LABELS: [&str; 2] = ["instance", "job"];
 /// Info series with the steps at which it has a value.
 struct InfoSeries {
     labels: Labels,
-    /// Step, and Unix nanoseconds of the sample that is its value there.
-    samples: Vec<(u32, i64)>,
+    /// Sorted by step.
+    samples: Vec<InfoSample>,
+}
+
+/// The sample that gives an info series its value at one step.
+struct InfoSample {
+    step: u32,
+    ts_ns: i64,
 }
 
 impl InfoSeries {
@@ -29,8 +35,8 @@ impl InfoSeries {
 
     /// Unix nanoseconds of the sample at `step`.
     fn sample_ns(&self, step: u32) -> Option<i64> {
-        let at = self.samples.binary_search_by_key(&step, |sample| sample.0).ok()?;
-        self.samples.get(at).map(|sample| sample.1)
+        let at = self.samples.binary_search_by_key(&step, |sample| sample.step).ok()?;
+        self.samples.get(at).map(|sample| sample.ts_ns)
     }
 }
 
@@ -73,7 +79,8 @@ impl Evaluator<'_> {
                 )));
             }
             if let Some(identity) = identity(&labels) {
-                let samples = samples.into_iter().map(|(step, ts_ns, _)| (step, ts_ns)).collect();
+                let samples =
+                    samples.into_iter().map(|(step, ts_ns, _)| InfoSample { step, ts_ns }).collect();
                 by_identity.entry(identity).or_default().push(InfoSeries { labels, samples });
             }
         }
@@ -97,10 +104,10 @@ fn add_labels(
     enriched: &mut Vec<Series>,
 ) -> Result<()> {
     // Info series rarely change, so the labels of the step before are mostly right.
-    let mut last: Option<(Vec<usize>, Option<Labels>)> = None;
+    let mut previous_step: Option<(Vec<usize>, Option<Labels>)> = None;
     for (step, value) in series.points {
         let current = current_info_series(candidates, step)?;
-        let labels = match last.take().filter(|(before, _)| *before == current) {
+        let labels = match previous_step.take().filter(|(before, _)| *before == current) {
             Some((_, labels)) => labels,
             None => {
                 let info_labels =
@@ -123,7 +130,7 @@ fn add_labels(
                 }),
             }
         }
-        last = Some((current, labels));
+        previous_step = Some((current, labels));
     }
     Ok(())
 }

@@ -73,7 +73,7 @@ impl<'a> Rows<'a> {
         // Later times without a fraction are mostly data, such as a departure.
         let clocks = clocks(bytes).enumerate().filter(|(nth, (_, len))| *nth == 0 || *len > CLOCK_LEN);
         for (nth, (_, (start, len))) in clocks.take(SOURCES_MAX).enumerate() {
-            found.push((at(start, len), SlotKey::Clock(nth, len > CLOCK_LEN)));
+            found.push((at(start, len), SlotKey::Clock { position: nth, has_fraction: len > CLOCK_LEN }));
         }
         // The word filter requires that no word of letters is split.
         let is_edge =
@@ -92,8 +92,8 @@ impl<'a> Rows<'a> {
 /// Slots with the same key share a column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum SlotKey<'a> {
-    /// Position among the clocks of the text, and whether it has a fraction.
-    Clock(usize, bool),
+    /// A time of day. `position` counts the times of day in the text.
+    Clock { position: usize, has_fraction: bool },
     /// Name of the metadata.
     Metadata(&'a [u8]),
 }
@@ -170,7 +170,8 @@ impl Encoder<'_> {
         let encoding = encode(self);
         let (streams, literals) =
             (self.streams.split_off(first_stream), self.literals.split_off(literals_len));
-        let (encoding, mut templates) = (encoding?, Vec::new());
+        let encoding = encoding?;
+        let mut templates = Vec::new();
         encoding.put(&mut templates);
         templates.extend_from_slice(&literals);
         let bytes = streams.stored_bytes(&templates).ok()?;
@@ -180,7 +181,8 @@ impl Encoder<'_> {
     /// Stores `values` as a reference, or as a table of references.
     fn encode_references(&mut self, rows: Rows<'_>, values: &[Span], depth: usize) -> Option<ColumnEncoding> {
         if let Some(name) = metadata_name(self.text, rows, values) {
-            let (rows, source) = (self.write_rows(rows, values), Source::Metadata(name.to_owned()));
+            let rows = self.write_rows(rows, values);
+            let source = Source::Metadata(name.to_owned());
             return Some(ColumnEncoding::Reference(Reference { rows, source }));
         }
         let format = clock_format(self.text, values).or_else(|| number_format(self.text, rows, values));
@@ -328,8 +330,10 @@ fn number_format(text: &[u8], rows: Rows<'_>, values: &[Span]) -> Option<TimeFor
 
 /// Offset of each of `values` from the time of its row. `None` unless all are restored byte for byte in `format`.
 fn time_offsets(text: &[u8], rows: Rows<'_>, values: &[Span], format: TimeFormat) -> Option<Vec<u64>> {
-    let (offset, tick_ns, period, mut restored) =
-        (format.offset(), format.tick_ns(), format.period(), Vec::new());
+    let offset = format.offset();
+    let tick_ns = format.tick_ns();
+    let period = format.period();
+    let mut restored = Vec::new();
     let offset_of = |value: &Span| {
         let bytes = value.bytes_in(text);
         let ticks = match format.style {
