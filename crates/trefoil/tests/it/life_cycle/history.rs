@@ -64,6 +64,8 @@ struct Request {
 pub struct History {
     deployment: Deployment,
     random: Random,
+    /// The hour since 1970 in which the history began. Choices count from it, so that they do not change with the date.
+    first_hour: i64,
     model: Model,
     /// The push of metrics of each episode.
     metrics: Vec<Value>,
@@ -77,7 +79,18 @@ pub struct History {
 impl History {
     pub fn new(deployment: Deployment, random: Random) -> Self {
         let (model, metrics, requests, last_request, backups, seen) = Default::default();
-        Self { deployment, random, model, metrics, has_mask: false, requests, last_request, backups, seen }
+        Self {
+            deployment,
+            random,
+            first_hour: now_ns() / HOUR_NS,
+            model,
+            metrics,
+            has_mask: false,
+            requests,
+            last_request,
+            backups,
+            seen,
+        }
     }
 
     pub fn unseen_effects(&self) -> Vec<Effect> {
@@ -224,6 +237,7 @@ impl History {
     /// Sends every few samples of the cells again that are still stored. The server may reject them, but no answer may change.
     async fn repeat_samples(&mut self) {
         self.model.age(now_ns());
+        let hours_begun = now_ns() / HOUR_NS - self.first_hour + 1;
         for (episode, metrics) in self.metrics.iter().enumerate() {
             let is_stored = |service: &str, user: &str| {
                 let is_wanted = |cell: &Cell| {
@@ -233,7 +247,7 @@ impl History {
                 let mut cells = self.model.cells.iter().filter(|(cell, _)| is_wanted(cell));
                 cells.all(|(_, state)| state.hidden_by.is_empty() && !state.is_removed && !state.is_uncertain)
             };
-            let part = episode::part_of(metrics, 3 + (now_ns() / HOUR_NS % 17) as usize, is_stored);
+            let part = episode::part_of(metrics, 3 + (hours_begun % 17) as usize, is_stored);
             let (status, answer) =
                 send(&self.deployment.nodes[0], Method::POST, "/otlp/v1/metrics", &[], &part).await;
             assert!(
