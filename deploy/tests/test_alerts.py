@@ -15,7 +15,7 @@ import re
 import shutil
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -92,6 +92,22 @@ def firing(readings: Readings, folder: Path) -> set[str]:
 def use(running: Target) -> None:
     running.push()
     running.status(QUERY)
+
+
+def total(running: Target, prefix: str) -> float:
+    return sum(float(value) for key, value in running.metrics().items() if key.startswith(prefix))
+
+
+def rise_in_each_window(prefix: str) -> Callable[[Target], None]:
+    """A load for a counter that a timer raises. Every eighth reading waits for a rise, so that each window of ten has one."""
+    numbers = itertools.count()
+
+    def wait_for_rise(running: Target) -> None:
+        if next(numbers) % 8 == 0:
+            before = total(running, prefix)
+            wait_for(f"a rise of {prefix}", lambda: total(running, prefix) > before)
+
+    return wait_for_rise
 
 
 def test_silence(tmp_path: Path) -> None:
@@ -187,12 +203,15 @@ def test_limits_not_loaded(tmp_path: Path) -> None:
 
 def test_object_store(tmp_path: Path) -> None:
     """Where blocks should be there is a file: no row is lost, but nothing is written."""
+    # During an outage, queries do not reach the store and flushes back off, so only the periodic listings keep failing.
+    wait_for_listing = rise_in_each_window('loki_objstore_bucket_operation_failures_total{operation="iter"')
 
     def load(running: Target) -> None:
         running.push()
         # A flush goes on until the store takes the rows.
         running.status("/flush", b"", timeout_s=0.1)
         running.status(f"{QUERY}&limit=1&direction=forward")
+        wait_for_listing(running)
 
     with Target(tmp_path / "data") as running:
         running.push()
@@ -287,8 +306,8 @@ def test_full_disk(tmp_path: Path) -> None:
 def test_damaged_log(tmp_path: Path) -> None:
     data = tmp_path / "data"
     with Target(data) as running:
-        for _ in range(50):
-            running.push(random.randbytes(1000).hex())
+        for seed in range(50):
+            running.push(random.Random(seed).randbytes(1000).hex())
         running.kill()
     log = max((path for path in (data / "wal").rglob("*") if path.is_file()), key=lambda path: path.stat().st_blocks)
     damaged = bytearray(log.read_bytes())
@@ -392,20 +411,12 @@ def consumers(broker: str, encoding: str) -> str:
 
 
 def kafka_metric(running: Target, name: str) -> float:
-    return sum(float(value) for key, value in running.metrics().items() if key.startswith(f"trefoil_kafka_{name}{{"))
+    return total(running, f"trefoil_kafka_{name}{{")
 
 
 def test_kafka_is_away(tmp_path: Path) -> None:
-    """Every eighth reading waits for an attempt, so that each window of ten has one."""
-    numbers = itertools.count()
-
-    def wait_for_attempt(running: Target) -> None:
-        if next(numbers) % 8 == 0:
-            before = kafka_metric(running, "errors_total")
-            wait_for("an attempt", lambda: kafka_metric(running, "errors_total") > before)
-
     with Target(tmp_path / "data", consumers(f"127.0.0.1:{free_port()}", "raw")) as running:
-        readings = running.observe(wait_for_attempt)
+        readings = running.observe(rise_in_each_window("trefoil_kafka_errors_total{"))
     assert firing(readings, tmp_path) == {"TrefoilKafkaFailing"}
 
 
