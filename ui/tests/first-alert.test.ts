@@ -22,6 +22,7 @@ function log(url: string, severityText: 'INFO' | 'ERROR', text: string): Promise
 async function arrive(): Promise<{ url: string; page: Page; clicks: () => Promise<number> }> {
   const server = await launchServer([], [], true)
   onTestFinished(() => server.stop())
+  server.raisePriority()
   await log(server.url, 'INFO', 'the shop has started')
   const page = await openPage(`${server.url}/ui/home`, { bypassCSP: true })
   return { url: server.url, page, clicks: await countClicks(page) }

@@ -16,7 +16,9 @@ const charge: Operation = {
 const order: Operation = { service: 'checkout', name: 'place order', ownMs: 4, calls: [charge], error: 'order refused' }
 
 test('an alert has its evidence, and inhibits those that it causes', async () => {
-  const { url } = await startServer()
+  const server = await startServer()
+  server.raisePriority()
+  const { url } = server
   const system = new System(new Random(3), (service) => ({ 'service.name': service }))
   const nowMs = Date.now()
   for (let ms = nowMs - 60_000; ms < nowMs - 1000; ms += 500) system.request(order, ms)

@@ -1,7 +1,7 @@
 // Starts the real server for tests, with a folder and a port of its own.
 
-import { spawn, type ChildProcess } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { spawn, spawnSync, type ChildProcess } from 'node:child_process'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePort } from './ports.ts'
@@ -19,6 +19,8 @@ export interface TestServer {
   end(signal?: NodeJS.Signals): Promise<void>
   start(): Promise<void>
   stop(): Promise<void>
+  /** Gives the server the CPU before other scenes, because an alert waits only three seconds for its evidence. Needs root. */
+  raisePriority(): void
 }
 
 /** Starts an empty server with settings such as `pattern_ingester.enabled=false`. A plain one keeps the default limits. */
@@ -81,6 +83,9 @@ export async function launchServer(
     data,
     start,
     end,
+    raisePriority() {
+      if (process.platform === 'linux') spawnSync('renice', ['-6', '-p', ...readdirSync(`/proc/${server?.pid}/task`)])
+    },
     async stop() {
       await end()
       rmSync(data, { recursive: true, force: true })
