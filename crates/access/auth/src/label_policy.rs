@@ -48,12 +48,12 @@ fn split_entry(entry: &[u8]) -> Option<(&str, String)> {
 
 /// Decodes a segment of a path. Unlike in a form, a plus sign stays, as `.+` needs.
 fn percent_decode(text: &str) -> Option<String> {
-    let (mut rest, mut decoded) = (text.bytes(), Vec::with_capacity(text.len()));
-    while let Some(byte) = rest.next() {
-        let mut digit = || char::from(rest.next()?).to_digit(16);
-        decoded.push(if byte == b'%' { u8::try_from(digit()? * 16 + digit()?).ok()? } else { byte });
+    // The library keeps a broken escape as text, which could make a selector permit other data than intended.
+    let begins_with_code = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
+    if !text.split('%').skip(1).all(begins_with_code) {
+        return None;
     }
-    String::from_utf8(decoded).ok()
+    percent_encoding::percent_decode_str(text).decode_utf8().ok().map(String::from)
 }
 
 #[cfg(test)]

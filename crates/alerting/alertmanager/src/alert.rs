@@ -11,6 +11,7 @@ use base::{Error, Result};
 use model::Labels;
 use policy::{Policy, Provenance};
 use serde::{Deserialize, Serialize};
+use std::hash::Hasher as _;
 use std::sync::Arc;
 use tenant_state::Reading;
 
@@ -183,17 +184,13 @@ impl Alert {
 
 /// FNV-1a over names and values in the order of names, as Prometheus' `LabelSet.Fingerprint`.
 pub fn fingerprint(labels: &Labels) -> u64 {
-    let mut hash = 0xcbf2_9ce4_8422_2325_u64;
-    let mut add = |bytes: &[u8]| {
-        for byte in bytes.iter().chain([&255]) {
-            hash = (hash ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3);
-        }
-    };
-    for (name, value) in labels.iter() {
-        add(name.as_bytes());
-        add(value.as_bytes());
+    const SEPARATOR: u8 = 0xff;
+    let mut hasher = fnv::FnvHasher::default();
+    for text in labels.iter().flat_map(|(name, value)| [name, value]) {
+        hasher.write(text.as_bytes());
+        hasher.write_u8(SEPARATOR);
     }
-    hash
+    hasher.finish()
 }
 
 fn without_empty(labels: &Labels) -> Labels {

@@ -3,6 +3,8 @@
 //! A file is an array of pages. The first two tell where the tree of buckets begins; the newer valid one counts. Pages of a tree have branches
 //! with the numbers of others, or leaves with keys and values. The value of a bucket is the place of its own tree.
 
+use std::hash::Hasher as _;
+
 const BBOLT_MARK: u32 = 0xed0c_daed;
 const PAGE_HEADER_BYTES: usize = 16;
 const ELEMENT_BYTES: usize = 16;
@@ -77,8 +79,9 @@ fn page(file: &[u8], page_bytes: usize, number: u64) -> Option<&[u8]> {
 }
 
 fn fnv_1a(bytes: &[u8]) -> u64 {
-    let step = |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
-    bytes.iter().fold(0xcbf2_9ce4_8422_2325, step)
+    let mut hasher = fnv::FnvHasher::default();
+    hasher.write(bytes);
+    hasher.finish()
 }
 
 fn u16_at(bytes: &[u8], at: usize) -> Option<u16> {

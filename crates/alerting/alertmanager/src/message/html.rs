@@ -153,7 +153,8 @@ fn in_url(text: &str, part: UrlPart, is_trusted: bool, html: &str) -> String {
         if byte.is_ascii_alphanumeric() || b"-._~".contains(byte) || (keeps_syntax && is_syntax) {
             encoded.push(char::from(*byte));
         } else {
-            let _ = write!(encoded, "%{byte:02x}");
+            // Go's HTML templates write the digits in lower case.
+            encoded.push_str(&percent_encoding::percent_encode_byte(*byte).to_ascii_lowercase());
         }
     }
     encoded

@@ -132,7 +132,9 @@ impl Markup {
                 if place.is_safe_in_url() {
                     self.push_in_url(place.c, &mut out);
                 } else {
-                    out.push_str(&format!("%{:02X}", u32::from(place.c)));
+                    out.extend(
+                        place.c.encode_utf8(&mut [0; 4]).bytes().map(percent_encoding::percent_encode_byte),
+                    );
                 }
             }
             return out;

@@ -6,23 +6,31 @@ use super::{Delivery, Receiver, named, or_default, or_global, require, secret, s
 use crate::global::GlobalConfig;
 use crate::message::Markup;
 use crate::smtp::{self, Credentials, Mail, MailServer};
+use base::unit::SECOND_NS;
 use base::{Error, Result};
-use base64::prelude::{BASE64_STANDARD, Engine as _};
 use config::client::TlsClientConfig;
 use config::{LocalPath, Secret};
 use connect::Firewall;
 use jiff::Timestamp;
+use mail_builder::MessageBuilder;
+use mail_builder::headers::{HeaderType, address::Address, raw::Raw, text::Text};
+use mail_builder::mime::MimePart;
+use mail_parser::parsers::MessageStream;
 use model::BoxFuture;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
-const LINE_CHARS_MAX: usize = 76;
+/// Longest part of a list of addresses that an error quotes.
+const QUOTED_CHARS_MAX: usize = 76;
 
 /// Longest word of a header that is not encoded. A word cannot be folded, and a line may have 998 characters.
 const WORD_CHARS_MAX: usize = 900;
 
 /// Headers with addresses. Only the names before the addresses may be encoded.
 const ADDRESS_HEADERS: [&str; 5] = ["From", "To", "Cc", "Reply-To", "Sender"];
+
+/// Headers that the setting `headers` cannot replace.
+const GENERATED_HEADERS: [&str; 3] = ["Content-Type", "Date", "Mime-Version"];
 
 /// Part of the built-in `email.default.html`. The setting `html` does not show whether a template file has redefined that name.
 const BUILT_IN_HTML_MARK: &str = r#"<html id="trefoil-default">"#;
@@ -139,16 +147,6 @@ pub struct Attachment {
     pub content: Vec<u8>,
 }
 
-/// Headers of a part of a mail, each with its end, and its content.
-type Part<'a> = (String, &'a [u8]);
-
-fn text_part<'a>(media_type: &str, text: &'a str) -> Part<'a> {
-    (
-        format!("Content-Type: {media_type}; charset=UTF-8\r\nContent-Transfer-Encoding: base64\r\n"),
-        text.as_bytes(),
-    )
-}
-
 /// Sends `letter` to the addresses in `config`, and returns the answer of the server.
 pub async fn send_letter(
     firewall: &Firewall,
@@ -156,17 +154,14 @@ pub async fn send_letter(
     format: &Formatter<'_>,
     letter: &Letter,
 ) -> Result<String> {
-    let mut parts = vec![text_part("text/plain", &letter.text)];
+    let mut parts = vec![MimePart::new("text/plain", &letter.text)];
     parts.extend(letter.attachments.iter().map(|Attachment { name, media_type, content }| {
         let name = name.replace(|c: char| !c.is_ascii_alphanumeric() && !"-_.".contains(c), "_");
-        let disposition = format!("Content-Disposition: attachment; filename=\"{name}\"");
-        (
-            format!("Content-Type: {media_type}\r\nContent-Transfer-Encoding: base64\r\n{disposition}\r\n"),
-            &content[..],
-        )
+        MimePart::new(*media_type, &content[..]).attachment(name)
     }));
     let headers = BTreeMap::from([("Subject".to_owned(), letter.subject.clone())]);
-    smtp::send(firewall, &mail_server(config)?, &compose(config, format, headers, "mixed", &parts)?).await
+    let mail = compose(config, format, headers, MimePart::new("multipart/mixed", parts))?;
+    smtp::send(firewall, &mail_server(config)?, &mail).await
 }
 
 fn mail_server(config: &EmailConfig) -> Result<MailServer> {
@@ -212,70 +207,94 @@ pub fn mail(config: &EmailConfig, format: &Formatter<'_>) -> Result<(MailServer,
     let has_own_html = !config.html.is_empty() && !html.contains(BUILT_IN_HTML_MARK);
     let template = if config.text.is_empty() && !has_own_html { &named("__text") } else { &config.text };
     let text = format.text(template)?;
-    let mut parts = Vec::from_iter((!template.is_empty()).then(|| text_part("text/plain", &text)));
+    let mut parts = Vec::from_iter((!template.is_empty()).then(|| MimePart::new("text/plain", &text)));
     if !config.html.is_empty() {
-        parts.push(text_part("text/html", &html));
+        parts.push(MimePart::new("text/html", &html));
     }
-    Ok((mail_server(config)?, compose(config, format, headers, "alternative", &parts)?))
+    Ok((
+        mail_server(config)?,
+        compose(config, format, headers, MimePart::new("multipart/alternative", parts))?,
+    ))
 }
 
-/// A mail with `parts`, of the type `multipart/{subtype}`. Adds the headers that each mail needs.
+/// Encodes a mail, and adds the headers that each mail needs.
 fn compose(
     config: &EmailConfig,
     format: &Formatter<'_>,
     mut headers: BTreeMap<String, String>,
-    subtype: &str,
-    parts: &[Part<'_>],
+    body: MimePart<'_>,
 ) -> Result<Mail> {
     let (from, to) = (format.text(&config.from)?, format.text(&config.to)?);
     let id = format!("<{}.{:016x}@{}>", format.message.now_ns, rand::random::<u64>(), config.hello);
     for (name, text) in [("From", from.clone()), ("To", to.clone()), ("Message-Id", id)] {
         headers.entry(name.to_owned()).or_insert(text);
     }
-    let now = Timestamp::from_nanosecond(format.message.now_ns.into()).unwrap_or_default();
-    headers.insert("Date".to_owned(), now.strftime("%a, %d %b %Y %H:%M:%S +0000").to_string());
-    headers.insert("MIME-Version".to_owned(), "1.0".to_owned());
-    // No part can contain it, because base64 has no hyphen.
-    let boundary = "trefoil-part";
-    headers.insert("Content-Type".to_owned(), format!("multipart/{subtype}; boundary=\"{boundary}\""));
-    let mut content: String =
-        headers.iter().map(|(name, value)| format!("{name}: {}\r\n", header_value(name, value))).collect();
-    for (headers, bytes) in parts {
-        content
-            .push_str(&format!("\r\n--{boundary}\r\n{headers}\r\n{}", lines(&BASE64_STANDARD.encode(bytes))));
+    let mut builder = MessageBuilder::new().date(format.message.now_ns / SECOND_NS).body(body);
+    for (name, text) in headers.iter().filter(|(name, _)| !GENERATED_HEADERS.contains(&name.as_str())) {
+        builder = builder.header(name, header_value(name, text));
     }
-    content.push_str(&format!("\r\n--{boundary}--\r\n"));
-    Ok(Mail { from: address(&from), to: recipients(&to)?, content })
+    let content =
+        builder.write_to_string().map_err(|error| Error::bug("cannot encode a mail").with_source(error))?;
+    Ok(Mail { from: sender(&from), to: recipients(&to)?, content })
 }
 
 /// Returns the addresses in the list `to`. An entry that is no address does not keep the mail from the others.
 fn recipients(to: &str) -> Result<Vec<String>> {
-    let (addresses, others): (Vec<_>, Vec<_>) = mailboxes(to).map(address).partition(|one| one.contains('@'));
-    if addresses.is_empty() {
-        let to = truncated(to.to_owned(), LINE_CHARS_MAX);
+    let (mailboxes, others): (Vec<_>, Vec<_>) =
+        Mailbox::parse_list(to).into_iter().partition(Mailbox::has_address);
+    if mailboxes.is_empty() {
+        let to = truncated(to.to_owned(), QUOTED_CHARS_MAX);
         return Err(Error::invalid(format!("to: {to:?} has no email address; write it as name@example.org")));
     }
-    let skipped = others.iter().filter(|other| !other.is_empty()).count();
+    let skipped = others.len();
     if skipped > 0 {
         tracing::warn!(skipped, "entries in `to` of an email are skipped; write each as name@example.org");
     }
-    Ok(addresses)
+    Ok(mailboxes.into_iter().map(|mailbox| mailbox.address).collect())
 }
 
-/// The entries of a list of addresses. A quoted name, such as `"Lee, Anna"`, may have a comma.
-fn mailboxes(list: &str) -> impl Iterator<Item = &str> {
-    let (mut is_quoted, mut is_escaped) = (false, false);
-    list.split(move |c| {
-        is_quoted ^= c == '"' && !is_escaped;
-        is_escaped = c == '\\' && !is_escaped;
-        c == ',' && !is_quoted
-    })
+/// Returns the address in `from`. Unlike that of a recipient, it may be a local name such as `root`, or the empty `<>`.
+fn sender(from: &str) -> String {
+    let in_brackets = from.rsplit_once('<').and_then(|(_, rest)| rest.split_once('>'));
+    without_spaces(in_brackets.map_or(from, |(address, _)| address))
 }
 
-/// The address in `Name <address>`.
-fn address(text: &str) -> String {
-    let address = text.rsplit_once('<').and_then(|(_, rest)| rest.split_once('>')).map_or(text, |(a, _)| a);
-    address.chars().filter(|c| !c.is_whitespace() && !c.is_control()).collect()
+/// An entry of a list of addresses.
+struct Mailbox {
+    name: Option<String>,
+    address: String,
+}
+
+impl Mailbox {
+    /// Parses an address list of RFC 5322. Groups are replaced by their members.
+    fn parse_list(list: &str) -> Vec<Self> {
+        let line = single_line(list) + "\n";
+        let parsed = MessageStream::new(line.as_bytes()).parse_address();
+        parsed.as_address().into_iter().flat_map(|list| list.iter()).map(Self::new).collect()
+    }
+
+    fn new(entry: &mail_parser::Addr<'_>) -> Self {
+        let (name, address) = match (entry.name(), entry.address().unwrap_or_default()) {
+            // The parser takes the quoted part of `"a,b"@example.org` for a name.
+            (Some(local), domain) if domain.starts_with('@') => (None, format!("{local:?}{domain}")),
+            (name, address) => (name.map(single_line), address.to_owned()),
+        };
+        Self { name, address: without_spaces(&address) }
+    }
+
+    fn has_address(&self) -> bool {
+        self.address.contains('@')
+    }
+}
+
+/// Removes the characters that would end an address or a command in SMTP.
+fn without_spaces(address: &str) -> String {
+    address.replace(|c: char| c.is_whitespace() || c.is_control(), "")
+}
+
+/// Joins the words of `text` with spaces. A line break would begin another header.
+fn single_line(text: &str) -> String {
+    text.replace(char::is_control, " ").split_ascii_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 /// `subject` as `Subject`, so that a header cannot occur twice.
@@ -284,53 +303,21 @@ fn canonical(name: &str) -> String {
     words.collect::<Vec<_>>().join("-")
 }
 
-/// Value of a header. Line breaks would begin another one; other characters than ASCII are encoded.
-fn header_value(name: &str, text: &str) -> String {
-    let text: String = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
-    if !ADDRESS_HEADERS.contains(&name) {
-        return encoded_words(&text);
-    }
-    let addresses = mailboxes(&text).map(|part| match part.rsplit_once('<') {
-        Some((name, address)) if name.is_ascii() => format!("{} <{address}", encoded_words(name.trim())),
-        // Quotes inside an encoded word would be a part of the name.
-        Some((name, address)) => format!("{} <{address}", encoded_words(name.trim().trim_matches('"'))),
-        None => part.trim().to_owned(),
-    });
-    let separator = if text.len() > LINE_CHARS_MAX { ",\r\n " } else { ", " };
-    addresses.collect::<Vec<_>>().join(separator)
-}
-
-/// Breaks a text between words. Many servers reject mails with lines of more than 998 characters.
-fn folded(text: &str) -> String {
-    let (mut out, mut column) = (String::with_capacity(text.len() + 64), 0);
-    for word in text.split_whitespace() {
-        if column > 0 {
-            let fits = column + word.len() < LINE_CHARS_MAX;
-            out.push_str(if fits { " " } else { "\r\n " });
-            column = if fits { column + 1 } else { 1 };
+/// Chooses the encoding of the header `name`.
+fn header_value(name: &str, text: &str) -> HeaderType<'static> {
+    if ADDRESS_HEADERS.contains(&name) {
+        let mailboxes = Mailbox::parse_list(text).into_iter().filter(Mailbox::has_address);
+        let list: Vec<_> = mailboxes.map(|one| Address::new_address(one.name, one.address)).collect();
+        // A header without addresses, such as `undisclosed-recipients:;`, is kept as text.
+        if !list.is_empty() {
+            return Address::new_list(list).into();
         }
-        out.push_str(word);
-        column += word.len();
     }
-    out
-}
-
-fn encoded_words(text: &str) -> String {
+    let text = single_line(text);
+    // `Text` encodes every word that is longer than a line, which would break message ids and URLs.
     if text.is_ascii() && text.split(' ').all(|word| word.len() <= WORD_CHARS_MAX) {
-        return folded(text);
+        Raw::new(text).into()
+    } else {
+        Text::new(text).into()
     }
-    // An encoded word may have 75 characters.
-    let mut words = vec![String::new()];
-    for c in text.chars() {
-        match words.last_mut() {
-            Some(word) if word.len() + c.len_utf8() <= 42 => word.push(c),
-            _ => words.push(c.to_string()),
-        }
-    }
-    let words = words.iter().map(|word| format!("=?utf-8?B?{}?=", BASE64_STANDARD.encode(word)));
-    words.collect::<Vec<_>>().join("\r\n ")
-}
-
-fn lines(encoded: &str) -> String {
-    encoded.as_bytes().chunks(LINE_CHARS_MAX).map(String::from_utf8_lossy).collect::<Vec<_>>().join("\r\n")
 }

@@ -216,7 +216,7 @@ fn mails_have_a_text_and_an_html_part() {
     let (head, body) = mail.content.split_once("\r\n\r\n").unwrap();
     assert!(head.contains("Subject: =?utf-8?B?") && !head.contains("\r\nBcc"), "{head}");
     assert!(head.contains("In-Reply-To: <alert-") && head.contains("-1970-01-01@localhost>"), "{head}");
-    assert!(head.contains("To: =?utf-8?B?w4Q=?= <a@example.org>, b@example.org"), "{head}");
+    assert!(head.contains("To: =?utf-8?B?w4Q=?= <a@example.org>, <b@example.org>"), "{head}");
     assert!(
         body.contains("text/plain")
             && body.contains("text/html")
@@ -242,7 +242,7 @@ fn a_mail_needs_an_address_and_may_have_a_long_word() {
 
 #[test]
 fn mails_have_short_lines() {
-    let to = (0..100).map(|number| format!("user{number}@example.org")).collect::<Vec<_>>().join(", ");
+    let to = (0..100).map(|number| format!("<user{number}@example.org>")).collect::<Vec<_>>().join(", ");
     let receiver = format!(
         "email_configs: [{{to: '{to}', from: t@example.org, smarthost: localhost, headers: {{subject: '{}'}}}}]",
         "several words ".repeat(100)

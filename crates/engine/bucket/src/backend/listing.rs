@@ -12,6 +12,7 @@ use object_store::client::{HttpClient, HttpConnector, HttpError, HttpRequest, Ht
 use object_store::list::{PaginatedListOptions, PaginatedListResult, PaginatedListStore};
 use object_store::path::Path;
 use object_store::{ClientOptions, ListResult, ObjectMeta, Result};
+use quick_xml::events::Event;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -174,8 +175,17 @@ impl HttpService for TruncationReader {
     }
 }
 
-/// Reads the flag from the XML of a page. No key can look like it, because `<` is escaped in keys.
+/// Reads the flag from the XML of a page. `object_store` parses the page next, and reports invalid XML.
 fn is_truncated(xml: &str) -> bool {
-    let value = || xml.split_once("<IsTruncated")?.1.split_once('>')?.1.split('<').next();
-    value().map(str::trim).is_some_and(|value| value.eq_ignore_ascii_case("true") || value == "1")
+    let mut reader = quick_xml::Reader::from_str(xml);
+    loop {
+        match reader.read_event() {
+            Ok(Event::Start(tag)) if tag.local_name().as_ref() == b"IsTruncated" => break,
+            Ok(Event::Eof) | Err(_) => return false,
+            Ok(_) => {}
+        }
+    }
+    let Ok(Event::Text(text)) = reader.read_event() else { return false };
+    let value = text.trim_ascii();
+    value.eq_ignore_ascii_case(b"true") || value == b"1"
 }

@@ -1,7 +1,7 @@
 //! The limits and habits of single services.
 
 use super::*;
-use base64::prelude::{BASE64_STANDARD, Engine as _};
+use mail_parser::MessageParser;
 use model::Labels;
 
 fn templates_with(definition: &str) -> Templates {
@@ -143,7 +143,42 @@ fn each_mail_has_its_own_id() {
 fn a_quoted_name_is_encoded_whole() {
     let mail = mail(r#"to: '"Müller, A" <a@b>, "x@y, \"Z" <c@d>'"#, &templates());
     assert_eq!(mail.to, ["a@b", "c@d"]);
-    let header =
-        format!(r#"To: =?utf-8?B?{}?= <a@b>, "x@y, \"Z" <c@d>"#, BASE64_STANDARD.encode("Müller, A"));
-    assert!(mail.content.contains(&header), "{}", mail.content);
+    assert!(mail.content.is_ascii(), "{}", mail.content);
+    let parsed = MessageParser::new().parse(&mail.content).unwrap();
+    let names: Vec<_> = parsed.to().unwrap().iter().map(|one| one.name().unwrap()).collect();
+    assert_eq!(names, ["Müller, A", "x@y, \"Z"]);
+}
+
+#[test]
+fn recipients_are_an_address_list() {
+    for (to, first) in [
+        ("a@b (Lee, Anna), c@d", "a@b"),
+        ("team: a@b, c@d;", "a@b"),
+        ("a@b; c@d", "a@b"),
+        ("Lee, Anna <a@b>, root, ,\r\nc@d,", "a@b"),
+        ("\"a,z\"@b, c@d", "\"a,z\"@b"),
+    ] {
+        assert_eq!(mail(&format!("to: {to:?}"), &templates()).to, [first, "c@d"], "{to}");
+    }
+}
+
+#[test]
+fn ids_and_headers_without_addresses_are_not_encoded() {
+    let id = format!("<{}@b>", "a".repeat(100));
+    let headers = format!("{{references: '{id}', to: 'nobody:;', content-type: text/own}}");
+    let content = mail(&format!("to: a@b, headers: {headers}"), &templates()).content;
+    assert!(content.contains(&id) && content.contains("To: nobody:;\r\n"), "{content}");
+    assert!(!content.contains("text/own"), "{content}");
+}
+
+/// Some servers take a dot between bare line breaks for the end of the mail.
+#[test]
+fn a_mail_has_no_bare_line_breaks() {
+    for start in ["a", "ä", &"word ".repeat(300)] {
+        for end in ["\n.\nb", "\r.\rb", "\r\n.\nb", "\r"] {
+            let text = format!("{start} and some more words that need no encoding{end}");
+            let content = mail(&format!("to: a@b, html: '', text: {text:?}"), &templates()).content;
+            assert!(content.is_ascii() && !content.replace("\r\n", "").contains(['\r', '\n']), "{content:?}");
+        }
+    }
 }

@@ -1,4 +1,8 @@
 //! Recurrence rules (RFC 5545, 3.3.10). They work with times on the clock and know no time zone.
+//!
+//! Calendars come from outside, so the work for them must be bounded. The crate `rrule` 0.14 expands a whole period before it
+//! applies its limit: the first date of a yearly rule that lists every weekday, hour, minute and second (465 bytes) takes it
+//! 1.5 GB of memory.
 
 use super::syntax::local_time;
 use base::{Error, Result};
