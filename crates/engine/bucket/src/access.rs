@@ -40,7 +40,7 @@ impl Bucket {
         };
         match timeout(limit, probe).await {
             Ok(Err(error)) if error.kind() == ErrorKind::Unavailable => {
-                let cause = public_cause(&error.to_string());
+                let cause = public_cause(&error);
                 Err(Error::unavailable(cause.unwrap_or_else(|| "its requests fail".to_owned())))
             }
             Ok(_) => Ok(()),

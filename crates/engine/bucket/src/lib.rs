@@ -48,7 +48,7 @@ pub use metrics::RepairKind;
 pub use peer_caches::PeerCaches;
 pub use read_only::ReadOnlyBucket;
 pub use repairs::Repairs;
-pub use write_failures::WriteFailure;
+pub use write_failures::{WriteFailure, copy_error};
 
 use backend::Backend;
 use base::metrics::Registry;

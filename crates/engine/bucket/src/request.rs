@@ -7,7 +7,7 @@ use crate::backend::{Backend, Conflicts};
 use crate::fault_injection::FaultInjector;
 use crate::metrics::{BucketMetrics, Operation, RepairKind};
 use crate::mount_guard::MountGuard;
-use base::{Error, ErrorKind, Result};
+use base::{Backoff, Error, ErrorKind, Result};
 use config::storage::FaultInjectionConfig;
 use futures_util::future::BoxFuture;
 use object_store::Error as StoreError;
@@ -26,10 +26,23 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// to transfer bytes whose progress is unknown.
 const TRANSFER_BYTES_PER_SECOND: u64 = 256 << 10;
 /// Pause before the first retry. It doubles with each further retry, up to [`RETRY_PAUSE_MAX`].
-const RETRY_PAUSE: Duration = Duration::from_millis(100);
-const RETRY_PAUSE_MAX: Duration = Duration::from_secs(5);
-/// Pause before the first retry when the store asks for fewer requests, as Amazon advises. It doubles with each further one.
-const BUSY_PAUSE: Duration = Duration::from_secs(2);
+const RETRY_PAUSE: Duration = Duration::from_millis(120);
+const RETRY_PAUSE_MAX: Duration = Duration::from_secs(3);
+/// Pause before the first retry when the store asks for fewer requests. Amazon advises about two seconds, and twice as
+/// much with each further retry.
+const BUSY_PAUSE: Duration = Duration::from_millis(2400);
+
+/// Source of the error of a request that got no response in time.
+#[derive(Debug)]
+pub(crate) struct TimedOut;
+
+impl std::fmt::Display for TimedOut {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("timed out")
+    }
+}
+
+impl std::error::Error for TimedOut {}
 
 /// Description of a request, for its timeout, metrics and errors.
 #[derive(Clone, Copy, Debug)]
@@ -238,7 +251,9 @@ impl RequestExecutor {
     {
         let started = Instant::now();
         let deadline = || started.max(progress.last()) + REQUEST_TIMEOUT + request.transfer_time;
-        let (mut pause, mut busy_pause, mut failures) = (RETRY_PAUSE, BUSY_PAUSE, 0);
+        let mut backoff = Backoff::new(RETRY_PAUSE, RETRY_PAUSE_MAX);
+        let mut busy_backoff = Backoff::new(BUSY_PAUSE, Duration::MAX);
+        let mut failures = 0;
         loop {
             let sent = Instant::now();
             let attempt_deadline =
@@ -255,22 +270,16 @@ impl RequestExecutor {
                 }
                 None => (self.timeout_error(request), Retry::Soon),
             };
-            let next = match retry {
+            let wait = match retry {
                 Retry::Never => return Err(error),
                 Retry::Soon if failures == self.retries_max => return Err(error),
                 Retry::Soon => {
                     failures += 1;
-                    pause = (pause * 2).min(RETRY_PAUSE_MAX);
-                    pause / 2
+                    backoff.pause()
                 }
                 // These retries do not count towards `retries_max`. Only the deadline limits them.
-                Retry::Later => {
-                    busy_pause *= 2;
-                    busy_pause / 2
-                }
+                Retry::Later => busy_backoff.pause(),
             };
-            // Random, so that clients that failed together do not retry together.
-            let wait = next.mul_f64(rand::random_range(0.8..1.5));
             if Instant::now() + wait >= deadline() {
                 return Err(error);
             }
@@ -283,6 +292,7 @@ impl RequestExecutor {
         let (address, operation, name) = (&self.address, request.operation.name(), request.name);
         let limit = ATTEMPT_TIMEOUT + request.transfer_time;
         Error::unavailable(format!("{address}: no response to {operation} {name} within {limit:?}"))
+            .with_source(TimedOut)
     }
 
     fn error(&self, Request { operation, name, .. }: Request<'_>, e: &StoreError) -> Error {

@@ -1,8 +1,10 @@
 //! Writes that are repeated until they succeed, and have not succeeded yet. A bucket can answer reads and still reject every block.
 
 use crate::Bucket;
+use crate::request::TimedOut;
 use base::Error;
 use parking_lot::Mutex;
+use std::error::Error as _;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -32,23 +34,36 @@ impl WriteFailure {
 
     /// Notes the error of an attempt.
     pub fn set_cause(&self, error: &Error) {
-        *self.cause.lock() = public_cause(&error.to_string()).unwrap_or_else(|| "the write fails".to_owned());
+        *self.cause.lock() = public_cause(error).unwrap_or_else(|| "the write fails".to_owned());
     }
 }
 
-/// The part of an error's `text` that anybody may see, if it is of a known kind.
-pub(crate) fn public_cause(text: &str) -> Option<String> {
+/// The part of `error` that anybody may see, if it is of a known kind.
+pub(crate) fn public_cause(error: &Error) -> Option<String> {
+    let has_timed_out =
+        std::iter::successors(error.source(), |&cause| cause.source()).any(|cause| cause.is::<TimedOut>());
+    // `object_store` has the details of its errors only in their text.
+    let text = error.to_string();
     let word_after = |mark: &str| text.split_once(mark)?.1.split(|c: char| !c.is_ascii_alphanumeric()).next();
     let system_error = word_after("(os error ").and_then(|number| number.parse::<i32>().ok());
     Some(match (word_after("status code: "), word_after("<Code>"), system_error) {
         (Some(status), Some(code), _) => format!("the bucket answers {status} {code:.64}"),
         (Some(status), None, _) => format!("the bucket answers {status}"),
         (None, _, Some(number)) => std::io::Error::from_raw_os_error(number).to_string(),
-        _ if ["no response to", "error sending request"].iter().any(|sign| text.contains(*sign)) => {
+        _ if has_timed_out || text.contains("error sending request") => {
             "the bucket does not answer".to_owned()
         }
         _ => return None,
     })
+}
+
+/// Copies the error of a write that several callers share, so that [`WriteFailure::set_cause`] still recognises a timeout.
+pub fn copy_error(error: &Error) -> Error {
+    if error.source().is_some_and(|source| source.is::<TimedOut>()) {
+        Error::new(error.kind(), error.message()).with_source(TimedOut)
+    } else {
+        Error::new(error.kind(), error.to_string())
+    }
 }
 
 impl Bucket {

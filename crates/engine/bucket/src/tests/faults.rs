@@ -21,6 +21,10 @@ async fn a_hanging_backend_becomes_unavailable() {
     let hung = bucket.get("some/name").await.unwrap_err();
     assert_eq!(hung.kind(), ErrorKind::Unavailable);
     assert_eq!(hung.message(), "memory: no response to get some/name within 10s");
+    assert_eq!(
+        crate::write_failures::public_cause(&crate::copy_error(&hung)).unwrap(),
+        "the bucket does not answer"
+    );
     let took = started.elapsed();
     assert!(took >= Duration::from_secs(20) && took <= Duration::from_secs(31), "{took:?}");
     assert_eq!(bucket.list("x").await.unwrap_err().kind(), ErrorKind::Unavailable);
