@@ -58,7 +58,11 @@ impl<'a> Json<'a> {
     pub fn text(self) -> Cow<'a, str> {
         match self.0.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')) {
             Some(plain) if !plain.contains('\\') => Cow::Borrowed(plain),
-            Some(_) => Cow::Owned(serde_json::from_str(self.0).unwrap_or_default()),
+            // The string is valid JSON, so only a lone surrogate could make its decoding fail.
+            Some(_) => Cow::Owned(
+                serde_json::from_str(&model::surrogates::replace_lone(self.0))
+                    .unwrap_or_else(|_| self.0.to_owned()),
+            ),
             None => Cow::Borrowed(""),
         }
     }
@@ -159,6 +163,11 @@ impl<'a> Visitor<'a> for Parts<'a, '_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_lone_surrogate_does_not_empty_its_string() {
+        assert_eq!(Json::of(br#""Shop \ud83d""#).text(), "Shop \u{fffd}");
+    }
 
     #[test]
     fn members_are_read_and_edited_without_touching_the_others() {
