@@ -76,7 +76,7 @@ pub(super) async fn find(
     let mut sender = selector.filtered(&Condition::selects_sender);
     sender.conditions.extend(of_service.clone());
     if selector.signal == Signal::Sample {
-        sender.conditions.push(Condition::of_matcher(&Matcher::new(
+        sender.conditions.push(Condition::Matcher(Matcher::new(
             METRIC_NAME,
             MatchOp::NotRegex,
             METRICS_OF_OTHERS,
@@ -190,22 +190,22 @@ fn relaxations<'a>(
     sender: Option<&Selector>,
 ) -> Vec<(&'a str, Selector)> {
     let mut all = Vec::new();
-    for left_out in selector.conditions.iter().filter(|one| !one.field.is_empty()).take(CONDITIONS_MAX) {
-        let field = left_out.field.as_str();
-        let mut relaxed = selector.filtered(&|condition| condition.field != field);
+    let filters = selector.conditions.iter().filter_map(|one| Some((one, one.field()?)));
+    for (left_out, field) in filters.take(CONDITIONS_MAX) {
+        let mut relaxed = selector.filtered(&|condition| condition.field() != Some(field));
         // A service whose name has changed cannot be found by it.
         if sender.is_some() || !left_out.selects_sender() {
             relaxed.conditions.extend(of_service.cloned());
         }
         if !relaxed.is_valid() && selector.signal == Signal::Line {
             let any = Matcher::new("service_name", MatchOp::NotEqual, "");
-            relaxed.conditions.extend(any.iter().map(Condition::of_matcher));
+            relaxed.conditions.extend(any.map(Condition::Matcher));
         }
         all.extend(relaxed.is_valid().then_some((field, relaxed)));
         // A new library renames a metric together with its labels, and a new format all fields of a line.
         if let Some(sender) = sender.filter(|_| !left_out.selects_sender()) {
             let mut loose = sender.clone();
-            loose.conditions.extend(selector.filtered(&|stage| stage.field.is_empty()).conditions);
+            loose.conditions.extend(selector.filtered(&Condition::is_transformation).conditions);
             all.extend((field == METRIC_NAME || selector.signal != Signal::Sample).then_some((field, loose)));
         }
     }

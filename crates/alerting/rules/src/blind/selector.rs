@@ -37,56 +37,116 @@ fn location_fields() -> impl Iterator<Item = &'static str> {
     of_places.chain(["instance", "pod", "node", "host"])
 }
 
+/// The part of a query that chooses its data. Leaving conditions out shows which of them no longer matches.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Selector {
     pub signal: Signal,
     pub conditions: Vec<Condition>,
 }
 
+/// A part of a selector. Filters and stages are only kept or left out as a whole, so they are held as their language prints them.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Condition {
-    /// Label or attribute that it tests; empty for a stage that tests none.
-    pub field: String,
-    /// The condition in the language of the signal.
-    text: String,
-    /// The same, if it selects streams.
-    matcher: Option<Matcher>,
+pub(super) enum Condition {
+    /// Selects series or log streams by a label.
+    Matcher(Matcher),
+    /// Tests the text of log lines, such as `|= "timeout"`.
+    LineFilter(String),
+    /// Tests a label in a log pipeline, such as `status>=500`.
+    LabelFilter { label: String, filter: String },
+    /// Tests nothing, but prepares log lines for later filters, such as `| json`.
+    Transformation(String),
+    /// Tests a field of spans, such as `status = error`.
+    SpanFilter { field: String, filter: String },
 }
 
 impl Condition {
-    fn new(field: &str, text: String) -> Self {
-        Self { field: field.to_owned(), text, matcher: None }
-    }
-
-    pub fn of_matcher(matcher: &Matcher) -> Self {
-        let is_plain = matcher.name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
-        let text = if is_plain {
-            matcher.to_string()
-        } else {
-            format!("{}{}{}", GoQuoted(&matcher.name), matcher.op.text(), GoQuoted(&matcher.value))
-        };
-        Self { field: matcher.name.clone(), text, matcher: Some(matcher.clone()) }
-    }
-
     /// Requires `value` for a label of streams, or for an attribute of resources.
     pub fn equal(signal: Signal, field: &str, value: &str) -> Result<Self> {
         Ok(match signal {
-            Signal::Span => Self::new(field, format!("{field} = {}", GoQuoted(value))),
-            _ => Self::of_matcher(&Matcher::new(field, MatchOp::Equal, value)?),
+            Signal::Span => {
+                Self::SpanFilter { field: field.to_owned(), filter: format!("{field} = {}", GoQuoted(value)) }
+            }
+            _ => Self::Matcher(Matcher::new(field, MatchOp::Equal, value)?),
         })
+    }
+
+    fn label_exists(label: &str) -> Self {
+        Self::LabelFilter { label: label.to_owned(), filter: format!(r#"{label}!="""#) }
+    }
+
+    fn attribute_exists(field: &str) -> Self {
+        Self::SpanFilter { field: field.to_owned(), filter: format!("{field} != nil") }
+    }
+
+    /// Returns the label or attribute that the condition tests, or the first one if it tests several.
+    pub fn field(&self) -> Option<&str> {
+        match self {
+            Self::Matcher(matcher) => Some(&matcher.name),
+            Self::LineFilter(_) => Some(TEXT),
+            Self::LabelFilter { label, .. } => Some(label),
+            Self::SpanFilter { field, .. } => Some(field),
+            Self::Transformation(_) => None,
+        }
+    }
+
+    fn matcher(&self) -> Option<&Matcher> {
+        match self {
+            Self::Matcher(matcher) => Some(matcher),
+            _ => None,
+        }
+    }
+
+    pub fn is_transformation(&self) -> bool {
+        matches!(self, Self::Transformation(_))
+    }
+
+    fn selects_metric(&self) -> bool {
+        self.field() == Some(METRIC_NAME)
     }
 
     /// Whether the condition selects the sender, such as a service or a host, rather than the content of the data.
     pub fn selects_sender(&self) -> bool {
-        let field = self.field.as_str();
+        let Some(field) = self.field() else { return false };
         field.starts_with("resource.")
-            || self.matcher.is_some() && service_fields().chain(location_fields()).any(|name| name == field)
+            || self.matcher().is_some() && service_fields().chain(location_fields()).any(|name| name == field)
+    }
+
+    /// Returns what replaces this condition in [`Selector::with_any_values`]; `None` if it is left out.
+    fn with_any_value(&self, signal: Signal) -> Option<Self> {
+        let Some(field) = self.field() else { return Some(self.clone()) };
+        let is_reserved = field.starts_with("__");
+        match self {
+            _ if field == TEXT => None,
+            _ if is_reserved || self.selects_sender() => Some(self.clone()),
+            Self::Matcher(_) if signal == Signal::Line => Some(self.clone()),
+            Self::Matcher(matcher) if !matcher.matches_empty() => {
+                Matcher::new(field, MatchOp::NotEqual, "").ok().map(Self::Matcher)
+            }
+            Self::LabelFilter { .. } => Some(Self::label_exists(field)),
+            Self::SpanFilter { .. } if field.starts_with("span.") => Some(Self::attribute_exists(field)),
+            _ => None,
+        }
+    }
+}
+
+impl fmt::Display for Condition {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let is_plain = |name: &str| name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+        match self {
+            Self::Matcher(matcher) if is_plain(&matcher.name) => write!(f, "{matcher}"),
+            Self::Matcher(matcher) => {
+                write!(f, "{}{}{}", GoQuoted(&matcher.name), matcher.op.text(), GoQuoted(&matcher.value))
+            }
+            Self::LineFilter(stage) | Self::Transformation(stage) => f.write_str(stage),
+            Self::LabelFilter { filter, .. } => write!(f, "| {filter}"),
+            Self::SpanFilter { filter, .. } => f.write_str(filter),
+        }
     }
 }
 
 impl Selector {
     pub fn matchers(&self) -> Vec<Matcher> {
-        self.conditions.iter().filter_map(|condition| condition.matcher.clone()).collect()
+        self.conditions.iter().filter_map(Condition::matcher).cloned().collect()
     }
 
     pub fn filtered(&self, keep: &dyn Fn(&Condition) -> bool) -> Self {
@@ -103,7 +163,7 @@ impl Selector {
 
     /// Returns the selector reduced to its metric, stream or service; `None` if that changes nothing.
     pub fn broad(&self) -> Option<Self> {
-        let broad = self.filtered(&|condition| condition.selects_sender() || condition.field == METRIC_NAME);
+        let broad = self.filtered(&|condition| condition.selects_sender() || condition.selects_metric());
         let has_conditions = !broad.conditions.is_empty() && broad.is_valid();
         (has_conditions && broad != *self).then_some(broad)
     }
@@ -111,23 +171,7 @@ impl Selector {
     /// Returns a selector for the rows that have the tested fields, with any values and any text; `None` if it equals this
     /// selector or its broad form. A log query keeps its stream selector.
     pub fn with_any_values(&self) -> Option<Self> {
-        let mut conditions = Vec::new();
-        for condition in self.conditions.iter().filter(|one| one.field != TEXT) {
-            let field = condition.field.as_str();
-            let is_kept = field.is_empty() || field.starts_with("__") || condition.selects_sender();
-            conditions.push(match (self.signal, &condition.matcher) {
-                _ if is_kept => condition.clone(),
-                (Signal::Line, Some(_)) => condition.clone(),
-                (Signal::Line, None) => Condition::new(field, format!(r#"| {field}!="""#)),
-                (_, Some(matcher)) if !matcher.matches_empty() => {
-                    Condition::of_matcher(&Matcher::new(field, MatchOp::NotEqual, "").ok()?)
-                }
-                (Signal::Span, _) if field.starts_with("span.") => {
-                    Condition::new(field, format!("{field} != nil"))
-                }
-                _ => continue,
-            });
-        }
+        let conditions = self.conditions.iter().filter_map(|one| one.with_any_value(self.signal)).collect();
         let wide = Self { signal: self.signal, conditions };
         let is_new = wide != *self && self.broad().as_ref() != Some(&wide);
         (is_new && !wide.conditions.is_empty() && wide.is_valid()).then_some(wide)
@@ -135,8 +179,7 @@ impl Selector {
 
     /// Query for the rows that match. Filters on numbers pass the lines that they cannot parse, which are no matches.
     pub fn matches(&self) -> String {
-        let has_parser =
-            self.signal == Signal::Line && self.conditions.iter().any(|one| one.field.is_empty());
+        let has_parser = self.conditions.iter().any(Condition::is_transformation);
         format!("{self}{}", if has_parser { r#" | __error__="""# } else { "" })
     }
 
@@ -158,7 +201,7 @@ impl Selector {
     }
 
     fn metric_name(&self) -> Option<&str> {
-        let mut matchers = self.conditions.iter().filter_map(|condition| condition.matcher.as_ref());
+        let mut matchers = self.conditions.iter().filter_map(Condition::matcher);
         let named = matchers.find(|matcher| matcher.name == METRIC_NAME && matcher.op == MatchOp::Equal)?;
         (self.signal == Signal::Sample).then_some(named.value.as_str())
     }
@@ -166,21 +209,22 @@ impl Selector {
 
 impl fmt::Display for Selector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let texts = |keep: &dyn Fn(&Condition) -> bool| -> Vec<&str> {
-            self.conditions.iter().filter(|one| keep(one)).map(|one| one.text.as_str()).collect()
+        let texts = |keep: &dyn Fn(&Condition) -> bool| -> Vec<String> {
+            self.conditions.iter().filter(|one| keep(one)).map(Condition::to_string).collect()
         };
         if self.signal == Signal::Span {
             return write!(f, "{{ {} }}", texts(&|_| true).join(" && "));
         }
+        // A name that is a keyword or has special characters must stay inside the braces.
         let name = self
             .metric_name()
             .filter(|name| matches!(promql::parse(name), Ok(Expr::Selector(plain)) if plain.name == *name));
-        let matchers = texts(&|one| one.matcher.is_some() && (name.is_none() || one.field != METRIC_NAME));
+        let matchers = texts(&|one| one.matcher().is_some() && (name.is_none() || !one.selects_metric()));
         f.write_str(name.unwrap_or(""))?;
         if !matchers.is_empty() {
             write!(f, "{{{}}}", matchers.join(", "))?;
         }
-        texts(&|one| one.matcher.is_none()).iter().try_for_each(|stage| write!(f, " {stage}"))
+        texts(&|one| one.matcher().is_none()).iter().try_for_each(|stage| write!(f, " {stage}"))
     }
 }
 
@@ -193,22 +237,7 @@ pub(super) fn all_of(language: Language, query: &str) -> Result<Vec<Selector>> {
     let mut found = Vec::new();
     match language {
         Language::PromQl => add_series(&promql::parse(query)?, &mut found),
-        Language::LogQl => {
-            match Plan::new(logql::parse(query)?)? {
-                Plan::Log(log) => found.push(of_lines(&log, None)),
-                Plan::Table(table) => found.push(of_lines(&table.log, None)),
-                Plan::Metric(plan) => {
-                    let ranges = plan
-                        .leaves
-                        .iter()
-                        .map(|leaf| &leaf.range)
-                        .filter(|range| range.op != RangeOp::AbsentOverTime);
-                    found.extend(ranges.map(|range| {
-                        of_lines(&range.log, range.unwrap.as_ref().map(|unwrap| &*unwrap.label))
-                    }));
-                }
-            }
-        }
+        Language::LogQl => add_lines(&Plan::new(logql::parse(query)?)?, &mut found),
         Language::TraceQl => match traceql::parse(query)?.expr {
             TraceExpr::Spans(spans) => add_spans(&spans, &mut found),
             TraceExpr::Metrics(expr) => {
@@ -234,7 +263,7 @@ fn add_series(root: &Expr, found: &mut Vec<Selector>) {
     let mut waiting = vec![root];
     while let Some(expr) = waiting.pop() {
         let mut add = |matchers: &[Matcher]| {
-            let conditions = matchers.iter().map(Condition::of_matcher).collect();
+            let conditions = matchers.iter().cloned().map(Condition::Matcher).collect();
             let selector = Selector { signal: Signal::Sample, conditions };
             // The series of an alert end when it is resolved.
             if !selector.metric_name().is_some_and(|name| name.starts_with("ALERTS")) {
@@ -251,17 +280,30 @@ fn add_series(root: &Expr, found: &mut Vec<Selector>) {
     }
 }
 
+fn add_lines(plan: &Plan, found: &mut Vec<Selector>) {
+    match plan {
+        Plan::Log(log) => found.push(of_lines(log, None)),
+        Plan::Table(table) => found.push(of_lines(&table.log, None)),
+        Plan::Metric(plan) => {
+            let ranges = plan.leaves.iter().map(|leaf| &leaf.range);
+            for range in ranges.filter(|range| range.op != RangeOp::AbsentOverTime) {
+                found.push(of_lines(&range.log, range.unwrap.as_ref().map(|unwrap| &*unwrap.label)));
+            }
+        }
+    }
+}
+
 fn of_lines(log: &LogExpr, unwrapped: Option<&str>) -> Selector {
-    let mut conditions: Vec<_> = log.matchers.iter().map(Condition::of_matcher).collect();
+    let mut conditions: Vec<_> = log.matchers.iter().cloned().map(Condition::Matcher).collect();
     for stage in &log.stages {
         match stage {
             Stage::Join(_) | Stage::Distinct(_) | Stage::Sort(_) => {}
-            Stage::LineFilter(_) => conditions.push(Condition::new(TEXT, stage.to_string())),
+            Stage::LineFilter(_) => conditions.push(Condition::LineFilter(stage.to_string())),
             Stage::LabelFilter(filter) => add_label_filter(filter, &mut conditions),
-            _ => conditions.push(Condition::new("", stage.to_string())),
+            _ => conditions.push(Condition::Transformation(stage.to_string())),
         }
     }
-    conditions.extend(unwrapped.map(|label| Condition::new(label, format!(r#"| {label}!="""#))));
+    conditions.extend(unwrapped.map(Condition::label_exists));
     Selector { signal: Signal::Line, conditions }
 }
 
@@ -270,7 +312,10 @@ fn add_label_filter(filter: &LabelFilter, conditions: &mut Vec<Condition>) {
         LabelFilter::And(left, right) => {
             [left, right].into_iter().for_each(|side| add_label_filter(side, conditions));
         }
-        _ => conditions.push(Condition::new(first_label(filter), format!("| {filter}"))),
+        _ => conditions.push(Condition::LabelFilter {
+            label: first_label(filter).to_owned(),
+            filter: filter.to_string(),
+        }),
     }
 }
 
@@ -312,5 +357,7 @@ fn add_span_filter(filter: &FieldExpr, conditions: &mut Vec<Condition>) {
         FieldExpr::Binary(either) if either.op == FieldOp::Or => format!("({filter})"),
         _ => filter.to_string(),
     };
-    conditions.extend(filter.fields().first().map(|field| Condition::new(&field.to_string(), text)));
+    if let Some(field) = filter.fields().first() {
+        conditions.push(Condition::SpanFilter { field: field.to_string(), filter: text });
+    }
 }

@@ -11,14 +11,30 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// Time between two looks at the members.
+/// Time between two checks of the members.
 const TICK: Duration = Duration::from_secs(1);
-/// The keeper reads the id with every sixth look at its presence record.
+/// The keeper reads the id with every sixth renewal of its presence record.
 const ID_ROUNDS: u64 = 6;
 /// Most addresses of members that the disk has.
 const ADDRESSES_MAX: usize = 16;
 /// Members that are asked for the mark of a node that has started without the bucket.
 const WITNESSES: usize = 3;
+
+/// What a node has to do in the bucket.
+enum Duty {
+    /// The node has started without the bucket, and must still check that the bucket belongs to its cluster.
+    CheckIdentity,
+    /// The node is the keeper.
+    KeepBucket,
+    /// Another member is the keeper, or all are leaving.
+    StandBy,
+}
+
+/// Limits the work in the bucket to one round for each interval of the presence record, although duties are checked at each tick.
+struct Schedule {
+    next_round: Instant,
+    rounds_as_keeper: u64,
+}
 
 impl Gossip {
     /// The member that looks after the id and the presence record; `None` when all are leaving.
@@ -36,30 +52,59 @@ impl Gossip {
     /// Returns only when the bucket, which was unavailable at the start, turns out not to be that of the
     /// cluster.
     pub(super) async fn upkeep(&self) -> Error {
-        let (mut due, mut round) = (Instant::now(), 0_u64);
+        let mut schedule = Schedule { next_round: Instant::now(), rounds_as_keeper: 0 };
         loop {
             self.note_addresses();
             self.tell_of_other_side();
-            let (is_due, next) = (Instant::now() >= due, Instant::now() + self.presence.interval());
-            if !self.identity.lock().is_complete() {
-                // Attempts cost no request during an outage, and its end must be noticed before blocks are written.
-                if is_due {
-                    match self.check_late().await {
-                        Err(error) if error.kind() == ErrorKind::Conflict => return error,
-                        Err(error) => tracing::error!(%error, "cannot check the id of the cluster"),
-                        Ok(()) => {}
-                    }
-                    due = if self.bucket.outage().is_some() { due } else { next };
-                }
-            } else if self.keeper() != Some(self.members.own().name.clone()) {
-                self.presence.pause();
-                *self.id_conflict.lock() = None;
-            } else if is_due {
-                (due, round) = (next, round + 1);
-                self.keep_bucket(round.is_multiple_of(ID_ROUNDS)).await;
+            if let Err(conflict) = self.do_duty(&mut schedule).await {
+                return conflict;
             }
             sleep(TICK).await;
         }
+    }
+
+    fn duty(&self) -> Duty {
+        if !self.identity.lock().is_complete() {
+            Duty::CheckIdentity
+        } else if self.keeper() == Some(self.members.own().name.clone()) {
+            Duty::KeepBucket
+        } else {
+            Duty::StandBy
+        }
+    }
+
+    /// Does the work that is due. Fails only if the bucket is not that of the cluster.
+    async fn do_duty(&self, schedule: &mut Schedule) -> Result<()> {
+        let now = Instant::now();
+        let next_round = now + self.presence.interval();
+        match self.duty() {
+            Duty::StandBy => {
+                self.presence.pause();
+                *self.id_conflict.lock() = None;
+            }
+            Duty::CheckIdentity | Duty::KeepBucket if now < schedule.next_round => {}
+            Duty::CheckIdentity => {
+                match self.check_late().await {
+                    Err(error) if error.kind() == ErrorKind::Conflict => return Err(error),
+                    Err(error) => tracing::error!(%error, "cannot check the id of the cluster"),
+                    Ok(()) => {}
+                }
+                // During an outage the check is repeated at each tick. It costs no request then, and the end of the outage must
+                // be noticed before blocks are written.
+                if self.bucket.outage().is_none() {
+                    schedule.next_round = next_round;
+                }
+            }
+            Duty::KeepBucket => {
+                schedule.next_round = next_round;
+                schedule.rounds_as_keeper += 1;
+                let was_removed = self.renew_presence().await;
+                if was_removed || schedule.rounds_as_keeper.is_multiple_of(ID_ROUNDS) {
+                    self.restore_id().await;
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Announces by gossip whether unreachable nodes are using the same bucket.
@@ -70,11 +115,15 @@ impl Gossip {
         }
     }
 
+    /// Returns the addresses of up to `limit` other members that are healthy.
+    fn healthy_addresses(&self, limit: usize) -> Vec<String> {
+        let healthy = self.others().into_iter().filter(|other| other.is_healthy);
+        healthy.take(limit).map(|other| other.member.address.clone()).collect()
+    }
+
     /// Notes on the disk where other members are. A node that is alone keeps the addresses that it has.
     fn note_addresses(&self) {
-        let healthy = self.others().into_iter().filter(|other| other.is_healthy);
-        let addresses: Vec<_> =
-            healthy.take(ADDRESSES_MAX).map(|other| other.member.address.clone()).collect();
+        let addresses = self.healthy_addresses(ADDRESSES_MAX);
         // The lock is not held while the file is written. Nothing else changes the identity of a running node.
         let mut identity = self.identity();
         if !addresses.is_empty() && identity.last_addresses() != addresses {
@@ -88,14 +137,14 @@ impl Gossip {
         if !self.keep(self.identity().read(&self.bucket).await)? {
             return Ok(());
         }
-        let healthy = self.others().into_iter().filter(|other| other.is_healthy);
-        let addresses: BTreeSet<_> =
-            healthy.take(WITNESSES).map(|other| other.member.address.clone()).collect();
-        let (mut refusal, mut others) = (None, Vec::new());
+        let addresses = BTreeSet::from_iter(self.healthy_addresses(WITNESSES));
+        let mut refusal = None;
+        let mut others = Vec::new();
         for answer in self.ask_all(&addresses, true).await {
             match answer {
                 Ok(answer) => others.push(answer.from),
                 Err(error) if error.kind() == ErrorKind::Conflict => refusal = Some(error),
+                // A member that does not answer says nothing about the bucket.
                 Err(_) => {}
             }
         }
@@ -105,8 +154,8 @@ impl Gossip {
         }
     }
 
-    /// Renews the presence record. Puts the id back if it is missing, which is checked if `is_id_due` or the record was gone.
-    async fn keep_bucket(&self, is_id_due: bool) {
+    /// Renews the presence record, and returns whether it had been removed.
+    async fn renew_presence(&self) -> bool {
         let was_removed = self.presence.renew(self.record()).await.unwrap_or_else(|error| {
             if self.bucket.outage().is_none() {
                 tracing::warn!(%error, "cannot renew the presence record of this cluster; will try again");
@@ -119,13 +168,18 @@ impl Gossip {
             // A starting node may have removed the record, and is waiting to be found.
             self.search_once().await;
         }
-        if is_id_due || was_removed {
-            let conflict = self.keep(self.identity().complete(&self.bucket).await).err();
-            let conflict = conflict.map(|error| error.to_string());
-            let previous = std::mem::replace(&mut *self.id_conflict.lock(), conflict.clone());
-            if let (None, Some(error)) = (previous, conflict) {
-                tracing::error!(error, "no node of this cluster can restart");
-            }
+        was_removed
+    }
+
+    /// Puts the id of the cluster back if the bucket has lost it, and reports if the bucket has another id.
+    async fn restore_id(&self) {
+        let conflict = self.keep(self.identity().complete(&self.bucket).await).err();
+        let mut reported = self.id_conflict.lock();
+        if let Some(error) = &conflict
+            && reported.is_none()
+        {
+            tracing::error!(error = error.to_string(), "no node of this cluster can restart");
         }
+        *reported = conflict.map(|error| error.to_string());
     }
 }
