@@ -1,5 +1,9 @@
 //! Rule files on this host: those that patterns name, and directories with the files of each tenant.
 
+mod watch;
+
+pub use watch::{CHECK_INTERVAL, FileWatch, Trigger};
+
 use crate::file::{RuleGroup, error_budgets, parse_file};
 use crate::group::{GroupKey, Origin};
 use base::{Error, Result};
@@ -8,6 +12,7 @@ use model::path_pattern::{entries, file_name, matching_files};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use xxhash_rust::xxh3::Xxh3;
 
 const FILE_BYTES_MAX: u64 = 64 << 20;
@@ -68,7 +73,7 @@ struct RuleText {
     /// Path as text.
     name: String,
     tenant: Tenant,
-    text: String,
+    text: Arc<str>,
 }
 
 impl RuleTexts {
@@ -76,7 +81,7 @@ impl RuleTexts {
     pub fn hash(&self) -> u64 {
         let mut hash = Xxh3::new();
         for RuleText { name, tenant, text } in &self.0 {
-            for part in [name.as_str(), tenant.as_str(), text.as_str()] {
+            for part in [name.as_str(), tenant.as_str(), text] {
                 hash.update(&(part.len() as u64).to_le_bytes());
                 hash.update(part.as_bytes());
             }
@@ -131,7 +136,7 @@ impl RuleText {
         if fs::metadata(path).is_ok_and(|metadata| metadata.len() > FILE_BYTES_MAX) {
             return Err(Error::limit(format!("the rule file {name} is larger than {FILE_BYTES_MAX} bytes")));
         }
-        Ok(Self { name, tenant: tenant.clone(), text: read_text(path)? })
+        Ok(Self { name, tenant: tenant.clone(), text: read_text(path)?.into() })
     }
 }
 

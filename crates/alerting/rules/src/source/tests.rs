@@ -41,3 +41,40 @@ fn errors_name_the_file() {
     let error = files.read().unwrap_err().to_string();
     assert!(error.contains("a.yml:1:") && error.contains("could not parse expression"), "{error}");
 }
+
+const ONE_GROUP: Option<&str> = Some("groups:\n- {name: a, rules: []}\n");
+const TWO_GROUPS: Option<&str> = Some("groups:\n- {name: a, rules: []}\n- {name: b, rules: []}\n");
+
+/// Starts with two groups, and returns the number of groups after a check of each of `contents`. `None` removes the file.
+fn group_counts(trigger: Trigger, contents: &[Option<&str>]) -> Vec<usize> {
+    let dir = tempfile::tempdir().unwrap();
+    let files =
+        RuleFiles { patterns: vec![format!("{}/*.yml", dir.path().display())], tenant_directory: None };
+    let mut watch = FileWatch::default();
+    let mut check = |content: Option<&str>, trigger| {
+        let path = dir.path().join("a.yml");
+        fs::write(&path, content.unwrap_or_default()).unwrap();
+        if content.is_none() {
+            fs::remove_file(path).unwrap();
+        }
+        watch.check(&files, trigger).unwrap().parse().unwrap().len()
+    };
+    assert_eq!(check(TWO_GROUPS, Trigger::Reload), 2);
+    contents.iter().map(|content| check(*content, trigger)).collect()
+}
+
+#[test]
+fn a_file_that_is_being_overwritten_keeps_its_rules() {
+    let contents = [None, Some(""), Some(""), ONE_GROUP, TWO_GROUPS].repeat(5);
+    assert_eq!(group_counts(Trigger::Timer, &contents), [2; 25]);
+    assert_eq!(group_counts(Trigger::Reload, &[Some(""); 20]), [2; 20]);
+}
+
+#[test]
+fn every_lasting_change_is_loaded() {
+    let contents = [ONE_GROUP, ONE_GROUP, None, None, TWO_GROUPS, TWO_GROUPS];
+    assert_eq!(group_counts(Trigger::Timer, &contents), [2, 1, 1, 0, 2, 2]);
+    assert_eq!(group_counts(Trigger::Reload, &contents), [1, 1, 0, 0, 2, 2]);
+    assert_eq!(group_counts(Trigger::Timer, &[Some(""); 13])[11..], [2, 0]);
+    assert_eq!(group_counts(Trigger::Timer, &[ONE_GROUP, Some(GROUP)].repeat(7))[11..], [2, 1, 1]);
+}
