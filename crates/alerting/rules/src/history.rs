@@ -22,21 +22,25 @@ pub struct AlertPeriod {
     pub resolved_ns: Option<i64>,
 }
 
-/// Evaluates an alerting rule at `times`, which ascend, over the `series` of its expression. Queries in templates have no
+/// Evaluates an alerting rule at `times_ns`, which ascend, over the `series` of its expression. Queries in templates have no
 /// result.
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`] if two alerts have the same labels.
-pub fn alert_periods(rule: &ParsedRule, times: &[i64], series: &[MetricSeries]) -> Result<Vec<AlertPeriod>> {
+pub fn alert_periods(
+    rule: &ParsedRule,
+    times_ns: &[i64],
+    series: &[MetricSeries],
+) -> Result<Vec<AlertPeriod>> {
     let (limits, mut memory) = (Limits::default(), ByteBudget::unbounded("replay").lease(0)?);
     let size = limit!(limits.ruler_max_alert_size_bytes, bytes);
-    alert_periods_within(rule, times, series, size, Duration::MAX, &mut memory)
+    alert_periods_within(rule, times_ns, series, size, Duration::MAX, &mut memory)
 }
 
 /// Finds the same periods as [`alert_periods`] within `time_max`, for alerts up to `size`. `memory` grows by the periods.
 pub(crate) fn alert_periods_within(
     rule: &ParsedRule,
-    times: &[i64],
+    times_ns: &[i64],
     series: &[MetricSeries],
     size: Limit,
     time_max: Duration,
@@ -48,7 +52,7 @@ pub(crate) fn alert_periods_within(
         (AlertTracker::default(), QueryResults::default(), External::default());
     let (mut current, mut ended) = (BTreeMap::<Labels, AlertPeriod>::new(), Vec::new());
     let mut positions = vec![0; series.len()];
-    for ts_ns in times {
+    for ts_ns in times_ns {
         let mut samples = Vec::new();
         for (series, at) in series.iter().zip(&mut positions) {
             while series.points.get(*at).is_some_and(|point| point.0 < *ts_ns) {

@@ -340,7 +340,7 @@ async fn run(
     };
     let mut evaluator = GroupEvaluator::new(environment, group.clone(), previous);
     let mut schedule = Schedule::new(&group, evaluator.update_interval());
-    let mut next_ns = schedule.next_after(clock.now_ns());
+    let mut next_ns = schedule.next_after_ns(clock.now_ns());
     loop {
         // Not longer than an interval, in case that the clock is set back.
         let wait_ns = (next_ns - clock.now_ns()).clamp(0, schedule.interval_ns());
@@ -361,10 +361,10 @@ async fn run(
         let now_ns = clock.now_ns();
         if evaluator.update_interval() != schedule.interval_ns() {
             schedule = Schedule::new(&group, evaluator.update_interval());
-            next_ns = schedule.next_after(now_ns);
+            next_ns = schedule.next_after_ns(now_ns);
             continue;
         }
-        let Some(due_ns) = schedule.due(next_ns, now_ns) else { continue };
+        let Some(due_ns) = schedule.due_ns(next_ns, now_ns) else { continue };
         if let Some(assignment) = &assignment
             && !assignment.is_own(&group.key).await
         {

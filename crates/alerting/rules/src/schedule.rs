@@ -29,19 +29,19 @@ impl Schedule {
     }
 
     /// The newest evaluation time that is not after `now_ns`.
-    pub fn last_before(&self, now_ns: i64) -> i64 {
+    pub fn last_before_ns(&self, now_ns: i64) -> i64 {
         now_ns - (now_ns - self.offset_ns).rem_euclid(self.interval_ns)
     }
 
     /// The evaluation that is due at `now_ns`, if `next_ns` was the next one; `None` if a timer has run ahead of the clock. After a
     /// step of the clock in either direction, it is the newest one.
-    pub fn due(&self, next_ns: i64, now_ns: i64) -> Option<i64> {
-        Some(self.last_before(now_ns)).filter(|last_ns| last_ns + self.interval_ns != next_ns)
+    pub fn due_ns(&self, next_ns: i64, now_ns: i64) -> Option<i64> {
+        Some(self.last_before_ns(now_ns)).filter(|last_ns| last_ns + self.interval_ns != next_ns)
     }
 
     /// The first evaluation time after `now_ns`.
-    pub fn next_after(&self, now_ns: i64) -> i64 {
-        self.last_before(now_ns) + self.interval_ns
+    pub fn next_after_ns(&self, now_ns: i64) -> i64 {
+        self.last_before_ns(now_ns) + self.interval_ns
     }
 }
 

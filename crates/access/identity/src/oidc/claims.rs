@@ -102,11 +102,11 @@ impl Claims {
         texts.flat_map(str::split_whitespace).map(str::to_owned).collect()
     }
 
-    /// Checks issuer, audience, subject, times and `required_claims`. `now` is in Unix seconds.
+    /// Checks issuer, audience, subject, times and `required_claims`. `now_seconds` is a Unix time.
     ///
     /// # Errors
     /// [`Failure::Unconfirmed`], with the claim that is wrong.
-    pub fn check(&self, config: &OidcConfig, audiences: &[String], now: i64) -> Result<(), Failure> {
+    pub fn check(&self, config: &OidcConfig, audiences: &[String], now_seconds: i64) -> Result<(), Failure> {
         let issuer = self.text("iss");
         // Google documents both forms.
         if issuer != config.issuer && !(is_google(config) && issuer == "accounts.google.com") {
@@ -120,8 +120,8 @@ impl Claims {
             return invalid("the token lacks the claim sub or exp".to_owned());
         };
         let skew = config.clock_skew.0 / SECOND_NS;
-        let begins = self.seconds("nbf").max(self.seconds("iat")).unwrap_or(now);
-        let problem = match (now.saturating_sub(expires), begins.saturating_sub(now)) {
+        let begins = self.seconds("nbf").max(self.seconds("iat")).unwrap_or(now_seconds);
+        let problem = match (now_seconds.saturating_sub(expires), begins.saturating_sub(now_seconds)) {
             (late, _) if late >= skew => format!("has expired {late} s ago"),
             (_, early) if early > skew => format!("is valid only in {early} s"),
             _ => return self.check_required(config),

@@ -61,7 +61,7 @@ impl GroupEvaluator {
         }
         let Some(previous_ns) = self.previous_ns else { return };
         let last_missed_ns = ts_ns - self.interval_ns;
-        self.add_missed(schedule.next_after(previous_ns), last_missed_ns, last_missed_ns + CATCH_UP_NS);
+        self.add_missed(schedule.next_after_ns(previous_ns), last_missed_ns, last_missed_ns + CATCH_UP_NS);
         for rule in stored.rules.values_mut() {
             let has_timer = |record: &&mut Record| {
                 !record.has_ended && (record.fired_ns.is_none() || record.kept_ns.is_some())

@@ -22,9 +22,9 @@ fn groups_are_spread_over_the_interval() {
     let mut quarters = [0; 4];
     for at in 0..400 {
         let schedule = schedule(&format!("g{at}"), "");
-        let (last_ns, next_ns) = (schedule.last_before(now_ns), schedule.next_after(now_ns));
+        let (last_ns, next_ns) = (schedule.last_before_ns(now_ns), schedule.next_after_ns(now_ns));
         assert!(last_ns <= now_ns && now_ns < next_ns && next_ns - last_ns == MINUTE_NS);
-        assert_eq!(schedule.last_before(last_ns), last_ns);
+        assert_eq!(schedule.last_before_ns(last_ns), last_ns);
         assert_eq!(last_ns % 1_000_000, 0, "whole milliseconds");
         quarters[((next_ns - now_ns - 1) / (15 * SECOND_NS)) as usize] += 1;
     }
@@ -34,7 +34,7 @@ fn groups_are_spread_over_the_interval() {
 #[test]
 fn groups_can_be_aligned() {
     let schedule = schedule("g", "interval: 30s\nalign_evaluation_time_on_interval: true\n");
-    assert_eq!(schedule.next_after(61 * SECOND_NS), 90 * SECOND_NS);
+    assert_eq!(schedule.next_after_ns(61 * SECOND_NS), 90 * SECOND_NS);
 }
 
 proptest::proptest! {
@@ -44,14 +44,14 @@ proptest::proptest! {
         steps_s in proptest::collection::vec(-90..150_i64, 1..40),
     ) {
         let (schedule, mut now_ns) = (schedule("g", ""), 1_700_000_000 * SECOND_NS);
-        let mut next_ns = schedule.next_after(now_ns);
+        let mut next_ns = schedule.next_after_ns(now_ns);
         for step_s in steps_s {
             now_ns += step_s * SECOND_NS;
-            if let Some(due_ns) = schedule.due(next_ns, now_ns) {
+            if let Some(due_ns) = schedule.due_ns(next_ns, now_ns) {
                 proptest::prop_assert!(due_ns <= now_ns && due_ns != next_ns - MINUTE_NS);
                 next_ns = due_ns + MINUTE_NS;
             }
-            proptest::prop_assert_eq!(next_ns, schedule.next_after(now_ns));
+            proptest::prop_assert_eq!(next_ns, schedule.next_after_ns(now_ns));
         }
     }
 }
