@@ -1,8 +1,8 @@
 //! Client for mail servers: SMTP with STARTTLS and authentication.
 //!
 //! The SMTP clients of the mail libraries cannot honour all of Alertmanager's settings. Neither `lettre` 0.11 nor `mail-send` 0.7
-//! sends an `auth_identity`. `lettre` also lacks CRAM-MD5 for `auth_secret`, and rejects a greeting that is not UTF-8. `mail-send`
-//! computes a wrong CRAM-MD5 answer for a secret of 64 bytes.
+//! sends an `auth_identity`. `lettre` also lacks CRAM-MD5 for `auth_secret`, and rejects a greeting that is not UTF-8.
+//! `mail-send` computes a wrong CRAM-MD5 answer for a secret of 64 bytes.
 
 use crate::no_answer::unanswered;
 use base::{Error, ErrorKind, Result};
