@@ -51,9 +51,36 @@ pub async fn rejection(response: Response) -> Error {
         Err(_) => String::from_utf8_lossy(&body).into_owned(),
     };
     let reason: String = reason.trim().chars().take(REASON_CHARS_MAX).collect();
-    let colon = if reason.is_empty() { "" } else { ": " };
-    Error::unavailable(format!("server returned HTTP status {status}{colon}{reason}"))
+    let error = Error::unavailable(format!("server returned HTTP status {status}"));
+    match status {
+        reqwest::StatusCode::FORBIDDEN => error.with_source(Forbidden { reason }),
+        _ if reason.is_empty() => error,
+        _ => Error::unavailable(format!("{error}: {reason}")),
+    }
 }
+
+/// Whether `error` is a [`rejection`] by RBAC.
+pub fn is_forbidden(error: &Error) -> bool {
+    std::error::Error::source(error).is_some_and(|source| source.is::<Forbidden>())
+}
+
+/// The source of an error for a request that RBAC has rejected.
+#[derive(Debug)]
+struct Forbidden {
+    reason: String,
+}
+
+impl std::fmt::Display for Forbidden {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(if self.reason.is_empty() {
+            "the service account lacks a permission"
+        } else {
+            &self.reason
+        })
+    }
+}
+
+impl std::error::Error for Forbidden {}
 
 /// Adds a parameter to a URL that may have some already.
 pub fn with_parameters(url: &str, parameters: &str) -> String {

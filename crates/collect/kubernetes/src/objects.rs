@@ -282,9 +282,7 @@ impl<T: PartialEq + Send + Sync + 'static> ObjectWatcher<T> {
 
     /// Whether RBAC has rejected the last list of each namespace.
     pub fn is_forbidden(&self) -> bool {
-        let status = format!("HTTP status {}", StatusCode::FORBIDDEN);
-        let is_forbidden =
-            |state: &&ListState| matches!(state, ListState::Failed(error) if error.contains(&status));
+        let is_forbidden = |state: &&ListState| matches!(state, ListState::Failed { is_forbidden: true, .. });
         self.objects.list_states().iter().filter(is_forbidden).count() == self.lists
     }
 

@@ -1,6 +1,6 @@
 //! Copies of objects, kept up to date by a watch.
 
-use crate::api::{Api, jittered};
+use crate::api::{Api, is_forbidden, jittered};
 use crate::packed::PackedObject;
 use crate::stream::{Change, Changes, Page, PageStart, parse_object};
 use base::{Error, Result};
@@ -60,7 +60,10 @@ pub enum ListState {
     Listed,
     /// The cluster does not know the kind.
     Missing,
-    Failed(String),
+    Failed {
+        message: String,
+        is_forbidden: bool,
+    },
 }
 
 /// Result of a watch that has ended.
@@ -112,7 +115,7 @@ impl Objects {
     /// Reason for which the list of a namespace has failed.
     pub fn error(&self) -> Option<String> {
         self.list_states().into_iter().find_map(|state| match state {
-            ListState::Failed(error) => Some(error),
+            ListState::Failed { message, .. } => Some(message),
             ListState::Listed | ListState::Missing => None,
         })
     }
@@ -135,7 +138,8 @@ impl Objects {
     /// Whether the last list that covers `namespace` has got an answer.
     pub(crate) fn has_listed(&self, namespace: &str) -> bool {
         self.lists.lock().iter().any(|(url, state)| {
-            !matches!(state, ListState::Failed(_)) && namespace_of(url).is_none_or(|name| name == namespace)
+            !matches!(state, ListState::Failed { .. })
+                && namespace_of(url).is_none_or(|name| name == namespace)
         })
     }
 
@@ -148,7 +152,8 @@ impl Objects {
                 (Some(BTreeMap::new()), ListState::Missing, Err(error))
             }
             Err(error) => {
-                (None, ListState::Failed(format!("cannot list {}: {error}", api.path_of(url))), Err(error))
+                let message = format!("cannot list {}: {error}", api.path_of(url));
+                (None, ListState::Failed { message, is_forbidden: is_forbidden(&error) }, Err(error))
             }
         };
         let has_objects = found.is_some();

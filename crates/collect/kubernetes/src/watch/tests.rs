@@ -150,3 +150,25 @@ async fn pod_logs_never_offer_http2() {
     let alpn: &[u8] = b"\x00\x10\x00\x0b\x00\x09\x08http/1.1";
     assert!(hello.windows(alpn.len()).any(|bytes| bytes == alpn), "{hello:?}");
 }
+
+#[tokio::test]
+async fn only_the_status_tells_that_a_list_is_forbidden() {
+    let reason = "a webhook returned HTTP status 403 Forbidden";
+    for (status, is_forbidden) in [("403 Forbidden", true), ("400 Bad Request", false)] {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let api_server = format!("http://{}", listener.local_addr().unwrap());
+        let url = format!("{api_server}/pods");
+        let api = Api::new(&KubernetesDiscoveryConfig { api_server, ..Default::default() }).unwrap();
+        let answer = async {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            let _ = stream.read(&mut [0; 4096]).await;
+            let text = format!("HTTP/1.1 {status}\r\ncontent-length: {}\r\n\r\n{reason}", reason.len());
+            stream.write_all(text.as_bytes()).await.unwrap();
+            stream
+        };
+        let objects = Objects::default();
+        assert!(tokio::join!(objects.list(&api, &url, ""), answer).0.is_err());
+        let message = format!("cannot list /pods: server returned HTTP status {status}: {reason}");
+        assert_eq!(objects.list_states(), [ListState::Failed { message, is_forbidden }]);
+    }
+}
