@@ -80,7 +80,7 @@ impl<'a> EntryReader<'a> {
         let sample = records.sample(is_live)?;
         let times = LineTimes::learn(sample.iter().map(Vec::as_slice), &settings, survey_all);
         let mut first = times.clone();
-        let first_ns = sample.iter().find_map(|record| first.time_of(record));
+        let first_ns = sample.iter().find_map(|record| first.time_ns_of(record));
         let last_ns = first_ns.unwrap_or(settings.latest_ns);
         Ok(Self {
             records,
@@ -153,7 +153,7 @@ impl<'a> EntryReader<'a> {
                 return false;
             }
         };
-        let time = self.times.time_of(line);
+        let time = self.times.time_ns_of(line);
         if let Some((entry, is_in_trace)) = current
             && time.is_none()
             && entry.text.len() + line.len() < LINE_BYTES_MAX

@@ -1,5 +1,5 @@
 //! JSON as far as log files need it: members of objects, and where values end. Texts that are cut or invalid are read as far as they
-//! go.
+//! go, so that a truncated line still has its time. The reader in `wire::go_json` rejects such texts.
 
 use std::ops::Range;
 

@@ -13,7 +13,7 @@ mod w3c;
 mod zone;
 
 pub use assumption::Assumption;
-pub use calendar::{Calendar, DateOrder, Survey};
+pub use calendar::{Calendar, Date, DateOrder, Survey};
 pub use finder::TimeFinder;
 pub(crate) use json::{own_time_of, time_of as time_of_object};
 pub use lines::LineTimes;
@@ -40,5 +40,5 @@ pub fn parse_single(text: &str, settings: &TimeSettings) -> Option<i64> {
     let (time, length) = parse(text.as_bytes())?;
     let mut survey = Survey::default();
     survey.add(&time);
-    (length == text.len()).then(|| Calendar::new(settings, &survey, true).resolve(&time))?
+    (length == text.len()).then(|| Calendar::new(settings, &survey, true).resolve_ns(&time))?
 }

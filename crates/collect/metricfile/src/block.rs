@@ -27,9 +27,11 @@ pub struct BlockMeta {
     #[serde(default)]
     pub ulid: String,
     /// First time, Unix milliseconds.
-    pub min_time: i64,
+    #[serde(rename = "minTime")]
+    pub min_time_ms: i64,
     /// End of the time range, Unix milliseconds.
-    pub max_time: i64,
+    #[serde(rename = "maxTime")]
+    pub max_time_ms: i64,
     #[serde(default)]
     compaction: Compaction,
     #[serde(default)]

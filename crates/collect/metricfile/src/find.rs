@@ -92,7 +92,8 @@ pub fn find(path: &Path) -> Result<Vec<Source>> {
     let (mut blocks, mut logs) = (Vec::new(), Vec::new());
     search(path, 0, &mut blocks, &mut logs)?;
     check_single_tenant(path, &blocks)?;
-    blocks.sort_unstable_by_key(|(meta, source): &(BlockMeta, Source)| (meta.min_time, source.path.clone()));
+    blocks
+        .sort_unstable_by_key(|(meta, source): &(BlockMeta, Source)| (meta.min_time_ms, source.path.clone()));
     let mut sources: Vec<_> = blocks.into_iter().map(|(_, source)| source).collect();
     sources.append(&mut logs);
     if sources.is_empty() {
@@ -181,7 +182,7 @@ fn search(
     // Blocks in subdirectories say nothing about this WAL.
     let own = blocks[known..].iter().filter(|(_, block)| block.path.parent() == Some(directory));
     let complete = own.filter(|(meta, _)| !meta.is_partial());
-    let from_ms = complete.map(|(meta, _)| meta.max_time).max().unwrap_or(i64::MIN);
+    let from_ms = complete.map(|(meta, _)| meta.max_time_ms).max().unwrap_or(i64::MIN);
     for (name, from_ms) in [(log::MAIN, from_ms), (log::LATE, i64::MIN)] {
         let path = directory.join(name);
         if path.is_dir() && log::segments(&path)?.iter().any(|file| file.is_file()) {

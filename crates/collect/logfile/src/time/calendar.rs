@@ -17,6 +17,37 @@ const AHEAD_NS_MAX: i64 = DAY_NS;
 /// A file whose last line is not older is read while it is written.
 const LIVE_NS_MAX: i64 = MINUTE_NS;
 
+/// A date as a line states it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Date {
+    /// `None` if the line leaves the year out.
+    pub year: Option<i32>,
+    pub month: i32,
+    pub day: i32,
+}
+
+impl Date {
+    /// Takes the numbers of a [`WrittenTime`], in which a missing year is 0.
+    pub fn new(year: i32, month: i32, day: i32) -> Self {
+        Self { year: (year != 0).then_some(year), month, day }
+    }
+
+    /// Days since 1970 of this month and day in `year`.
+    fn unix_day_in(self, year: i32) -> i64 {
+        days_since_1970(year, self.month, self.day)
+    }
+
+    /// Days since 1970. Dates without a year lie long before all others, but keep their order.
+    fn unix_day(self) -> i64 {
+        self.unix_day_in(self.year.unwrap_or(0))
+    }
+
+    /// Position of the day for [`PeriodCounter::years`].
+    fn position_in_year(self) -> i64 {
+        i64::from((self.month - 1) * 31 + self.day - 1)
+    }
+}
+
 /// Order of the numbers in a date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DateOrder {
@@ -32,8 +63,8 @@ impl DateOrder {
     /// All orders, the most common first.
     pub const ALL: [Self; 3] = [Self::YearMonthDay, Self::MonthDayYear, Self::DayMonthYear];
 
-    /// Year (0 if missing), month and day of `time`, if they are valid in this order.
-    pub fn date_of(self, time: &WrittenTime) -> Option<[i32; 3]> {
+    /// The date of `time`, if it is valid in this order.
+    pub fn date_of(self, time: &WrittenTime) -> Option<Date> {
         let [first, second, third] = time.date;
         let [year, month, day] = match (time.layout, self) {
             (DateLayout::ShortYear, Self::YearMonthDay) => [full_year(first), second, third],
@@ -48,7 +79,7 @@ impl DateOrder {
             }
             _ => time.date,
         };
-        is_month_and_day(month, day).then_some([year, month, day])
+        is_month_and_day(month, day).then(|| Date::new(year, month, day))
     }
 
     /// The order that programs use most for dates that look like `time`.
@@ -99,11 +130,6 @@ impl PeriodCounter {
     }
 }
 
-/// Position of a day in its year.
-fn day_of_year(month: i32, day: i32) -> i64 {
-    i64::from((month - 1) * 31 + day - 1)
-}
-
 /// Evidence about one order of dates.
 #[derive(Clone, Debug)]
 struct OrderEvidence {
@@ -111,23 +137,46 @@ struct OrderEvidence {
     invalid: u64,
     /// Number of dates before the date of the line before.
     backward: u64,
-    /// Days since 1970 of the last date; those without a year lie long before.
-    last_day: i64,
-    /// Year (0 if missing), month and day of the last date.
-    last_date: [i32; 3],
+    last_date: Option<Date>,
     years: PeriodCounter,
 }
 
+/// How badly an order of dates fits a file. The fields are compared from top to bottom, and the least misfit wins.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Misfit {
+    invalid_dates: u64,
+    ends_in_future: bool,
+    backward_steps: u64,
+    /// The newest lines of most files are as old as the file.
+    ends_before_last_change: bool,
+    /// Recent years are preferred: `10/10/25` is more likely a day in 2025 than in 2010.
+    age_decades: i32,
+    is_unusual: bool,
+}
+
 impl OrderEvidence {
+    /// Adds the date of the next line, which is `None` if it is invalid in this order.
+    fn add(&mut self, date: Option<Date>) {
+        let Some(date) = date else {
+            self.invalid += 1;
+            return;
+        };
+        self.years.next(date.position_in_year());
+        if self.last_date.is_some_and(|last| last != date && date.unix_day() < last.unix_day()) {
+            self.backward += 1;
+        }
+        self.last_date = Some(date);
+    }
+
     /// Days since 1970 of the last date. With `may_lack_year` it gets the newest year that is possible before `latest_day`.
-    fn newest_day(&self, latest_day: i64, may_lack_year: bool) -> i64 {
-        let [year, month, day] = self.last_date;
-        if year != 0 || !may_lack_year || month == 0 {
-            return self.last_day;
+    fn newest_day(&self, latest_day: i64, may_lack_year: bool) -> Option<i64> {
+        let date = self.last_date?;
+        if date.year.is_some() || !may_lack_year {
+            return Some(date.unix_day());
         }
         let latest_year = latest_year(latest_day.saturating_mul(DAY_NS));
-        let days = (latest_year - 1..=latest_year).map(|year| days_since_1970(year, month, day));
-        days.filter(|day| *day <= latest_day).max().unwrap_or(self.last_day)
+        let days = (latest_year - 1..=latest_year).map(|year| date.unix_day_in(year));
+        days.filter(|day| *day <= latest_day).max()
     }
 }
 
@@ -145,13 +194,7 @@ pub struct Survey {
 
 impl Default for Survey {
     fn default() -> Self {
-        let order = OrderEvidence {
-            invalid: 0,
-            backward: 0,
-            last_day: i64::MIN,
-            last_date: [0; 3],
-            years: PeriodCounter::years(),
-        };
+        let order = OrderEvidence { invalid: 0, backward: 0, last_date: None, years: PeriodCounter::years() };
         let orders = [order.clone(), order.clone(), order];
         Self { orders, years: PeriodCounter::years(), days: PeriodCounter::days(), last: None }
     }
@@ -162,22 +205,17 @@ impl Survey {
     pub fn add(&mut self, time: &WrittenTime) {
         match time.layout {
             DateLayout::Unix | DateLayout::Complete => return,
-            DateLayout::NoYear => drop(self.years.next(day_of_year(time.date[1], time.date[2]))),
+            DateLayout::NoYear => {
+                let [_, month, day] = time.date;
+                self.years.next(Date { year: None, month, day }.position_in_year());
+            }
             DateLayout::NoDate => drop(self.days.next(time.ns)),
             DateLayout::YearLast
             | DateLayout::ShortYear
             | DateLayout::TwoNumbers
             | DateLayout::NameBetween => {
                 for (order, evidence) in DateOrder::ALL.into_iter().zip(&mut self.orders) {
-                    let Some(date) = order.date_of(time) else {
-                        evidence.invalid += 1;
-                        continue;
-                    };
-                    let [year, month, day] = date;
-                    evidence.years.next(day_of_year(month, day));
-                    let day = days_since_1970(year, month, day);
-                    evidence.backward += u64::from(day < evidence.last_day);
-                    (evidence.last_day, evidence.last_date) = (day, date);
+                    evidence.add(order.date_of(time));
                 }
             }
         }
@@ -213,17 +251,19 @@ impl Survey {
         let latest_day = latest_ns.saturating_add(AHEAD_NS_MAX).div_euclid(DAY_NS);
         let latest_year = latest_year(latest_ns);
         let may_lack_year = last.layout == DateLayout::NameBetween;
-        let cost = |(order, evidence): &(DateOrder, &OrderEvidence)| {
+        let misfit = |(order, evidence): &(DateOrder, &OrderEvidence)| {
             let last_day = evidence.newest_day(latest_day, may_lack_year);
-            let is_future = last_day > latest_day;
-            // The newest lines of most files are as old as the file.
-            let is_current = !is_future && last_day >= latest_day - 2;
-            // Recent years are preferred: `10/10/25` is more likely a day in 2025 than in 2010.
-            let year = evidence.last_date[0];
-            let decades = if year == 0 { 0 } else { (latest_year - year) / 10 };
-            (evidence.invalid, is_future, evidence.backward, !is_current, decades, *order != usual)
+            let last_year = evidence.last_date.and_then(|date| date.year);
+            Misfit {
+                invalid_dates: evidence.invalid,
+                ends_in_future: last_day.is_some_and(|day| day > latest_day),
+                backward_steps: evidence.backward,
+                ends_before_last_change: last_day.is_none_or(|day| day < latest_day - 2),
+                age_decades: last_year.map_or(0, |year| (latest_year - year) / 10),
+                is_unusual: *order != usual,
+            }
         };
-        DateOrder::ALL.into_iter().zip(&self.orders).min_by_key(cost).map_or(usual, |(order, _)| order)
+        DateOrder::ALL.into_iter().zip(&self.orders).min_by_key(misfit).map_or(usual, |(order, _)| order)
     }
 
     /// Number of years between the first and the last line, whose dates have no year.
@@ -237,7 +277,8 @@ impl Survey {
     }
 }
 
-/// Days from 1970-01-01 to a date of the Gregorian calendar.
+/// Days from 1970-01-01 to a date of the Gregorian calendar. Unlike `jiff`, it accepts a day beyond the end of its month, such as
+/// February 29 in a year that was guessed.
 fn days_since_1970(year: i32, month: i32, day: i32) -> i64 {
     // Years begin in March here, so that a leap day is the last day of its year.
     let year = i64::from(year) - i64::from(month <= 2);
@@ -248,10 +289,10 @@ fn days_since_1970(year: i32, month: i32, day: i32) -> i64 {
     era * 146_097 + year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year - 719_468
 }
 
-/// Days between a Unix time and a date, which has the same year if its own is 0.
-pub fn days_between(unix_ns: i64, [year, month, day]: [i32; 3]) -> u64 {
-    let year = if year == 0 { latest_year(unix_ns.saturating_sub(AHEAD_NS_MAX)) } else { year };
-    days_since_1970(year, month, day).abs_diff(unix_ns.div_euclid(DAY_NS))
+/// Days between a Unix time and a date. A date without a year is taken to be in the year of that time.
+pub fn days_between(unix_ns: i64, date: Date) -> u64 {
+    let year = date.year.unwrap_or_else(|| latest_year(unix_ns.saturating_sub(AHEAD_NS_MAX)));
+    date.unix_day_in(year).abs_diff(unix_ns.div_euclid(DAY_NS))
 }
 
 /// Year of the newest possible line.
@@ -262,6 +303,16 @@ fn latest_year(latest_ns: i64) -> i32 {
 
 fn is_leap_year(year: i32) -> bool {
     days_since_1970(year, 3, 1) - days_since_1970(year, 2, 28) == 2
+}
+
+/// What a file has shown of the hour that clocks pass twice at the end of daylight saving time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum RepeatedHour {
+    NotSeen,
+    /// All lines in that hour were assigned to its first pass, which is only an assumption.
+    FirstPassOnly,
+    /// The order of the lines has placed one of them in the second pass.
+    SecondPass,
 }
 
 /// Turns written times of one file into Unix nanoseconds.
@@ -276,8 +327,7 @@ pub struct Calendar {
     last_ns: i64,
     /// Largest difference by which a line was older than the one before it.
     disorder_ns: i64,
-    /// Whether lines had a time that the clocks passed twice, and whether one was the second.
-    has_repeated: [bool; 2],
+    repeated_hour: RepeatedHour,
     assumptions: Vec<Assumption>,
     order: DateOrder,
     has_open_order: bool,
@@ -304,7 +354,7 @@ impl Calendar {
             expected_ns: None,
             last_ns: i64::MIN,
             disorder_ns: 0,
-            has_repeated: [false; 2],
+            repeated_hour: RepeatedHour::NotSeen,
             assumptions: Vec::new(),
             order,
             has_open_order: settings.order.is_none() && survey.has_open_order(),
@@ -320,19 +370,24 @@ impl Calendar {
             first_year: settings.first_year,
             first_day: None,
         };
-        match survey.last.filter(|_| is_whole) {
-            Some(last) if last.layout == DateLayout::NoDate => {
-                calendar.first_day = Some(calendar.newest_day(last.ns) - survey.days.passed);
-            }
-            Some(last) if calendar.first_year.is_none() => {
-                if let Some([0, month, day]) = calendar.order.date_of(&last) {
-                    let passed = survey.passed_years(&last, calendar.order);
-                    calendar.first_year = Some(calendar.newest_year(month, day, last.ns) - passed as i32);
-                }
-            }
-            _ => {}
+        if is_whole {
+            calendar.count_back(survey);
         }
         calendar
+    }
+
+    /// Finds the day or year of the first line by counting back from the newest possible one of the last line.
+    fn count_back(&mut self, survey: &Survey) {
+        let Some(last) = survey.last else { return };
+        if last.layout == DateLayout::NoDate {
+            self.first_day = Some(self.newest_day(last.ns) - survey.days.passed);
+        } else if self.first_year.is_none()
+            && let Some(date) = self.order.date_of(&last)
+            && date.year.is_none()
+        {
+            let passed = survey.passed_years(&last, self.order);
+            self.first_year = Some(self.newest_year(date, last.ns) - passed as i32);
+        }
     }
 
     /// Sets the time at which the next line was written at the latest, for files that are still written.
@@ -348,8 +403,8 @@ impl Calendar {
 
     /// Sets date and time of day from which lines without a date go on.
     pub fn begin_day(&mut self, time: &WrittenTime) {
-        if let Some([year, month, day]) = self.order.date_of(time).filter(|date| date[0] != 0) {
-            self.first_day = Some(days_since_1970(year, month, day));
+        if let Some(date) = self.order.date_of(time).filter(|date| date.year.is_some()) {
+            self.first_day = Some(date.unix_day());
             self.days = PeriodCounter::days();
             self.days.next(time.ns);
         }
@@ -361,36 +416,43 @@ impl Calendar {
         if self.has_open_order {
             assumptions.push(self.order_assumption);
         }
-        if self.has_repeated == [true, false] {
+        if self.repeated_hour == RepeatedHour::FirstPassOnly {
             assumptions.push(Assumption::RepeatedHour);
         }
         assumptions
     }
 
     /// Unix nanoseconds of `time`. `None` for a date that does not exist.
-    pub fn resolve(&mut self, time: &WrittenTime) -> Option<i64> {
+    pub fn resolve_ns(&mut self, time: &WrittenTime) -> Option<i64> {
         if time.layout == DateLayout::Unix {
             return Some(time.ns);
         }
         let day = if time.layout == DateLayout::NoDate {
-            match self.first_day {
-                Some(first) => first + self.days.next(time.ns),
-                None => self.newest_day(time.ns),
-            }
+            self.infer_day(time.ns)
         } else {
-            let [mut year, month, day] = self.order.date_of(time)?;
-            if year == 0 {
-                let passed = self.years.next(day_of_year(month, day)) as i32;
-                year = match self.first_year {
-                    Some(first) => first + passed,
-                    None => self.newest_year(month, day, time.ns),
-                };
-            }
-            days_since_1970(year, month, day)
+            let date = self.order.date_of(time)?;
+            date.unix_day_in(date.year.unwrap_or_else(|| self.infer_year(date, time.ns)))
         };
         let ts_ns = self.moment(day.checked_mul(DAY_NS)?.checked_add(time.ns)?, time.zone);
         self.note_order(ts_ns);
         Some(ts_ns)
+    }
+
+    /// Days since 1970 of the next line, which has no date.
+    fn infer_day(&mut self, time_of_day_ns: i64) -> i64 {
+        match self.first_day {
+            Some(first) => first + self.days.next(time_of_day_ns),
+            None => self.newest_day(time_of_day_ns),
+        }
+    }
+
+    /// Year of the next line, whose date has none.
+    fn infer_year(&mut self, date: Date, time_of_day_ns: i64) -> i32 {
+        let passed = self.years.next(date.position_in_year()) as i32;
+        match self.first_year {
+            Some(first) => first + passed,
+            None => self.newest_year(date, time_of_day_ns),
+        }
     }
 
     /// Unix nanoseconds of a local time in `zone`, or in that of the file.
@@ -431,7 +493,12 @@ impl Calendar {
             return moments.first_ns;
         }
         let chosen_ns = moments.choose(self.expected_ns, 2 * self.disorder_ns, self.latest_ns);
-        self.has_repeated[usize::from(chosen_ns == moments.second_ns)] = true;
+        let pass = if chosen_ns == moments.second_ns {
+            RepeatedHour::SecondPass
+        } else {
+            RepeatedHour::FirstPassOnly
+        };
+        self.repeated_hour = self.repeated_hour.max(pass);
         chosen_ns
     }
 
@@ -441,25 +508,26 @@ impl Calendar {
         if (1..HOUR_NS / 4).contains(&back_ns) {
             self.disorder_ns = self.disorder_ns.max(back_ns);
         }
-        (self.last_ns, self.expected_ns) = (ts_ns, Some(ts_ns));
+        self.last_ns = ts_ns;
+        self.expected_ns = Some(ts_ns);
     }
 
     /// The newest year in which the date is not in the future.
-    fn newest_year(&self, month: i32, day: i32, ns: i64) -> i32 {
+    fn newest_year(&self, date: Date, time_of_day_ns: i64) -> i32 {
         let latest_ns = self.latest_ns.saturating_add(AHEAD_NS_MAX);
         let is_possible = |year: &i32| {
-            let has_day = (month, day) != (2, 29) || is_leap_year(*year);
-            has_day && days_since_1970(*year, month, day) * DAY_NS + ns <= latest_ns
+            let has_day = (date.month, date.day) != (2, 29) || is_leap_year(*year);
+            has_day && date.unix_day_in(*year) * DAY_NS + time_of_day_ns <= latest_ns
         };
         // Leap years are at most eight years apart.
         (self.latest_year - 9..=self.latest_year).rev().find(is_possible).unwrap_or(self.latest_year)
     }
 
     /// The newest day on which the time of day is not in the future.
-    fn newest_day(&mut self, ns: i64) -> i64 {
+    fn newest_day(&mut self, time_of_day_ns: i64) -> i64 {
         let latest_ns = self.latest_ns + self.clock.offset_ns(self.latest_ns) + HOUR_NS;
         let day = latest_ns.div_euclid(DAY_NS);
-        if ns <= latest_ns.rem_euclid(DAY_NS) { day } else { day - 1 }
+        if time_of_day_ns <= latest_ns.rem_euclid(DAY_NS) { day } else { day - 1 }
     }
 }
 

@@ -4,7 +4,7 @@
 //! a JSON object. Messages can contain times, too. A sample of the file tells which of them are the times of lines.
 
 use super::assumption::Assumption;
-use super::calendar::days_between;
+use super::calendar::{Date, days_between};
 use super::parse::{DateLayout, WrittenTime, parse};
 use super::zone::{self, WrittenZone};
 use super::{json, names};
@@ -359,9 +359,9 @@ fn has_fraction(line: &[u8]) -> bool {
 fn is_same_day(unix: &WrittenTime, written: &WrittenTime) -> bool {
     let [year, month, day] = written.date;
     match written.layout {
-        DateLayout::Complete => days_between(unix.ns, [year, month, day]) <= 1,
+        DateLayout::Complete => days_between(unix.ns, Date::new(year, month, day)) <= 1,
         // The last and the first day of a year are neighbours.
-        DateLayout::NoYear => matches!(days_between(unix.ns, [0, month, day]), 0..=1 | 364..),
+        DateLayout::NoYear => matches!(days_between(unix.ns, Date { year: None, month, day }), 0..=1 | 364..),
         _ => true,
     }
 }

@@ -90,14 +90,14 @@ impl LineTimes {
     }
 
     /// Unix nanoseconds of the time that `line` has itself.
-    pub fn time_of(&mut self, line: &[u8]) -> Option<i64> {
+    pub fn time_ns_of(&mut self, line: &[u8]) -> Option<i64> {
         if self.is_directive(line) {
             let start = w3c::start_time(line)?;
             self.calendar.begin_day(&start);
-            return self.calendar.resolve(&start);
+            return self.calendar.resolve_ns(&start);
         }
         let time = self.written_time(line)?;
-        self.calendar.resolve(&time)
+        self.calendar.resolve_ns(&time)
     }
 
     /// Whether `line` has a time of its own.

@@ -55,7 +55,7 @@ impl LiveTimes {
 
     /// Notes a line that was read before a restart. Its date helps to complete later ones, but no line inherits its time.
     pub fn skip(&mut self, line: &[u8], now_ns: i64) {
-        self.time_of(line, now_ns);
+        self.time_ns_of(line, now_ns);
     }
 
     /// Whether `line` has no time of its own and belongs to `entry`, the text before it, which `is_in_trace` if it has the start of a
@@ -81,7 +81,7 @@ impl LiveTimes {
     pub fn next(&mut self, line: &[u8], now_ns: i64) -> i64 {
         // These times all differ, which keeps the order of lines and equal lines apart.
         let read_ns = now_ns.max(self.last_ns.saturating_add(1));
-        let Some(ts_ns) = self.time_of(line, now_ns) else {
+        let Some(ts_ns) = self.time_ns_of(line, now_ns) else {
             if now_ns >= self.inherits_until_ns {
                 self.last_ns = read_ns;
             }
@@ -94,10 +94,10 @@ impl LiveTimes {
         self.last_ns
     }
 
-    fn time_of(&mut self, line: &[u8], now_ns: i64) -> Option<i64> {
+    fn time_ns_of(&mut self, line: &[u8], now_ns: i64) -> Option<i64> {
         let times = self.times.as_mut()?;
         times.set_latest(now_ns);
-        times.time_of(line)
+        times.time_ns_of(line)
     }
 }
 

@@ -19,7 +19,7 @@ fn resolve(settings: &TimeSettings, is_whole: bool, lines: &[&str]) -> Vec<Strin
     let mut survey = Survey::default();
     times.iter().for_each(|time| survey.add(time));
     let mut calendar = Calendar::new(settings, &survey, is_whole);
-    times.iter().map(|time| text(calendar.resolve(time).unwrap())).collect()
+    times.iter().map(|time| text(calendar.resolve_ns(time).unwrap())).collect()
 }
 
 #[test]
@@ -136,7 +136,7 @@ fn an_hour_that_the_clocks_pass_twice_is_told_by_the_order_of_lines() {
     let assumptions = |lines: &[&str]| {
         let mut calendar = Calendar::new(&berlin, &Survey::default(), true);
         for line in lines {
-            calendar.resolve(&parse(line.as_bytes()).unwrap().0).unwrap();
+            calendar.resolve_ns(&parse(line.as_bytes()).unwrap().0).unwrap();
         }
         calendar.assumptions()
     };
@@ -151,7 +151,7 @@ fn a_file_that_is_read_while_it_is_written_has_the_time_of_reading() {
     let mut calendar = Calendar::new(&berlin, &Survey::default(), false);
     let mut next = |line: &str, now: &str| {
         calendar.set_latest(ns(now));
-        text(calendar.resolve(&parse(line.as_bytes()).unwrap().0).unwrap())
+        text(calendar.resolve_ns(&parse(line.as_bytes()).unwrap().0).unwrap())
     };
     assert_eq!(next("2026-10-25 02:10:00", "2026-10-25T00:10:01Z"), "2026-10-25T00:10:00Z");
     assert_eq!(

@@ -53,7 +53,11 @@ fn a_date_beside_the_time_is_read() {
         let finder = TimeFinder::learn([line.as_bytes()]);
         let time = finder.find(line.as_bytes()).expect(line);
         let date = crate::time::DateOrder::YearMonthDay.date_of(&time);
-        assert_eq!((date, time.ns / 1_000_000_000), (Some([2025, 10, 9]), 50_136), "{line}");
+        assert_eq!(
+            (date, time.ns / 1_000_000_000),
+            (Some(crate::time::Date::new(2025, 10, 9)), 50_136),
+            "{line}"
+        );
     }
 }
 
