@@ -22,6 +22,7 @@ use http_body_util::Full;
 use hyper::body::Incoming;
 use hyper::header::{self, HeaderMap, HeaderName, HeaderValue};
 use hyper::{Method, Request, Response};
+use percent_encoding::{AsciiSet, percent_encode};
 use reqwest::Url;
 use std::net::IpAddr;
 
@@ -244,9 +245,7 @@ fn path_and_query(url: &Url) -> String {
 fn location(url: &Url, response: &Response<Incoming>) -> Option<Url> {
     let bytes = response.headers().get(header::LOCATION).filter(|value| !value.is_empty())?.as_bytes();
     // The server gets back the bytes that it has sent, in whatever encoding.
-    let escaped =
-        |byte: &u8| if byte.is_ascii() { char::from(*byte).to_string() } else { format!("%{byte:02X}") };
-    let location: String = bytes.iter().map(escaped).collect();
+    let location = percent_encode(bytes, &AsciiSet::EMPTY).to_string();
     let is_redirection = [301, 302, 303, 307, 308].contains(&response.status().as_u16());
     url.join(&location).ok().filter(|next| is_redirection && ["http", "https"].contains(&next.scheme()))
 }

@@ -14,10 +14,12 @@ use base::{Error, Result};
 use config::discovery::DiscoveryOptions;
 use discovery::Discovery;
 use discovery::relabel::Relabeling;
+use fnv::FnvHasher;
 use futures_util::future::select_all;
 use model::{BoxFuture, Labels, LabelsBuilder};
 use reader::{Cursor, Reader, StreamLabels};
 use std::collections::{BTreeMap, HashMap};
+use std::hash::Hasher as _;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
@@ -187,9 +189,12 @@ fn with_labels(mut target: LabelsBuilder, labels: &TextMap) -> Labels {
 
 /// Prometheus' fingerprint of a label set: FNV-1a over the names and values, each followed by the byte 255.
 fn fingerprint(labels: &Labels) -> u64 {
-    let bytes =
-        labels.iter().flat_map(|(name, value)| [name, value]).flat_map(|text| text.bytes().chain([0xff]));
-    bytes.fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3))
+    let mut hasher = FnvHasher::default();
+    for text in labels.iter().flat_map(|(name, value)| [name, value]) {
+        hasher.write(text.as_bytes());
+        hasher.write_u8(0xff);
+    }
+    hasher.finish()
 }
 
 #[cfg(test)]

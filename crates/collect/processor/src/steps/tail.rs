@@ -86,13 +86,6 @@ struct TraceFacts {
     end_ns: u64,
 }
 
-impl TraceFacts {
-    /// The amount that the trace takes of a rate limit.
-    fn size(&self, counts_bytes: bool) -> f64 {
-        (if counts_bytes { self.bytes } else { self.spans }) as f64
-    }
-}
-
 impl TailSampler {
     /// The processor with the keys of the Collector, `memory`, `record_probability`, `reference_wait` and `reference_memory`.
     ///
@@ -105,7 +98,7 @@ impl TailSampler {
     fn read(settings: &Settings) -> Result<Self> {
         let mut tests = Vec::new();
         let mut policies =
-            settings.each("policies", |keys| Policy::read(keys, &mut tests, 0).map(|(_, policy)| policy));
+            settings.each("policies", |keys| Policy::read(keys, &mut tests, 0).map(|named| named.policy));
         policies.sort_by_key(|policy| !matches!(policy, Policy::Drop(_)));
         let cache = settings.section("decision_cache");
         let cached = cache.take::<usize>("sampled_cache_size");

@@ -7,8 +7,10 @@ use crate::ottl::eval_context::EvalContext;
 use crate::ottl::value::Value;
 use aws_lc_rs::digest;
 use base::{Error, Result};
+use fnv::FnvHasher;
 use md5::{Digest as _, Md5};
 use murmur3::{murmur3_32, murmur3_x64_128};
+use std::hash::Hasher as _;
 use std::net::IpAddr;
 use wire::otlp::value::{AnyValue, put_base64};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
@@ -103,8 +105,9 @@ fn sha512(text: &str) -> String {
 }
 
 fn fnv_1a(bytes: &[u8]) -> u64 {
-    let step = |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
-    bytes.iter().fold(0xcbf2_9ce4_8422_2325, step)
+    let mut hasher = FnvHasher::default();
+    hasher.write(bytes);
+    hasher.finish()
 }
 
 /// The Murmur3 functions take a reader. Reading a slice does not fail.

@@ -5,7 +5,6 @@
 
 use super::policy::{Policy, hash};
 use super::{TraceFacts, TraceId};
-use base::unit::SECOND_NS;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Whether a policy chooses the trace, or else the salt and the share on which that depends.
@@ -83,24 +82,19 @@ impl<'p> Cases<'p> {
 
     fn choice(&self, policy: &'p Policy) -> Choice<'p> {
         match policy {
-            Policy::Always | Policy::Spans(..) | Policy::Latency(..) | Policy::Count(..) => {
-                Ok(policy.holds(self.facts))
-            }
-            Policy::Share { salt, threshold } => {
+            Policy::Condition(condition) => Ok(condition.holds(self.facts)),
+            Policy::Probabilistic { salt, threshold } => {
                 let (share, (low, high)) = (fraction(*threshold), self.bounds_of(salt));
                 if low < share && share < high { Err((salt.as_str(), share)) } else { Ok(share >= high) }
             }
-            Policy::Rate { counts_bytes, per_second, burst, bucket } => {
-                Ok({ *bucket }.fill(*per_second, *burst, self.now_ns) >= self.facts.size(*counts_bytes))
-            }
+            Policy::RateLimit(limit) => Ok(limit.has_room(self.facts, self.now_ns)),
             Policy::And(parts) => self.all(parts),
             Policy::Not(policy) => self.choice(policy).map(|is_chosen| !is_chosen),
             Policy::Drop(_) => Ok(false),
-            Policy::Composite { parts, second } => {
-                for part in parts {
-                    if self.choice(&part.policy)? {
-                        let used = if *second == self.now_ns / SECOND_NS { part.spans } else { 0 };
-                        return Ok(used + self.facts.spans <= part.spans_max);
+            Policy::Composite(composite) => {
+                for allocation in &composite.allocations {
+                    if self.choice(&allocation.policy)? {
+                        return Ok(composite.has_room(allocation, self.facts, self.now_ns));
                     }
                 }
                 Ok(false)
