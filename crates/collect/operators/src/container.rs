@@ -1,5 +1,6 @@
 //! `container`: reads the log formats of Docker, CRI-O and containerd.
 
+use crate::cri::CriLine;
 use crate::json;
 use crate::parser::Parser;
 use crate::parser::time::rfc3339_ns;
@@ -34,13 +35,6 @@ struct FileResource {
     after: Arc<Attributes>,
 }
 
-struct CriLine<'a> {
-    time: &'a [u8],
-    stream: Value,
-    tag: Value,
-    log: &'a [u8],
-}
-
 impl Container {
     pub fn new(keys: &Keys) -> Self {
         Self {
@@ -73,8 +67,10 @@ impl Container {
 
     fn parse_cri(&mut self, record: &mut LogRecord) -> Result<bool> {
         let input = self.parser.input(record)?;
-        let CriLine { time, stream, tag, log } = split_cri(input).ok_or_else(malformed)?;
-        let is_last = tag == constant("F");
+        let CriLine { time, stream, tag, log } = CriLine::split(input).ok_or_else(malformed)?;
+        let is_last = tag == b"F";
+        let stream = constant(stream);
+        let tag = if is_last { constant("F") } else { text(tag) };
         let Some(time_ns) = rfc3339_ns(time).filter(|_| self.parser.is_plain()) else {
             let fields = vec![
                 pair("time", text(time)),
@@ -130,21 +126,6 @@ impl Container {
 
 fn malformed() -> Error {
     Error::invalid("the line is not in the format of the container runtime")
-}
-
-fn split_cri(line: &[u8]) -> Option<CriLine<'_>> {
-    let mut parts = line.splitn(4, |byte| *byte == b' ');
-    let time = parts.next()?;
-    let stream = match parts.next()? {
-        b"stdout" => constant("stdout"),
-        b"stderr" => constant("stderr"),
-        _ => return None,
-    };
-    let tag = match parts.next()? {
-        b"F" => constant("F"),
-        other => text(other),
-    };
-    Some(CriLine { time, stream, tag, log: parts.next().unwrap_or_default() })
 }
 
 fn pod_metadata(path: &[u8]) -> Option<Attributes> {

@@ -6,6 +6,7 @@
 use crate::value::{Value, text};
 use base::{Error, Result};
 use processor::data::UniquePairs;
+use wire::go_json;
 
 const DEPTH_MAX: usize = 128;
 
@@ -89,40 +90,15 @@ impl Reader<'_> {
 
     fn string(&mut self) -> Option<Vec<u8>> {
         self.skip(b"\"")?;
-        let mut out = Vec::new();
-        loop {
-            let length = memchr::memchr2(b'"', b'\\', self.rest)?;
-            out.extend_from_slice(self.rest.split_off(..length)?);
-            if *self.rest.split_off_first()? == b'"' {
-                return Some(out);
-            }
-            match *self.rest.split_off_first()? {
-                byte @ (b'"' | b'\\' | b'/') => out.push(byte),
-                b'n' => out.push(b'\n'),
-                b'r' => out.push(b'\r'),
-                b't' => out.push(b'\t'),
-                b'b' => out.push(8),
-                b'f' => out.push(12),
-                b'u' => out.extend_from_slice(self.code_point()?.encode_utf8(&mut [0; 4]).as_bytes()),
-                _ => return None,
-            }
+        let plain_bytes = memchr::memchr2(b'"', b'\\', self.rest)?;
+        let mut string = self.rest.split_off(..plain_bytes)?.to_vec();
+        // `go_json` rejects control characters before the first escape sequence, so it only reads from there on.
+        if self.rest.starts_with(b"\\") {
+            let escaped = go_json::Reader::new(self.rest).raw_string("ReadString").ok()?;
+            string.extend_from_slice(&go_json::unescape_lossy(escaped));
+            self.rest.split_off(..escaped.len())?;
         }
-    }
-
-    fn code_point(&mut self) -> Option<char> {
-        let unit = |digits: &[u8]| {
-            digits
-                .get(..4)?
-                .iter()
-                .try_fold(0, |sum, digit| Some(sum << 4 | char::from(*digit).to_digit(16)?))
-        };
-        let mut code: u32 = unit(self.rest.split_off(..4)?)?;
-        if let (0xd800..0xdc00, Some(low @ 0xdc00..0xe000)) =
-            (code, self.rest.strip_prefix(b"\\u").and_then(unit))
-        {
-            self.rest.split_off(..6)?;
-            code = 0x10000 + ((code - 0xd800) << 10) + (low - 0xdc00);
-        }
-        Some(char::from_u32(code).unwrap_or(char::REPLACEMENT_CHARACTER))
+        self.skip(b"\"")?;
+        Some(string)
     }
 }

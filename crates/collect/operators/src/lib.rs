@@ -7,11 +7,13 @@
 //! | `parser` | the operators that read a format, a time, a severity or trace IDs |
 //! | `transformer` | the operators that edit fields |
 //! | `container`, `recombine` | the operators that hold records back to join them |
+//! | `cri`, `syslog` | the syntax that the agent's stages and sources read too |
 //! | `expr` | the expression language |
 //!
 //! Errors never quote a record, because a later operator may be meant to mask it.
 
 mod container;
+pub mod cri;
 pub mod expr;
 mod field;
 mod json;
@@ -20,6 +22,7 @@ mod pipeline;
 mod recombine;
 mod record;
 mod settings;
+pub mod syslog;
 mod transformer;
 mod value;
 

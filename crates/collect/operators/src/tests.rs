@@ -172,3 +172,13 @@ fn expressions_are_bounded() {
         assert!(Expr::parse(source).unwrap().evaluate(&line(b"")).is_err(), "{source}");
     }
 }
+
+#[test]
+fn json_strings_may_have_control_characters_invalid_bytes_and_lone_surrogates() {
+    let parse = |input: &[u8]| crate::json::parse(input, false).ok();
+    assert_eq!(parse(b"\"\t\xff\\n\0\t\\\" \""), Some(crate::text(&b"\t\xff\n\0\t\" "[..])));
+    assert_eq!(parse(br#""\ud83d\ude00\ud83d""#), Some(crate::text("\u{1f600}\u{fffd}")));
+    for invalid in [r#""\x""#, r#""\u12""#, r#""a\""#, r#""a"#] {
+        assert_eq!(parse(invalid.as_bytes()), None, "{invalid}");
+    }
+}

@@ -4,6 +4,7 @@ use super::{Flush, Stage, StageContext};
 use crate::entry::{Entry, SourceId, Value, start_of};
 use crate::timestamp::rfc3339_ns;
 use agent_config::CriStageConfig;
+use operators::cri::CriLine;
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
@@ -94,12 +95,12 @@ struct LinePart {
 
 /// Reads the CRI format. The entry becomes the text, with its time and stream. `None` for another format.
 fn read_cri(entry: &mut Entry) -> Option<LinePart> {
-    let mut fields = entry.line.splitn(4, ' ');
-    let time = fields.next()?;
-    let ts_ns = rfc3339_ns(time)?;
-    let stream = fields.next().filter(|stream| matches!(*stream, "stdout" | "stderr"))?.to_owned();
-    let (time, flags) = (time.to_owned(), fields.next()?.to_owned());
-    let text = fields.next().unwrap_or("").to_owned();
+    let line = CriLine::split(entry.line.as_bytes())?;
+    let time = str::from_utf8(line.time).ok()?.to_owned();
+    let ts_ns = rfc3339_ns(&time)?;
+    let stream = line.stream.to_owned();
+    let flags = str::from_utf8(line.tag).ok()?.to_owned();
+    let text = entry.line[entry.line.len() - line.log.len()..].to_owned();
     entry.extracted.set(&TIMESTAMP, Value::Text(time));
     entry.extracted.set(&STREAM, Value::Text(stream.clone()));
     entry.labels.set("stream", &stream);

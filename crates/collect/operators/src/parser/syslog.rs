@@ -3,6 +3,7 @@
 use super::Parser;
 use super::time::rfc3339_ns;
 use crate::settings::{choice, choose, optional, required, time_zone};
+use crate::syslog::{Element, Priority, split_structured_data};
 use crate::transformer::Edit;
 use crate::value::{Attributes, Key, Value, constant, map_of, pair, text};
 use base::Error;
@@ -20,12 +21,6 @@ const SEVERITIES: [(u8, &str); 8] = [
     (10, "notice"),
     (9, "info"),
     (5, "debug"),
-];
-
-const FACILITIES: [&str; 24] = [
-    "kern", "user", "mail", "daemon", "auth", "syslog", "lpr", "news", "uucp", "cron", "authpriv", "ftp",
-    "ntp", "security", "console", "cron2", "local0", "local1", "local2", "local3", "local4", "local5",
-    "local6", "local7",
 ];
 
 const TAG_BYTES_MAX: usize = 48;
@@ -49,7 +44,7 @@ struct Syslog {
 #[derive(Default)]
 struct Message {
     fields: Attributes,
-    priority: Option<u8>,
+    priority: Option<Priority>,
     time_ns: Option<i64>,
 }
 
@@ -72,7 +67,7 @@ pub fn parser(keys: &Keys) -> Option<Edit> {
         record.time_ns = message.time_ns.unwrap_or(record.time_ns);
         parser.store(record, Value::Map(message.fields))?;
         if let Some(priority) = message.priority {
-            let (number, name) = SEVERITIES[usize::from(priority % 8)];
+            let (number, name) = SEVERITIES[priority.severity()];
             (record.severity, record.severity_text) = (number, name.into());
         }
         Ok(())
@@ -111,12 +106,11 @@ impl Message {
     }
 
     fn read_priority<'t>(&mut self, line: &'t str) -> Option<&'t str> {
-        let (digits, rest) = line.strip_prefix('<')?.split_once('>')?;
-        let priority: u8 = digits.parse().ok()?;
+        let (priority, rest) = Priority::split(line)?;
         self.fields.extend([
-            pair("facility_text", constant(FACILITIES.get(usize::from(priority / 8))?)),
-            pair("facility", Value::Int((priority / 8).into())),
-            pair("priority", Value::Int(priority.into())),
+            pair("facility_text", constant(priority.facility_name())),
+            pair("facility", Value::Int(priority.facility().into())),
+            pair("priority", Value::Int(priority.number().into())),
         ]);
         self.priority = Some(priority);
         Some(rest)
@@ -170,35 +164,14 @@ impl Message {
         Some(())
     }
 
-    fn read_structured_data<'t>(&mut self, mut rest: &'t str) -> Option<&'t str> {
-        let mut elements = Vec::new();
-        while elements.is_empty() || rest.starts_with('[') {
-            let element = rest.strip_prefix('[')?;
-            let id;
-            (id, rest) = element.split_at(element.find([' ', ']'])?);
-            let mut parameters = Vec::new();
-            while let Some(parameter) = rest.strip_prefix(' ') {
-                let (name, quoted) = parameter.split_once("=\"")?;
-                let value;
-                (value, rest) = parameter_value(quoted)?;
-                parameters.push((Key::Owned(name.into()), text(value)));
-            }
-            rest = rest.strip_prefix(']')?;
-            elements.push((Key::Owned(id.into()), Value::Map(map_of(parameters))));
-        }
+    fn read_structured_data<'t>(&mut self, data: &'t str) -> Option<&'t str> {
+        let (elements, rest) = split_structured_data(data)?;
+        let elements = elements.into_iter().map(|Element { id, parameters }| {
+            let parameters =
+                parameters.into_iter().map(|(name, value)| (Key::Owned(name.into()), text(value)));
+            (Key::Owned(id.into()), Value::Map(map_of(parameters)))
+        });
         self.fields.push(pair("structured_data", Value::Map(map_of(elements))));
         Some(rest)
-    }
-}
-
-/// Returns the unescaped text before the closing quote, and the text after it.
-fn parameter_value(quoted: &str) -> Option<(String, &str)> {
-    let (mut value, mut letters) = (String::new(), quoted.chars());
-    loop {
-        match letters.next()? {
-            '"' => return Some((value, letters.as_str())),
-            '\\' if letters.as_str().starts_with(['"', '\\', ']']) => value.push(letters.next()?),
-            letter => value.push(letter),
-        }
     }
 }

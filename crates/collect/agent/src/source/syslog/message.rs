@@ -2,37 +2,13 @@
 
 use crate::stage::label_name;
 use logfile::time::parse as parse_time;
+use operators::syslog::{Element, Priority, split_structured_data};
 
 /// Names of severities.
 const SEVERITIES: [&str; 8] =
     ["emergency", "alert", "critical", "error", "warning", "notice", "informational", "debug"];
-/// Names of facilities.
-const FACILITIES: [&str; 24] = [
-    "kern",
-    "user",
-    "mail",
-    "daemon",
-    "auth",
-    "syslog",
-    "lpr",
-    "news",
-    "uucp",
-    "cron",
-    "authpriv",
-    "ftp",
-    "ntp",
-    "security",
-    "console",
-    "solaris-cron",
-    "local0",
-    "local1",
-    "local2",
-    "local3",
-    "local4",
-    "local5",
-    "local6",
-    "local7",
-];
+/// The only facility whose label differs from the name that the Collector gives it.
+const SOLARIS_CRON: u8 = 15;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Message<'m> {
@@ -57,7 +33,7 @@ pub struct Message<'m> {
 
 /// Parses a message. Text without a priority is a message, too.
 pub fn parse(text: &str) -> Message<'_> {
-    let (priority, rest) = priority(text).unwrap_or((13, text));
+    let (priority, rest) = Priority::split(text).unwrap_or((Priority::USER_NOTICE, text));
     let mut message = with_priority(priority);
     match rest.strip_prefix("1 ") {
         Some(rest) => new_format(rest, &mut message),
@@ -68,16 +44,16 @@ pub fn parse(text: &str) -> Message<'_> {
 
 /// Reads only the priority, if there is one.
 pub fn parse_raw(text: &str) -> Message<'_> {
-    match priority(text.trim()) {
+    match Priority::split(text.trim()) {
         Some((priority, rest)) => Message { text: rest.trim(), ..with_priority(priority) },
         None => Message { text: text.trim(), ..Message::default() },
     }
 }
 
-fn with_priority(priority: u8) -> Message<'static> {
+fn with_priority(priority: Priority) -> Message<'static> {
     Message {
-        severity: SEVERITIES[usize::from(priority % 8)],
-        facility: FACILITIES.get(usize::from(priority / 8)).copied().unwrap_or("unknown"),
+        severity: SEVERITIES[priority.severity()],
+        facility: if priority.facility() == SOLARIS_CRON { "solaris-cron" } else { priority.facility_name() },
         ..Message::default()
     }
 }
@@ -106,12 +82,6 @@ fn cisco_format<'m>(rest: &'m str, message: &mut Message<'m>) -> Option<()> {
     Some(())
 }
 
-/// The number in `<34>`, and the text behind it.
-fn priority(text: &str) -> Option<(u8, &str)> {
-    let (number, rest) = text.strip_prefix('<')?.split_once('>')?;
-    Some((number.parse().ok().filter(|number| *number < 192)?, rest))
-}
-
 /// RFC 5424 behind the version: `TIME HOST APP PROCID MSGID DATA TEXT`. A dash stands for a missing value.
 fn new_format<'m>(rest: &'m str, message: &mut Message<'m>) {
     let mut rest = rest;
@@ -134,39 +104,19 @@ fn new_format<'m>(rest: &'m str, message: &mut Message<'m>) {
 
 /// Reads elements such as `[example@99999 test="yes"]`. Returns the text behind them. Those of another form belong to the text.
 fn structured_data<'m>(text: &'m str, data: &mut Vec<(String, String)>) -> &'m str {
-    elements(text, data).unwrap_or_else(|| {
-        data.clear();
-        text
-    })
-}
-
-fn elements<'m>(text: &'m str, data: &mut Vec<(String, String)>) -> Option<&'m str> {
-    let mut rest = text;
-    while let Some(element) = rest.strip_prefix('[') {
-        let end = element.find([' ', ']']).unwrap_or(element.len());
-        let id = label_name(&element[..end]);
-        rest = &element[end..];
-        while let Some(pair) = rest.strip_prefix(' ') {
-            let (name, value) = pair.split_once("=\"")?;
-            if name.contains([' ', ']', '"']) {
-                return None;
-            }
-            let mut unescaped = String::new();
-            let mut chars = value.char_indices();
-            let end = loop {
-                match chars.next() {
-                    Some((at, '"')) => break at + 1,
-                    Some((_, '\\')) => unescaped.extend(chars.next().map(|(_, c)| c)),
-                    Some((_, c)) => unescaped.push(c),
-                    None => return None,
-                }
-            };
-            data.push((format!("{id}_{}", label_name(name)), unescaped));
-            rest = &value[end..];
-        }
-        rest = rest.strip_prefix(']')?;
+    let Some((elements, rest)) = split_structured_data(text) else { return text };
+    // A value without quotes ends up in the name of the next parameter.
+    if elements.iter().flat_map(|element| &element.parameters).any(|(name, _)| name.contains([' ', ']', '"']))
+    {
+        return text;
     }
-    Some(rest)
+    for Element { id, parameters } in elements {
+        let id = label_name(id);
+        data.extend(
+            parameters.into_iter().map(|(name, value)| (format!("{id}_{}", label_name(name)), value)),
+        );
+    }
+    rest
 }
 
 /// RFC 3164: `Oct 11 22:14:15 HOST APP[PID]: TEXT`. Many devices leave parts out.
@@ -263,6 +213,11 @@ mod tests {
         assert_eq!(parse("no header at all").text, "no header at all");
         assert_eq!(parse("<13>").text, "");
         assert_eq!(parse("<34>1 x").time, "x");
+    }
+
+    #[test]
+    fn a_backslash_that_escapes_nothing_stays_in_structured_data() {
+        assert_eq!(parse(r#"<14>1 - - - - - [a path="C:\temp\\x"] text"#).data[0].1, r"C:\temp\x");
     }
 
     #[test]
