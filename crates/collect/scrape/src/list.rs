@@ -9,7 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use wire::targets::{ListedTarget, ScrapePool, TargetList};
 
-/// Beginning of the reason for an object that a selector leaves out. Clients of the API tell it from an error by this text.
+/// Marks an object that a selector excludes. The prefix is a documented part of the API of targets: agents of every version send it, and
+/// the server and the UI read it, so it must not be reworded.
 pub(crate) const NOT_SELECTED: &str = "not selected: ";
 /// Longest error or reason.
 const TEXT_BYTES_MAX: usize = 1000;

@@ -8,7 +8,7 @@ mod jobs;
 mod unselected;
 
 use crate::{JobSettings, Scraper};
-use base::{Error, Result};
+use base::{Backoff, Error, Result};
 use config::operator::{MonitorsConfig, PrometheusOperatorConfig};
 use config::scrape::{GlobalConfig, ScrapeConfig};
 use discovery::relabel::Relabeling;
@@ -161,7 +161,8 @@ impl Monitors {
             let spec = |mut object: Value| object.get_mut("spec").map(Value::take).unwrap_or_default();
             let mut objects = SelectedObjects::start(&self.api, self.kind.resource(), selection, spec);
             let mut references = References::new(self.config.secret_refresh_interval.duration());
-            let (mut applied, mut reported, mut retry) = (Vec::new(), None, RETRY_PAUSE);
+            let (mut applied, mut reported) = (Vec::new(), None);
+            let mut backoff = Backoff::new(RETRY_PAUSE, TOKEN_AGE_MAX);
             let mut unselected: Option<UnselectedObjects<'_>> = None;
             objects.ready().await;
             loop {
@@ -187,8 +188,7 @@ impl Monitors {
                     }
                 }
                 let pause = self.config.secret_refresh_interval.duration().clamp(CHANGE_PAUSE, TOKEN_AGE_MAX);
-                let pause = if rejections.is_empty() { pause } else { pause.min(retry) };
-                retry = pause * 2;
+                let pause = if rejections.is_empty() { pause } else { pause.min(backoff.pause()) };
                 // Only the elected member of a group runs this additional watch.
                 if !scraper.is_elected() {
                     unselected = None;
@@ -204,7 +204,7 @@ impl Monitors {
                     reported = Some(rejections);
                 }
                 if tokio::time::timeout(pause, next_change(&mut objects, unselected.as_mut())).await.is_ok() {
-                    retry = RETRY_PAUSE;
+                    backoff.reset();
                     tokio::time::sleep(CHANGE_PAUSE).await;
                 }
             }

@@ -23,6 +23,7 @@ impl Client {
         let Some(url) = self.targets_url().filter(|_| !interval.is_zero()) else {
             return std::future::pending().await;
         };
+        // `Backoff` does not fit: the maximum changes with the answers, and jitter would exceed the interval that a report announces.
         let (mut pause, mut pause_max) = (FIRST_PAUSE.min(interval), interval);
         let (mut takes_reports, mut server_has_list, mut last_status) = (false, false, StatusCode::OK);
         loop {
