@@ -16,19 +16,43 @@ pub type Turn<'g> = Option<tokio::sync::MutexGuard<'g, ()>>;
 /// Stages that all sources share, with the lines that they hold.
 #[derive(Debug, Default)]
 pub struct SharedStages {
-    state: Mutex<(Pipeline, HeldLines)>,
+    state: Mutex<State>,
     can_hold: bool,
+}
+
+/// One lock covers both fields, because `held` must list exactly the lines that `pipeline` holds back.
+#[derive(Debug, Default)]
+struct State {
+    pipeline: Pipeline,
+    held: HeldLines,
 }
 
 impl SharedStages {
     pub fn new(name: &str, pipeline: Pipeline) -> Self {
         let held = HeldLines::new(held::prefix(HELD_KIND, name));
-        Self { can_hold: pipeline.can_keep(), state: Mutex::new((pipeline, held)) }
+        Self { can_hold: pipeline.can_keep(), state: Mutex::new(State { pipeline, held }) }
     }
 
     pub fn process(&self, entries: &[Entry]) -> Delivery {
-        let (pipeline, held) = &mut *self.state.lock();
+        let State { pipeline, held } = &mut *self.state.lock();
         held.process(pipeline, entries.iter().map(|entry| Entry { source: 0, ..entry.clone() }).collect())
+    }
+
+    fn release(&self, which: Flush) -> Delivery {
+        let State { pipeline, held } = &mut *self.state.lock();
+        let mut released = Delivery::default();
+        held.flush(pipeline, which, &mut released);
+        released
+    }
+
+    fn restore(&self, outbox: &Outbox) -> Delivery {
+        let State { pipeline, held } = &mut *self.state.lock();
+        let prefix = held.prefix().to_owned();
+        held.restore(pipeline, outbox, &prefix)
+    }
+
+    fn holds_lines(&self) -> bool {
+        !self.state.lock().held.is_empty()
     }
 }
 
@@ -49,36 +73,42 @@ impl Graph {
     /// Sends on the lines that stages release.
     pub async fn flush(&self, which: Flush, intake: &Intake, now_ns: i64) {
         let _turn = self.turn().await;
-        submit(intake, self.released(which, now_ns)).await;
+        let mut out = Output::default();
+        match which {
+            Flush::All => self.release_all(now_ns, &mut out),
+            Flush::Idle(_) | Flush::Source(_) => self.release_once(which, now_ns, &mut out),
+        }
+        submit(intake, out).await;
     }
 
-    fn released(&self, which: Flush, now_ns: i64) -> Output {
-        let mut out = Output::default();
-        // Released lines may be held again by a processor that comes earlier in the list.
-        for _ in self.shared_stages() {
-            for stages in self.shared_stages() {
-                let mut released = Delivery::default();
-                let (pipeline, held) = &mut *stages.state.lock();
-                held.flush(pipeline, which, &mut released);
-                self.pass_on(released, now_ns, &mut out);
-            }
-            if which != Flush::All || self.shared_stages().all(|stages| stages.state.lock().1.is_empty()) {
-                break;
+    /// Flushes each processor once, and passes its lines to the steps behind it.
+    fn release_once(&self, which: Flush, now_ns: i64, out: &mut Output) {
+        for stages in self.shared_stages() {
+            self.pass_on(stages.release(which), now_ns, out);
+        }
+    }
+
+    /// Flushes until no line is held. A released line may be held again by a processor that was flushed earlier in the same round.
+    /// Each round moves it past at least one processor, and the graph has no cycles, so one round per processor is enough.
+    fn release_all(&self, now_ns: i64, out: &mut Output) {
+        let rounds_max = self.shared_stages().count();
+        for _ in 0..rounds_max {
+            self.release_once(Flush::All, now_ns, out);
+            if !self.shared_stages().any(SharedStages::holds_lines) {
+                return;
             }
         }
-        out
     }
 
     /// Continues with the lines that stages held when an earlier process was killed. Must come before the start of sources.
     pub async fn restore(&self, outbox: &Outbox, intake: &Intake, now_ns: i64) {
         let (mut out, mut entries) = (Output::default(), Vec::new());
         for stages in self.shared_stages() {
-            let (pipeline, held) = &mut *stages.state.lock();
-            let prefix = held.prefix().to_owned();
-            let restored = held.restore(pipeline, outbox, &prefix);
+            let restored = stages.restore(outbox);
             out.positions.extend(restored.positions);
             entries.extend(restored.entries);
         }
+        // Lines move on only now, so that each processor has its own older lines back before it gets those of another.
         self.pass_on(Delivery { entries, ..Delivery::default() }, now_ns, &mut out);
         submit(intake, out).await;
     }
