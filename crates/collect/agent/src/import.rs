@@ -22,72 +22,93 @@ const FILE_BYTES_MAX: u64 = 1 << 30;
 /// Longest beginning by which the Collector recognises a file.
 const HEAD_BYTES_MAX: usize = 64 << 10;
 
+/// The files and folders whose positions cannot be read, each with the reason.
+type Failures = BTreeMap<PathBuf, Error>;
+
 impl OldPositions {
     /// Adds the positions in `place`: a file of Promtail, or a folder of Alloy or of the Collector's extension `file_storage`.
+    /// Logs each file and folder that cannot be read. A `place` that does not exist has no positions.
     pub fn add(&mut self, place: &Path) {
+        for (file, error) in self.add_readable(place) {
+            tracing::error!(
+                file = %file.display(), %error,
+                "cannot take over the positions of another agent; its logs are treated as new, so lines may be repeated or skipped"
+            );
+        }
+    }
+
+    fn add_readable(&mut self, place: &Path) -> Failures {
+        let mut failures = Failures::new();
         if !place.is_dir() {
-            let written_ns = written_ns(place);
-            for (path, value) in read(place) {
-                let Ok(value) = value.parse() else {
-                    let job = path.strip_prefix("cursor-").or(path.strip_prefix("journal-"));
-                    if let Some(job) = job {
-                        self.journal_cursors.entry(job.to_owned()).or_insert(value);
-                    }
-                    continue;
-                };
-                self.by_path.entry(path.into()).or_default().push(OldPosition {
-                    value,
-                    written_ns,
-                    ..OldPosition::default()
-                });
-            }
-            return;
+            failures.extend(self.add_promtail(place).err().map(|error| (place.to_owned(), error)));
+            return failures;
         }
         let mut files = Vec::new();
-        add_files(place, DEPTH_MAX, &mut files);
+        add_files(place, DEPTH_MAX, &mut files, &mut failures);
         for file in files {
-            if file.file_name().is_some_and(|name| name == ALLOY_FILE) {
-                let text = std::fs::read_to_string(&file).unwrap_or_default();
-                match parse_alloy(&text) {
-                    Ok(found) => self.add_alloy(&file, found),
-                    Err(error) => report(&file, &error.to_string()),
-                }
-            } else if file.parent() == Some(place) || name_of(&file).starts_with("receiver_") {
-                self.add_collector(&file);
-            }
+            let added = if name_of(&file) == ALLOY_FILE {
+                self.add_alloy(&file)
+            } else if file.parent() == Some(place) || is_receiver_storage(&file) {
+                self.add_collector(&file)
+            } else {
+                continue;
+            };
+            failures.extend(added.err().map(|error| (file, error)));
         }
         // A longer beginning tells files apart that have the same first lines.
         self.by_head.sort_by_key(|(head, _)| std::cmp::Reverse(head.len()));
+        failures
     }
 
-    fn add_alloy(&mut self, file: &Path, found: Vec<AlloyEntry>) {
+    fn add_promtail(&mut self, file: &Path) -> Result<()> {
+        let written_ns = written_ns(file);
+        for (path, value) in read(file)? {
+            if let Ok(value) = value.parse() {
+                let position = OldPosition { value, written_ns, ..OldPosition::default() };
+                self.by_path.entry(path.into()).or_default().push(position);
+            } else if let Some(job) = path.strip_prefix("cursor-").or(path.strip_prefix("journal-")) {
+                self.journal_cursors.entry(job.to_owned()).or_insert(value);
+            }
+        }
+        Ok(())
+    }
+
+    fn add_alloy(&mut self, file: &Path) -> Result<()> {
         let (component, written_ns) = (file.parent().map(name_of).unwrap_or_default(), written_ns(file));
-        for AlloyEntry { path, labels, offset } in found {
+        for AlloyEntry { path, labels, offset } in parse_alloy(&read_text(file)?)? {
             let Ok(value) = offset.parse() else { continue };
             let position = OldPosition { value, written_ns, component: component.clone(), labels };
             self.by_path.entry(path.into()).or_default().push(position);
         }
+        Ok(())
     }
 
     /// Adds the positions in a file of `file_storage`. Other files have none.
-    fn add_collector(&mut self, file: &Path) {
-        if std::fs::metadata(file).is_ok_and(|metadata| metadata.len() > FILE_BYTES_MAX) {
-            return report(file, "it is too large");
+    fn add_collector(&mut self, file: &Path) -> Result<()> {
+        if std::fs::metadata(file).map_err(read_error)?.len() > FILE_BYTES_MAX {
+            return Err(Error::limit(format!("it has more than {FILE_BYTES_MAX} bytes")));
         }
-        let content = std::fs::read(file).unwrap_or_default();
-        for (key, value) in bolt::pairs(&content).unwrap_or_default() {
-            if !String::from_utf8_lossy(key).contains("knownFiles") {
-                continue;
-            }
+        let content = std::fs::read(file).map_err(read_error)?;
+        let Some(pairs) = bolt::pairs(&content) else {
+            return if is_receiver_storage(file) { Err(Error::corrupt("it is damaged")) } else { Ok(()) };
+        };
+        let mut result = Ok(());
+        for (_, value) in pairs.iter().filter(|(key, _)| String::from_utf8_lossy(key).contains("knownFiles"))
+        {
             match known_files(value) {
                 Some(found) => {
                     self.by_head.extend(found);
                     self.storages.insert(name_of(file));
                 }
-                None => report(file, "its positions have an unknown form"),
+                None => result = Err(Error::invalid("its positions have an unknown form")),
             }
         }
+        result
     }
+}
+
+fn is_receiver_storage(file: &Path) -> bool {
+    name_of(file).starts_with("receiver_")
 }
 
 /// The beginnings and offsets of files: their number, and an object for each.
@@ -115,19 +136,35 @@ fn written_ns(file: &Path) -> i64 {
     std::fs::metadata(file).and_then(|metadata| metadata.modified()).map_or(i64::MAX, unix_ns)
 }
 
-fn report(file: &Path, error: &str) {
-    tracing::error!(file = %file.display(), error, "cannot take over positions; the files are read from their start");
+fn read_error(error: std::io::Error) -> Error {
+    Error::unavailable(error.to_string())
 }
 
-fn add_files(folder: &Path, depth: usize, files: &mut Vec<PathBuf>) {
-    for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
-        // Links are not followed, so this ends.
-        match entry.file_type() {
-            Ok(kind) if kind.is_dir() && depth > 0 => add_files(&entry.path(), depth - 1, files),
-            Ok(kind) if kind.is_file() && files.len() < FILES_MAX => files.push(entry.path()),
-            _ => {}
-        }
+/// The text of `file`, which is empty if there is no such file.
+fn read_text(file: &Path) -> Result<String> {
+    match std::fs::read_to_string(file) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(String::new()),
+        result => result.map_err(read_error),
     }
+}
+
+fn add_files(folder: &Path, depth: usize, files: &mut Vec<PathBuf>, failures: &mut Failures) {
+    let listed = std::fs::read_dir(folder).and_then(|entries| {
+        for entry in entries {
+            let entry = entry?;
+            // Links are not followed, so this ends.
+            let kind = entry.file_type()?;
+            if kind.is_dir() && depth > 0 {
+                add_files(&entry.path(), depth - 1, files, failures);
+            } else if kind.is_file() && files.len() >= FILES_MAX {
+                return Err(std::io::Error::other(format!("only {FILES_MAX} files are searched")));
+            } else if kind.is_file() {
+                files.push(entry.path());
+            }
+        }
+        Ok(())
+    });
+    failures.extend(listed.err().map(|error| (folder.to_owned(), read_error(error))));
 }
 
 /// A position in a file of Alloy.
@@ -187,23 +224,14 @@ struct DemoPosition {
 }
 
 /// The entries in a positions file of Promtail, or of the agent before it had an outbox. Without a file there are none.
-fn read(file: &Path) -> BTreeMap<String, String> {
-    let text = match std::fs::read_to_string(file) {
-        Ok(text) => text,
-        Err(error) => {
-            if error.kind() != ErrorKind::NotFound {
-                tracing::error!(file = %file.display(), %error, "cannot take over the positions of Promtail; its files are read from their start");
-            }
-            return BTreeMap::new();
+fn read(file: &Path) -> Result<BTreeMap<String, String>> {
+    let text = read_text(file)?;
+    match serde_json::from_str::<BTreeMap<String, DemoPosition>>(&text) {
+        Ok(positions) => {
+            Ok(positions.into_iter().map(|(path, position)| (path, position.offset.to_string())).collect())
         }
-    };
-    if let Ok(positions) = serde_json::from_str::<BTreeMap<String, DemoPosition>>(&text) {
-        return positions.into_iter().map(|(path, position)| (path, position.offset.to_string())).collect();
+        Err(_) => parse(&text),
     }
-    parse(&text).unwrap_or_else(|error| {
-        tracing::error!(file = %file.display(), %error, "the positions of Promtail are damaged; its files are read from their start");
-        BTreeMap::new()
-    })
 }
 
 fn parse(text: &str) -> Result<BTreeMap<String, String>> {
@@ -219,8 +247,8 @@ fn parse(text: &str) -> Result<BTreeMap<String, String>> {
 /// # Errors
 /// [`base::ErrorKind::Unavailable`] when the file cannot be written.
 pub fn write<'p>(file: &Path, positions: impl Iterator<Item = &'p str>) -> Result<()> {
-    let known = parse(&std::fs::read_to_string(file).unwrap_or_default()).unwrap_or_default();
-    let mut all = known.clone();
+    let known = read_text(file).and_then(|text| parse(&text));
+    let mut all = known.as_ref().cloned().unwrap_or_default();
     let mut positions: Vec<FilePosition> =
         positions.filter_map(|text| serde_json::from_str(text).ok()).collect();
     // A log can have positions in rotated files as well; the newest counts.
@@ -229,11 +257,15 @@ pub fn write<'p>(file: &Path, positions: impl Iterator<Item = &'p str>) -> Resul
         let Some(key) = position.promtail_key() else { continue };
         all.insert(key.to_string_lossy().into_owned(), position.offset.to_string());
     }
-    if all == known {
+    if all.is_empty() || known.as_ref().is_ok_and(|known| *known == all) {
         return Ok(());
     }
     let text = yaml::to_string(&json!({"positions": all}))?;
-    base::replace_file(file, text.as_bytes())
+    base::replace_file(file, text.as_bytes())?;
+    if let Err(error) = known {
+        tracing::warn!(file = %file.display(), %error, "the positions file of Promtail was unreadable, and has been replaced");
+    }
+    Ok(())
 }
 
 #[cfg(test)]

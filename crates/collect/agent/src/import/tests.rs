@@ -89,3 +89,16 @@ fn files_of_alloy_may_be_empty_or_have_folded_labels() {
 fn a_file_of_promtail_with_only_a_comment_has_no_positions() {
     assert!(parse("# nothing yet\n").unwrap().is_empty());
 }
+
+#[test]
+fn unreadable_positions_of_every_agent_are_reported() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = |name: &str| dir.path().join(name);
+    for name in [ALLOY_FILE, "receiver_filelog_", "other"] {
+        std::fs::write(path(name), b"\xff").unwrap();
+    }
+    let failed = |place: &Path| Vec::from_iter(OldPositions::default().add_readable(place).into_keys());
+    assert_eq!(failed(dir.path()), [path(ALLOY_FILE), path("receiver_filelog_")]);
+    assert_eq!(failed(&path("other")), [path("other")]);
+    assert!(failed(&path("missing")).is_empty());
+}
