@@ -236,7 +236,12 @@ impl FileFollower {
         while !stop.is_set() {
             let age = last_search.as_ref().map_or(Duration::MAX, Instant::elapsed);
             if age >= self.times.search || (age >= SEARCH_PAUSE && self.needs_search()) {
-                self.search();
+                let untargeted = self.search();
+                let removed = self.note_removed(untargeted).await;
+                // A log that is removed after the first search is open, and is read to its end.
+                if last_search.is_none() {
+                    missing::warn_of_removed(&self.job.name, &removed);
+                }
                 // Only the logs that were found tell which archives are their predecessors.
                 if last_search.is_none() && self.missing_logs().keys().any(|log| !self.logs.contains_key(log))
                 {

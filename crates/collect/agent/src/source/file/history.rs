@@ -162,7 +162,7 @@ impl FileFollower {
     }
 
     /// The horizon of a log. Without a position, all that was written since the job first searched for the log is unread.
-    fn horizon_of(&self, path: &Path, is_new: bool) -> Horizon {
+    pub(super) fn horizon_of(&self, path: &Path, is_new: bool) -> Horizon {
         if let Some(horizon) = self.horizons.get(path) {
             return horizon.clone();
         }

@@ -70,6 +70,32 @@ impl FileFollower {
             self.job.deliver(Delivery { positions, ..Delivery::default() }).await;
         }
     }
+
+    /// Returns the logs among `untargeted` that are gone with their folder, like those of a removed pod or container. They are stored as
+    /// checked, so that each is returned once, even across restarts.
+    pub(super) async fn note_removed(&mut self, mut untargeted: MissingLogs) -> Vec<PathBuf> {
+        untargeted.retain(|log, _| matches!(log.with_file_name(".").try_exists(), Ok(false)));
+        let mut positions = Vec::new();
+        for log in untargeted.keys() {
+            let horizon = Horizon { checked: Some(hash_of(&[])), ..self.horizon_of(log, true) };
+            positions.extend(self.note_horizon(log, horizon));
+        }
+        if !positions.is_empty() {
+            self.job.deliver(Delivery { positions, ..Delivery::default() }).await;
+        }
+        untargeted.into_keys().collect()
+    }
+}
+
+/// Logs one warning for all of `logs`, because draining a node removes hundreds.
+pub(super) fn warn_of_removed(job: &str, logs: &[PathBuf]) {
+    if let Some(first) = logs.first() {
+        tracing::warn!(
+            job, count = logs.len(), example = %first.display(),
+            "log files were removed with their pod, container or folder while the job was not running; any lines that were written \
+             to them after the last read are missing"
+        );
+    }
 }
 
 fn without_digits(path: &Path) -> PathBuf {

@@ -1,5 +1,6 @@
 //! Keeps the logs of a follower in step with the files that its targets name.
 
+use super::missing::MissingLogs;
 use super::position::FileId;
 use super::targets::{RemovedFile, Targets};
 use super::{FileFollower, Log};
@@ -19,10 +20,10 @@ impl FileFollower {
             || self.folders.has_changed()
     }
 
-    /// Adds logs that are new, and forgets logs whose files are gone.
-    pub(super) fn search(&mut self) {
+    /// Adds logs that are new, and forgets logs whose files are gone. Returns the missing logs that no target names any more.
+    pub(super) fn search(&mut self) -> MissingLogs {
         self.folders.note_search();
-        let missing = self.missing_logs();
+        let mut missing = self.missing_logs();
         let (found, unmatched) = self.targets.search(&missing);
         self.targets.warn_of_unmatched(&self.job.sources.set_unmatched(&self.job.name, unmatched));
         self.folders.watch(self.targets.folders(&found));
@@ -60,6 +61,8 @@ impl FileFollower {
         self.spacers.retain(|path, _| self.logs.contains_key(path));
         let open: HashSet<FileId> = self.logs.values().flat_map(Log::files).map(|file| file.id).collect();
         self.opened_by.retain(|id, _| open.contains(id));
+        missing.retain(|path, _| !self.logs.contains_key(path));
+        missing
     }
 
     /// Fails if the missing file at `path` is a link that was never read. Links of logs that were read dangle during a rotation, and

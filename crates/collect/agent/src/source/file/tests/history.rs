@@ -97,3 +97,21 @@ async fn only_the_new_lines_of_an_old_rotated_file_are_read() {
     logs.append("a.log.1", "2\n");
     logs.expect_run("a.log", &["2"]).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_log_that_was_removed_with_its_target_is_reported_once() {
+    let mut logs = Logs::new();
+    for pod in ["gone", "kept"] {
+        fs::create_dir(logs.path(pod)).unwrap();
+        logs.append(&format!("{pod}/0.log"), format!("{pod}\n"));
+    }
+    logs.expect_run("*/0.log", &["gone", "kept"]).await;
+    fs::remove_dir_all(logs.path("gone")).unwrap();
+    for expected in [vec![logs.path("gone/0.log")], Vec::new()] {
+        let job = Job::new("test", Pipeline::default(), Importance::Normal, &logs.context);
+        let mut follower = FileFollower::new(&LogSourceConfig::default(), TIMES, Arc::new(job)).unwrap();
+        let untargeted = follower.search();
+        assert_eq!(follower.note_removed(untargeted).await, expected);
+        logs.context.intake.store(Delivery::default()).await;
+    }
+}
