@@ -416,7 +416,7 @@ mod tests {
         let config = load(&ConfigSource::default()).unwrap().config;
         assert_eq!(config.clients[0].url, "http://127.0.0.1:3100");
         assert!(config.scrape_configs[0].find_times && config.host_metrics.enabled);
-        agent::runtime::check(&config).unwrap();
+        agent::runtime::check(&config, agent::stage::reject_filters).unwrap();
     }
 
     #[test]

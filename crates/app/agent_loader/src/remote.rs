@@ -2,6 +2,7 @@
 
 use crate::ConfigSource;
 use crate::load;
+use agent::stage::PredicateCompiler;
 use anyhow::{Context as _, Result, bail};
 use std::fs;
 use std::path::PathBuf;
@@ -21,6 +22,7 @@ pub struct RemoteConfig {
     http: reqwest::Client,
     /// Options of the agent, which name `file`.
     options: ConfigSource,
+    predicate_compiler: PredicateCompiler,
 }
 
 impl RemoteConfig {
@@ -28,7 +30,7 @@ impl RemoteConfig {
     ///
     /// # Errors
     /// The system does not allow an HTTP client.
-    pub fn new(options: &mut ConfigSource) -> Result<Option<Self>> {
+    pub fn new(options: &mut ConfigSource, predicate_compiler: PredicateCompiler) -> Result<Option<Self>> {
         let url = options.config_file.as_ref().map(|path| path.to_string_lossy().into_owned());
         let Some(url) = url.filter(|url| url.starts_with("http://") || url.starts_with("https://")) else {
             return Ok(None);
@@ -37,7 +39,7 @@ impl RemoteConfig {
         let file = options.data.join("configuration.yaml");
         (options.config_file, options.is_copy) = (Some(file.clone()), true);
         crate::warn_of_plain_http(&url);
-        Ok(Some(Self { url, file, http, options: options.clone() }))
+        Ok(Some(Self { url, file, http, options: options.clone(), predicate_compiler }))
     }
 
     /// Loads the configuration for the first time. Waits for the server only if there is no earlier text, or one that may no longer be used.
@@ -81,7 +83,8 @@ impl RemoteConfig {
         write().with_context(|| format!("cannot write {}", new.display()))?;
         let options = ConfigSource { config_file: Some(new.clone()), ..self.options.clone() };
         let file = load(&options).with_context(|| format!("{} is not valid", self.shown_url()))?;
-        agent::runtime::check(&file.config).with_context(|| format!("{} is not valid", self.shown_url()))?;
+        agent::runtime::check(&file.config, self.predicate_compiler)
+            .with_context(|| format!("{} is not valid", self.shown_url()))?;
         // A copy with which the agent could not start again must not replace a good one.
         if self.file.exists() {
             let directory = agent::runtime::outbox_directory(&file.config, &self.options.data);

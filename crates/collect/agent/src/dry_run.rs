@@ -3,7 +3,7 @@
 use crate::entry::Entry;
 use crate::graph::{Graph, as_lines};
 use crate::source::file::{FileLabels, Targets, read_records};
-use crate::stage::{Flush, Pipeline, StageContext};
+use crate::stage::{Flush, Pipeline, PredicateCompiler, StageContext};
 use agent_config::{AgentConfig, LogSourceConfig, StaticLogsConfig};
 use base::{Clock, Error, Result};
 use logfile::LogText;
@@ -19,10 +19,14 @@ type TextVisitor<'v> = dyn FnMut(LogText<'_>) -> Result<()> + 'v;
 ///
 /// # Errors
 /// Settings that cannot be used, and files that cannot be read.
-pub fn run(config: &AgentConfig, visit: &mut dyn FnMut(Entry)) -> Result<()> {
-    let graph = Graph::new(config, &StageContext::default())?;
+pub fn run(
+    config: &AgentConfig,
+    predicate_compiler: PredicateCompiler,
+    visit: &mut dyn FnMut(Entry),
+) -> Result<()> {
+    let graph = Graph::new(config, &StageContext::new(predicate_compiler))?;
     for job in &config.scrape_configs {
-        run_job(job, &graph, visit)?;
+        run_job(job, &graph, &StageContext::new(predicate_compiler), visit)?;
     }
     Ok(())
 }
@@ -72,8 +76,13 @@ fn run_receiver(targets: &Targets, mut pipeline: Pipeline, visit: &mut dyn FnMut
     Ok(())
 }
 
-fn run_job(job: &LogSourceConfig, graph: &Graph, visit: &mut dyn FnMut(Entry)) -> Result<()> {
-    let mut pipeline = graph.pipeline_of(job, &StageContext::default())?;
+fn run_job(
+    job: &LogSourceConfig,
+    graph: &Graph,
+    stages: &StageContext,
+    visit: &mut dyn FnMut(Entry),
+) -> Result<()> {
+    let mut pipeline = graph.pipeline_of(job, stages)?;
     if job.receiver.is_some() {
         return run_receiver(&Targets::new(job)?, pipeline, visit);
     }

@@ -22,7 +22,7 @@ use crate::source::plan::repeated;
 use crate::source::probes;
 use crate::source::push::memory::PushMemory;
 use crate::source::statsd::StatsdReceivers;
-use crate::stage::{LineMetrics, StageContext};
+use crate::stage::{PredicateCompiler, StageContext};
 use crate::status::{self, AgentStatus, ClientStatus};
 use agent_config::{AgentConfig, ClientConfig, DetailConfig};
 use base::metrics::Registry;
@@ -55,6 +55,8 @@ pub struct AgentOptions {
     pub registry: Registry,
     /// Clock.
     pub clock: Clock,
+    /// See [`StageContext::predicate_compiler`].
+    pub predicate_compiler: PredicateCompiler,
 }
 
 /// A running agent.
@@ -148,7 +150,10 @@ impl Agent {
             let state = State { destinations: Destinations::load(outbox.directory()), ..State::default() };
             let agent = Arc::new(Self {
                 detail: config.detail.clone(),
-                stages: StageContext { clock: options.clock.clone(), metrics: LineMetrics::default() },
+                stages: StageContext {
+                    clock: options.clock.clone(),
+                    ..StageContext::new(options.predicate_compiler)
+                },
                 facts: AgentFacts { started_ns: options.clock.now_ns(), ..AgentFacts::default() },
                 options,
                 outbox,
@@ -405,8 +410,8 @@ impl RunningClient {
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for settings that cannot be used.
-pub fn check(config: &AgentConfig) -> Result<()> {
-    reload::CheckedParts::new(config, &StageContext::default()).map(drop)
+pub fn check(config: &AgentConfig, predicate_compiler: PredicateCompiler) -> Result<()> {
+    reload::CheckedParts::new(config, &StageContext::new(predicate_compiler)).map(drop)
 }
 
 /// Each client with each part of the outbox that it sends.

@@ -29,7 +29,8 @@ mod truncate;
 mod windows;
 
 pub use self::operators::Operators;
-pub use matching::{install_logql, parse_selector};
+pub use logql_syntax::predicate::PredicateCompiler;
+pub use matching::{parse_selector, reject_filters};
 pub use metrics::{CustomMetrics, LineMetrics};
 pub use windows::label_name;
 
@@ -100,12 +101,22 @@ pub struct StageContext {
     pub clock: Clock,
     /// Numbers about lines.
     pub metrics: LineMetrics,
+    /// Compiles the filters behind the selector of `match`. The program passes it in, because an import would rebuild the agent after
+    /// each change in the evaluation of LogQL.
+    pub predicate_compiler: PredicateCompiler,
+}
+
+impl StageContext {
+    /// A context with the system's clock and metrics of its own.
+    pub fn new(predicate_compiler: PredicateCompiler) -> Self {
+        Self { clock: Clock::System, metrics: LineMetrics::default(), predicate_compiler }
+    }
 }
 
 impl Default for StageContext {
-    /// A context for checks and dry runs, which have no agent.
+    /// A context for pipelines that cannot have the stage `match`.
     fn default() -> Self {
-        Self { clock: Clock::System, metrics: LineMetrics::default() }
+        Self::new(reject_filters)
     }
 }
 

@@ -6,10 +6,9 @@ use crate::metrics::LineMetrics;
 use agent_config::MatchStageConfig;
 use base::{Error, Result};
 use logql_syntax::ast::Expr;
-use logql_syntax::predicate::{LinePredicate, PredicateCompiler, StreamIndex};
+use logql_syntax::predicate::{LinePredicate, StreamIndex};
 use model::{Labels, LabelsRef, Matcher, RowRef};
 use std::collections::HashMap;
-use std::sync::OnceLock;
 use std::time::Duration;
 
 /// Streams for which the result of the selector is remembered.
@@ -18,14 +17,12 @@ const STREAMS_MAX: usize = 10_000;
 /// Label that completes a selector for the parser of queries.
 const ANY_LABEL: &str = "__any__";
 
-static PREDICATE_COMPILER: OnceLock<PredicateCompiler> = OnceLock::new();
-
-/// Installs the evaluation of LogQL for the process. `match` needs it for filters behind a selector. Only the first
-/// call has an effect.
+/// Stands in for [`StageContext::predicate_compiler`] where users cannot configure the stage `match`.
 ///
-/// The program passes it in, because an import would rebuild the agent after each change in a stage of LogQL.
-pub fn install_logql(compiler: PredicateCompiler) {
-    PREDICATE_COMPILER.get_or_init(|| compiler);
+/// # Errors
+/// Always [`base::ErrorKind::Bug`].
+pub fn reject_filters(_: &[logql_syntax::ast::Stage]) -> Result<Box<dyn LinePredicate>> {
+    Err(Error::bug("the context of these stages cannot evaluate filters of LogQL"))
 }
 
 /// The stage `match`.
@@ -78,11 +75,7 @@ impl Match {
         };
         let filter = match selector.stages.as_slice() {
             [] => None,
-            stages => {
-                let missing = || Error::bug("filters of LogQL need a call of stages::install_logql");
-                let compile = PREDICATE_COMPILER.get().ok_or_else(missing)?;
-                Some(compile(stages)?)
-            }
+            stages => Some((context.predicate_compiler)(stages)?),
         };
         let stages = match config.action.as_str() {
             "keep" | "" => Some(Pipeline::parse(&config.stages, context)?),

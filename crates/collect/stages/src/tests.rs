@@ -5,8 +5,7 @@ use model::Labels;
 const NOW_NS: i64 = 1_797_760_800_000_000_000;
 
 fn context() -> StageContext {
-    install_logql(logql::run::compile_predicate);
-    StageContext { clock: Clock::manual(NOW_NS), metrics: LineMetrics::default() }
+    StageContext { clock: Clock::manual(NOW_NS), ..StageContext::new(logql::run::compile_predicate) }
 }
 
 fn pipeline(yaml: &str, context: &StageContext) -> Pipeline {

@@ -82,7 +82,9 @@ fn started(file: &Value) -> (String, Effects) {
     let saved = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(saved.path(), file.to_string()).unwrap();
     let loaded = load(Sources { file: Some(saved.path()), ..Sources::default() });
-    match loaded.and_then(|file| Ok(agent::runtime::check(&file.config).map(|()| file)?)) {
+    match loaded.and_then(|file| {
+        Ok(agent::runtime::check(&file.config, agent::stage::reject_filters).map(|()| file)?)
+    }) {
         Ok(loaded) => {
             // The configuration would print all secrets alike.
             let settings = super::translate(saved.path(), false, Default::default()).unwrap().settings;
@@ -119,8 +121,10 @@ fn all_reasons_are_named_at_once() {
     assert!(error.contains("batch/2") && error.contains("wokers"), "{error}");
     let mut translated = super::TranslatedFiles::default();
     translated.add_collector("", &file).unwrap();
-    let errors =
-        translated.parts().into_iter().filter_map(|part| agent::runtime::check(&part.unwrap()).err());
+    let errors = translated
+        .parts()
+        .into_iter()
+        .filter_map(|part| agent::runtime::check(&part.unwrap(), agent::stage::reject_filters).err());
     let errors: Vec<String> = errors.map(|error| error.to_string()).collect();
     assert!(!errors.is_empty() && errors.iter().all(|error| error.contains("erase")), "{errors:?}");
 }

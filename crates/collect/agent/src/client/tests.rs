@@ -187,7 +187,7 @@ fn metrics_that_no_server_would_get_are_refused() {
     let of = |client: serde_json::Value| {
         let jobs = serde_json::json!({"scrape_configs": [{"job_name": "a"}]});
         let config = serde_json::json!({"clients": [client], "prometheus": jobs});
-        crate::runtime::check(&serde_json::from_value(config).unwrap())
+        crate::runtime::check(&serde_json::from_value(config).unwrap(), crate::stage::reject_filters)
     };
     let collector = "http://collector:4318";
     let error = of(serde_json::json!({"otlp_url": collector})).unwrap_err().to_string();

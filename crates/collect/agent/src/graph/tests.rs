@@ -261,7 +261,8 @@ fn wrong_ways_are_refused() {
             "each of the processors needs a name of its own",
         ),
     ] {
-        let error = crate::runtime::check(&config(text)).unwrap_err().to_string();
+        let error =
+            crate::runtime::check(&config(text), crate::stage::reject_filters).unwrap_err().to_string();
         assert!(error.contains(reason), "{text}: {error}");
     }
 }

@@ -50,7 +50,7 @@ impl CheckedParts {
         detail::check(config)?;
         Membership::check(&config.kubernetes_group)?;
         let graph = Arc::new(Graph::new(config, stages)?);
-        let plans = plan::all(config, &graph)?;
+        let plans = plan::all(config, &graph, stages)?;
         let has_only_lines = plans.iter().all(|plan| matches!(plan.emits, Emits::Nothing | Emits::Lines));
         let clients = clients_by_part(config, has_only_lines)?;
         check_series_have_client(config, &plans)?;

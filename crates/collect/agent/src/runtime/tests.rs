@@ -10,7 +10,12 @@ fn config(value: serde_json::Value) -> AgentConfig {
 }
 
 fn options(directory: &Path) -> AgentOptions {
-    AgentOptions { directory: directory.to_owned(), registry: Registry::default(), clock: Clock::System }
+    AgentOptions {
+        directory: directory.to_owned(),
+        registry: Registry::default(),
+        clock: Clock::System,
+        predicate_compiler: crate::stage::reject_filters,
+    }
 }
 
 /// Waits until the status fulfils `condition`.
@@ -227,4 +232,31 @@ fn the_disk_buffer_is_not_put_into_a_folder_for_temporary_files() {
     std::fs::set_permissions(dir.path(), std::os::unix::fs::PermissionsExt::from_mode(0o1777)).unwrap();
     let config = config(json!({"positions": {"take_over": [dir.path()]}}));
     assert_eq!(outbox_directory(&config, Path::new("data/agent")), Path::new("data/agent/outbox"));
+}
+
+#[test]
+fn filters_of_jobs_and_processors_use_the_compiler_that_is_passed_in() {
+    use logql_syntax::predicate::{LinePredicate, StreamIndex};
+    struct AnyLine;
+    impl LinePredicate for AnyLine {
+        fn add_stream(&mut self, _: &Labels) -> StreamIndex {
+            StreamIndex(0)
+        }
+        fn clear_streams(&mut self) {}
+        fn passes(&mut self, _: StreamIndex, _: model::RowRef<'_>) -> bool {
+            true
+        }
+    }
+    let predicate_compiler: PredicateCompiler = |_| Ok(Box::new(AnyLine));
+    let dir = tempfile::tempdir().unwrap();
+    let stages = json!([{"match": {"selector": "{job=`a`} |= `x`", "action": "drop"}}]);
+    let files = json!([{"labels": {"__path__": dir.path().join("a.log")}}]);
+    let config = config(json!({
+        "clients": [{"url": "http://127.0.0.1:9/loki/api/v1/push"}],
+        "processors": [{"name": "shared", "type": "stages", "settings": stages}],
+        "scrape_configs": [{"static_configs": files, "pipeline_stages": stages, "send_to": ["shared"]}],
+    }));
+    check(&config, predicate_compiler).unwrap();
+    assert!(check(&config, crate::stage::reject_filters).is_err());
+    crate::dry_run::run(&config, predicate_compiler, &mut |_| {}).unwrap();
 }

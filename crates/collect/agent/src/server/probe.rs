@@ -83,6 +83,7 @@ mod tests {
             directory: dir.path().into(),
             registry: Default::default(),
             clock: base::Clock::System,
+            predicate_compiler: crate::stage::reject_filters,
         };
         let agent = Agent::start(config(false), options).await.unwrap();
         let (served, reload) = (agent.clone(), tokio::sync::mpsc::channel(1).0);

@@ -14,6 +14,7 @@ async fn start(directory: &Path) -> (Arc<Agent>, String) {
         directory: directory.into(),
         registry: Default::default(),
         clock: base::Clock::System,
+        predicate_compiler: crate::stage::reject_filters,
     };
     let agent = Agent::start(config, options).await.unwrap();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -129,7 +129,7 @@ impl SourcePlan {
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`] with the reasons of all sources whose settings cannot be used.
-pub fn all(config: &AgentConfig, graph: &Arc<Graph>) -> Result<Vec<SourcePlan>> {
+pub fn all(config: &AgentConfig, graph: &Arc<Graph>, stages: &StageContext) -> Result<Vec<SourcePlan>> {
     let names = job_names(config);
     if let Some(name) = repeated(names.iter().map(String::as_str)) {
         return Err(Error::invalid(format!("two scrape_configs have the job_name {name:?}")));
@@ -140,7 +140,8 @@ pub fn all(config: &AgentConfig, graph: &Arc<Graph>) -> Result<Vec<SourcePlan>> 
         )));
     }
     let jobs = names.iter().zip(&config.scrape_configs).map(|(name, job)| {
-        of_job(name, job, config, graph).map_err(|error| Error::invalid(format!("job {name:?}: {error}")))
+        of_job(name, job, config, graph, stages)
+            .map_err(|error| Error::invalid(format!("job {name:?}: {error}")))
     });
     let others = outside_jobs(config).map(|plans| {
         let plans = plans?;
@@ -183,9 +184,15 @@ pub fn repeated<'n>(mut names: impl Iterator<Item = &'n str>) -> Option<&'n str>
     names.find(|name| !seen.insert(*name))
 }
 
-fn of_job(name: &str, job: &LogSourceConfig, config: &AgentConfig, graph: &Graph) -> Result<Vec<SourcePlan>> {
+fn of_job(
+    name: &str,
+    job: &LogSourceConfig,
+    config: &AgentConfig,
+    graph: &Graph,
+    stages: &StageContext,
+) -> Result<Vec<SourcePlan>> {
     Importance::parse(&job.importance)?;
-    graph.pipeline_of(job, &StageContext::default())?;
+    graph.pipeline_of(job, stages)?;
     MessageLabels::new(&job.relabel_configs)?;
     let mut plans = Vec::new();
     for kind in KINDS {

@@ -9,6 +9,7 @@ use super::plan::{self, SourcePlan};
 use super::receiver::JobOutput;
 use super::stop::Stop;
 use crate::outbox::Delivery;
+use crate::stage::StageContext;
 use base::Result;
 use config::keys::Keys;
 use model::BoxFuture;
@@ -31,7 +32,7 @@ pub(super) fn source(keys: &Keys) -> Result<Box<dyn Source>> {
 }
 
 fn plans(name: &str, instance: &Instance) -> Result<Vec<SourcePlan>> {
-    plan::all(&settings::agent_config(name, instance)?, &Arc::default())
+    plan::all(&settings::agent_config(name, instance)?, &Arc::default(), &StageContext::default())
 }
 
 impl Source for ReceiverCreator {

@@ -19,7 +19,7 @@ fn translate(text: &str, hostname: &str) -> Result<Translation> {
 /// Whether the agent starts with the settings.
 fn check(settings: Value) {
     let file = parse(&settings).unwrap();
-    agent::runtime::check(&file.config).unwrap();
+    agent::runtime::check(&file.config, agent::stage::reject_filters).unwrap();
 }
 
 const NODE: &str = r#"
@@ -183,7 +183,7 @@ fn sources_stages_and_servers_are_translated() {
     let mut settings = Value::Object(settings);
     expand_texts(&mut settings, &BTreeMap::new());
     let file = parse(&settings).unwrap();
-    agent::runtime::check(&file.config).unwrap();
+    agent::runtime::check(&file.config, agent::stage::reject_filters).unwrap();
 }
 
 #[test]
@@ -247,7 +247,7 @@ prometheus.remote_write "amazon" {
     assert_eq!(*machines, expected);
     assert_eq!(settings["clients"][0]["sigv4"], json!({"region": "eu-west-1"}));
     let file = parse(&Value::Object(settings)).unwrap();
-    agent::runtime::check(&file.config).unwrap();
+    agent::runtime::check(&file.config, agent::stage::reject_filters).unwrap();
 }
 
 /// Names of rejected parts in a file with a source, a server `a`, and `parts`.

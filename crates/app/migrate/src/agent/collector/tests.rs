@@ -85,7 +85,7 @@ fn removal_and_choices_are_kept_or_refused() {
         // One for each pipeline.
         assert_eq!(processors, if key.is_empty() && name != "batch" { 2 } else { 0 }, "{settings}");
         let file = crate::agent::parse(&translated.into()).unwrap();
-        agent::runtime::check(&file.config).unwrap();
+        agent::runtime::check(&file.config, agent::stage::reject_filters).unwrap();
     }
     let logs = "{receivers: {RECEIVER}, exporters: {loki: {endpoint: 'http://a/x'}}, service: {pipelines: {logs: {receivers: [NAME], \
                 exporters: [loki]}}}}";
@@ -111,7 +111,11 @@ fn removal_and_choices_are_kept_or_refused() {
         let translated = translate(&config::yaml::parse(&file).unwrap()).settings;
         let is_invalid = || {
             name != "otlp"
-                && agent::runtime::check(&crate::agent::parse(&translated.into()).unwrap().config).is_err()
+                && agent::runtime::check(
+                    &crate::agent::parse(&translated.into()).unwrap().config,
+                    agent::stage::reject_filters,
+                )
+                .is_err()
         };
         assert_eq!(!refused(&file).is_empty() || is_invalid(), is_refused, "{settings}");
     }
@@ -341,7 +345,7 @@ service:
     let received = json!(["exporters.prometheusremotewrite", "http://traces:4318"]);
     assert_eq!(settings["otlp"]["send_to"]["metrics"], received);
     let file = crate::agent::parse(&settings.into()).unwrap();
-    agent::runtime::check(&file.config).unwrap();
+    agent::runtime::check(&file.config, agent::stage::reject_filters).unwrap();
 }
 
 #[test]
@@ -365,7 +369,7 @@ fn receivers_with_other_ways_have_other_names() {
     let settings = Value::from(translate(&config::yaml::parse(file).unwrap()).settings);
     let config = crate::agent::parse(&settings).unwrap().config;
     assert_eq!(config.receivers.len(), 1);
-    agent::runtime::check(&config).unwrap();
+    agent::runtime::check(&config, agent::stage::reject_filters).unwrap();
 }
 
 #[test]

@@ -7,7 +7,7 @@ fn loaded(name: &str, text: &str) -> Result<AgentFile> {
     let path = directory.path().join(name);
     std::fs::write(&path, text).unwrap();
     let file = load(Sources { file: Some(&path), ..Sources::default() })?;
-    agent::runtime::check(&file.config)?;
+    agent::runtime::check(&file.config, agent::stage::reject_filters)?;
     Ok(file)
 }
 

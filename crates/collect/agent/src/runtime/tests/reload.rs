@@ -14,7 +14,7 @@ async fn a_source_that_cannot_be_prepared_leaves_everything_as_it_was() {
     wait(&agent, |status| !status.sources.is_empty()).await;
     let mut new = file("new");
     new["prometheus_operator"] = json!({"enabled": true, "kubeconfig_file": dir.path().join("missing")});
-    check(&config(new.clone())).unwrap();
+    check(&config(new.clone()), crate::stage::reject_filters).unwrap();
     agent.apply(config(new)).await.unwrap_err();
     let status = agent.status();
     assert!(status.sources.iter().map(|source| &source.job).eq(["old"]), "{status:?}");
@@ -55,6 +55,6 @@ async fn a_running_scraper_gets_the_new_jobs() {
 #[test]
 fn the_check_names_all_wrong_sources() {
     let file = json!({"scrape_configs": [{"command": {"run": []}}], "sources": [{"type": "mysql"}]});
-    let error = check(&config(file)).unwrap_err().to_string();
+    let error = check(&config(file), crate::stage::reject_filters).unwrap_err().to_string();
     assert!(error.contains("command.run") && error.contains("there is no type \"mysql\""), "{error}");
 }

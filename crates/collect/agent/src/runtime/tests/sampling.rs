@@ -41,6 +41,7 @@ async fn one_server_gets_the_traces_that_an_earlier_processor_has_marked() {
         directory: dir.path().to_owned(),
         registry: Registry::default(),
         clock: Clock::System,
+        predicate_compiler: crate::stage::reject_filters,
     };
     let agent = Agent::start(serde_json::from_value::<agent_config::AgentConfig>(config).unwrap(), options)
         .await

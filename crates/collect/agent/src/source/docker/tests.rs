@@ -53,6 +53,7 @@ async fn start(directory: &Path) -> Arc<Agent> {
         directory: directory.to_owned(),
         registry: Default::default(),
         clock: base::Clock::System,
+        predicate_compiler: crate::stage::reject_filters,
     };
     Agent::start(serde_json::from_value::<agent_config::AgentConfig>(config).unwrap(), options).await.unwrap()
 }

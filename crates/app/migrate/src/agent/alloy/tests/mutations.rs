@@ -20,7 +20,7 @@ fn outcome(file: &Block) -> anyhow::Result<(Value, Vec<String>)> {
 }
 
 fn start(settings: &Value) -> anyhow::Result<()> {
-    Ok(agent::runtime::check(&crate::agent::parse(settings)?.config)?)
+    Ok(agent::runtime::check(&crate::agent::parse(settings)?.config, agent::stage::reject_filters)?)
 }
 
 /// Each block below `block`, as the indexes that lead to it and as its path in findings.
