@@ -11,14 +11,60 @@ pub enum KeyEffect {
     /// The key is read as this key of Trefoil.
     UsedAs(Cow<'static, str>),
     /// Trefoil needs no such setting, for this reason.
-    NotNeeded(Cow<'static, str>),
+    NotNeeded(Reason),
     /// The key has no effect, for this reason.
-    Ignored(Cow<'static, str>),
+    Ignored(Reason),
     /// The program does not start with the key, for this reason: without it data would be lost, or be seen by others.
-    Refused(Cow<'static, str>),
+    Refused(Reason),
+}
+
+/// Explains to the user why a key is not used.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Reason {
+    text: Cow<'static, str>,
+    /// Whether no product is known to have the key, so that it may be misspelt.
+    is_unknown_key: bool,
+}
+
+impl Reason {
+    const fn new(text: &'static str) -> Self {
+        Self { text: Cow::Borrowed(text), is_unknown_key: false }
+    }
+
+    /// The reason for a key that no product is known to have.
+    pub(crate) const fn unknown_key(text: &'static str) -> Self {
+        Self { text: Cow::Borrowed(text), is_unknown_key: true }
+    }
+
+    /// Appends `advice` after a semicolon.
+    pub(crate) fn with_advice(&self, advice: &str) -> Self {
+        Self { text: format!("{self}; {advice}").into(), is_unknown_key: self.is_unknown_key }
+    }
+
+    /// The text for the user.
+    pub fn as_str(&self) -> &str {
+        &self.text
+    }
+}
+
+impl<T: Into<Cow<'static, str>>> From<T> for Reason {
+    fn from(text: T) -> Self {
+        Self { text: text.into(), is_unknown_key: false }
+    }
+}
+
+impl fmt::Display for Reason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
 }
 
 impl KeyEffect {
+    /// Whether the key is ignored or rejected because no product is known to have it.
+    pub fn is_unknown_key(&self) -> bool {
+        matches!(self, Self::Ignored(reason) | Self::Refused(reason) if reason.is_unknown_key)
+    }
+
     /// The key of Trefoil as which the key at `path` is read, if it is used.
     pub(crate) fn target<'a>(&'a self, path: &'a str) -> Option<&'a str> {
         match self {
@@ -39,17 +85,17 @@ pub const fn used_as(key: &'static str) -> KeyEffect {
 
 /// Trefoil needs no such setting, for this reason.
 pub const fn not_needed(reason: &'static str) -> KeyEffect {
-    KeyEffect::NotNeeded(Cow::Borrowed(reason))
+    KeyEffect::NotNeeded(Reason::new(reason))
 }
 
 /// The key has no effect, for this reason.
 pub const fn ignored(reason: &'static str) -> KeyEffect {
-    KeyEffect::Ignored(Cow::Borrowed(reason))
+    KeyEffect::Ignored(Reason::new(reason))
 }
 
 /// The program does not start with the key, for this reason.
 pub const fn refused(reason: &'static str) -> KeyEffect {
-    KeyEffect::Refused(Cow::Borrowed(reason))
+    KeyEffect::Refused(Reason::new(reason))
 }
 
 /// The effects of the keys that the translation of an agent's file has left or rejected.
@@ -92,7 +138,7 @@ impl std::error::Error for RefusedKey {}
 /// A [`RefusedKey`].
 pub fn check(effects: &Effects) -> anyhow::Result<()> {
     let refused = effects.iter().find_map(|(key, effect)| match effect {
-        KeyEffect::Refused(reason) => Some(RefusedKey::error(key, reason.clone())),
+        KeyEffect::Refused(reason) => Some(RefusedKey::error(key, reason.as_str())),
         _ => None,
     });
     refused.map_or(Ok(()), Err)

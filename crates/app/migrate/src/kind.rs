@@ -4,7 +4,6 @@ use crate::agent::Collector;
 use crate::chart::{self, Chart, umbrella};
 use crate::effect::KeyEffect;
 use crate::product::{self, Product};
-use crate::review;
 use config::Config;
 use serde_json::Value;
 use std::fmt;
@@ -116,7 +115,7 @@ fn has_own_section(file: &Value) -> bool {
 fn has_no_known_key(file: &Value) -> bool {
     let effects = product::translate(Product::Trefoil, file).effects;
     let is_unknown = |(_, effect): &(String, KeyEffect)| {
-        matches!(effect, KeyEffect::Ignored(_)) && review::is_unknown(effect)
+        matches!(effect, KeyEffect::Ignored(_)) && effect.is_unknown_key()
     };
     !effects.is_empty() && effects.iter().all(is_unknown)
 }

@@ -73,7 +73,6 @@ pub use effect::{KeyEffect, RefusedKey};
 pub use kind::FileKind;
 pub use mixed_file::MixedFile;
 pub use product::Product;
-pub use review::is_unknown;
 pub use runtime_file::parse_overrides;
 pub use server::{LoadedConfig, Sources, load};
 

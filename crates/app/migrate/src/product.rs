@@ -23,7 +23,7 @@ pub use prometheus::{
 };
 
 use crate::aliases;
-use crate::effect::{Effects, KeyEffect, ignored};
+use crate::effect::{Effects, KeyEffect, Reason, ignored};
 use crate::protective;
 use crate::review::Review;
 use crate::storage::puts_bucket_into_host;
@@ -37,7 +37,8 @@ use std::path::PathBuf;
 use std::sync::{LazyLock, OnceLock};
 
 /// Effect of a key that neither Trefoil nor the other product has.
-pub const UNKNOWN: KeyEffect = ignored("unknown key; see `trefoil config --reference`");
+pub const UNKNOWN: KeyEffect =
+    KeyEffect::Ignored(Reason::unknown_key("unknown key; see `trefoil config --reference`"));
 /// Effect of the servers of a store that only the ingesters' ring names.
 const STORE_OF_ONE_RING: KeyEffect =
     ignored("nodes do not look for each other there; move the section kvstore to common.ring");

@@ -11,7 +11,7 @@
 //! A protective key without a value is rejected, too, unless its default protects. So is a misspelling of a key that decides which data
 //! are kept, where, or for how long.
 
-use crate::effect::{Effects, KeyEffect, not_needed};
+use crate::effect::{Effects, KeyEffect, Reason, not_needed};
 use crate::protective::{self, ProtectiveKey};
 use crate::spelling::{self, Spelling};
 use crate::tree;
@@ -19,8 +19,7 @@ use crate::walk::{self, Table};
 use config::Config;
 use serde_json::Value;
 
-/// Beginning of the reason of each key that is not known.
-pub const UNKNOWN_KEY: &str = "unknown key";
+const UNKNOWN_KEY: Reason = Reason::unknown_key("unknown key");
 
 /// The section that no other product has, so that each unknown key in it is a mistake.
 const OWN_SECTION: &str = "trefoil.";
@@ -121,7 +120,7 @@ impl Review {
         effect: &KeyEffect,
         flags: &Value,
     ) -> Option<(String, KeyEffect)> {
-        let is_unknown = *effect == self.unknown || is_unknown(effect);
+        let is_unknown = *effect == self.unknown || effect.is_unknown_key();
         let is_refused = matches!(effect, KeyEffect::Refused(_));
         let off = || (!value.is_null()).then(|| (path.to_owned(), not_needed("it is off")));
         if is_refused && !is_unknown {
@@ -132,22 +131,22 @@ impl Review {
         {
             let is_of_mimir = path == protective::MIMIR_TENANTS
                 && self.known.iter().any(|(known, _)| known == protective::TENANTS);
-            let fault = if is_of_mimir { MIMIR_KEY } else { UNKNOWN_KEY };
-            return Some((path, KeyEffect::Refused(format!("{fault}; {meant} {CONSEQUENCE}").into())));
+            let fault = if is_of_mimir { MIMIR_KEY.into() } else { UNKNOWN_KEY };
+            return Some((path, KeyEffect::Refused(fault.with_advice(&format!("{meant} {CONSEQUENCE}")))));
         }
         if !holds_anchors
             && !matches!(effect, KeyEffect::Used)
             && tree::at(flags, path).is_none()
             && let Some((path, meant)) = self.find_keeping(path, value, is_unknown)
         {
-            let reason = format!(
-                "{UNKNOWN_KEY}; did you mean `{meant}`? Data would not be kept as intended; correct or remove the key"
+            let advice = format!(
+                "did you mean `{meant}`? Data would not be kept as intended; correct or remove the key"
             );
-            return Some((path, KeyEffect::Refused(reason.into())));
+            return Some((path, KeyEffect::Refused(UNKNOWN_KEY.with_advice(&advice))));
         }
         let (KeyEffect::Ignored(reason) | KeyEffect::Refused(reason)) = effect else { return None };
         let reason = || match self.nearest(path) {
-            Some(meant) => format!("{reason}; did you mean `{meant}`?").into(),
+            Some(meant) => reason.with_advice(&format!("did you mean `{meant}`?")),
             None => reason.clone(),
         };
         match (is_unknown, is_refused) {
@@ -246,7 +245,7 @@ impl Review {
     }
 
     /// The known key that `path` is a misspelling of, or else the only one that has its name at another level.
-    fn nearest(&self, path: &str) -> Option<&str> {
+    pub fn nearest(&self, path: &str) -> Option<&str> {
         let written = Spelling::of(path);
         let others = || self.known.iter().filter(|(known, _)| known != path);
         let near = others().filter(|(_, known)| written.is_near(known));
@@ -266,11 +265,6 @@ impl Review {
         let keys = self.protective.iter().filter(|key| key.is_unique && key.has_name_of(&written));
         keys.min_by_key(|key| written.rank(&key.spelling)).map(|key| key.meant.as_str())
     }
-}
-
-/// Whether `effect` is that of a key which is not known.
-pub fn is_unknown(effect: &KeyEffect) -> bool {
-    matches!(effect, KeyEffect::Ignored(reason) | KeyEffect::Refused(reason) if reason.starts_with(UNKNOWN_KEY))
 }
 
 /// Whether `value` asks for nothing: it is empty, false or zero, and so are all keys in it. Files with all defaults have many such keys.

@@ -202,13 +202,14 @@ fn check_names(set: &[String]) -> Result<()> {
         let mut file = tree::empty();
         tree::set(&mut file, key, true.into());
         let effects = product::translate(Product::Trefoil, &file).effects;
-        match effects.iter().map(|(_, effect)| effect).find(|effect| review::is_unknown(effect)) {
-            Some(KeyEffect::Ignored(reason)) => {
-                let meant = reason.find("; did you mean").map_or("", |at| &reason[at..]);
+        match effects.iter().find(|(_, effect)| effect.is_unknown_key()) {
+            Some((path, KeyEffect::Ignored(_))) => {
+                let meant = Product::Trefoil.review().nearest(path);
+                let meant = meant.map(|meant| format!("; did you mean `{meant}`?")).unwrap_or_default();
                 let reason = "unknown key in --set; `trefoil config --reference` lists all, for example server.http_listen_port";
                 return Err(RefusedKey::error(key, format!("{reason}{meant}")));
             }
-            Some(KeyEffect::Refused(reason)) => return Err(RefusedKey::error(key, reason.clone())),
+            Some((_, KeyEffect::Refused(reason))) => return Err(RefusedKey::error(key, reason.as_str())),
             _ => {}
         }
     }

@@ -271,7 +271,10 @@ fn read<T: DeserializeOwned + Default + serde::Serialize>(
         let (key, effect) =
             Product::Trefoil.review().key(&tree::joined(&own, key), value, effect, &Value::Null)?;
         let KeyEffect::Refused(reason) = effect else { return None };
-        Some((key.replacen(&own, path, 1), KeyEffect::Refused(reason.replacen(&own, path, 1).into())))
+        Some((
+            key.replacen(&own, path, 1),
+            KeyEffect::Refused(reason.as_str().replacen(&own, path, 1).into()),
+        ))
     };
     let walk = Walk {
         table: OWN_KEYS,

@@ -1,6 +1,6 @@
 //! The file of Prometheus' flag `--web.config.file`, with the certificate of the server and the passwords of its users.
 
-use crate::effect::{self, KeyEffect, not_needed, refused, used_as};
+use crate::effect::{self, KeyEffect, Reason, not_needed, refused, used_as};
 use crate::walk::{self, Table, Walk};
 use crate::{public, spelling, tree};
 use anyhow::{Context as _, Result};
@@ -45,9 +45,9 @@ pub fn apply(path: &str, file: &mut Value) -> Result<()> {
     let settings = config::yaml::parse(&text)
         .map_err(|error| anyhow::anyhow!("--{FLAG} {path} is not valid: {}", public::syntax_error(&error)))?;
     let schema = Config::default_keys();
-    let unknown = refused(
+    let unknown = KeyEffect::Refused(Reason::unknown_key(
         "unknown key, without which the server might be less protected than the file says; correct or remove it",
-    );
+    ));
     let walk = Walk { table: KEYS, schema: &schema, others: &[], unknown };
     let translation = walk.translate_with(&settings, &suggest);
     effect::check(&translation.effects).with_context(|| format!("--{FLAG} {path}"))?;
@@ -82,8 +82,8 @@ fn suggest(path: &str, value: &Value, effect: &KeyEffect) -> Option<(String, Key
     let paths: Vec<String> = KEYS.iter().flat_map(|(entry, _)| walk::paths_of(entry)).collect();
     let sections = paths.iter().filter_map(|path| path.split('.').next());
     let meant = spelling::nearest(path, paths.iter().map(String::as_str).chain(sections));
-    let meant = meant.filter(|_| crate::review::is_unknown(effect) && !tree::is_off(value))?;
-    Some((path.to_owned(), KeyEffect::Refused(format!("{reason}; did you mean `{meant}`?").into())))
+    let meant = meant.filter(|_| effect.is_unknown_key() && !tree::is_off(value))?;
+    Some((path.to_owned(), KeyEffect::Refused(reason.with_advice(&format!("did you mean `{meant}`?")))))
 }
 
 #[cfg(test)]

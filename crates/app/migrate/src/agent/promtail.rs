@@ -1,6 +1,6 @@
 //! Keys of Promtail that the agent does not have, or has under another name.
 
-use crate::effect::{Effects, KeyEffect, ignored, not_needed, refused, used_as};
+use crate::effect::{Effects, KeyEffect, Reason, ignored, not_needed, refused, used_as};
 use crate::tree;
 use crate::walk::Table;
 use agent_config::STAGES;
@@ -8,15 +8,18 @@ use base::setting::Setting;
 use serde_json::Value;
 
 /// The effect of a key that no table has.
-pub const UNKNOWN: KeyEffect = refused("unknown key; correct or remove it, see `trefoil agent reference`");
+pub const UNKNOWN: KeyEffect = KeyEffect::Refused(Reason::unknown_key(
+    "unknown key; correct or remove it, see `trefoil agent reference`",
+));
 
 const OWN_SERVER: KeyEffect = not_needed("it only tunes Promtail's own server, log or metrics");
 const BUFFERED: KeyEffect = not_needed("lines wait in the disk buffer until the server takes them");
 const NO_TLS: KeyEffect = refused(
     "the agent's port has no TLS; let it listen on 127.0.0.1 behind a proxy that has it, and remove the key",
 );
-const UNKNOWN_OF_KAFKA: KeyEffect =
-    refused("unknown key, without which other topics or less protection might be used");
+const UNKNOWN_OF_KAFKA: KeyEffect = KeyEffect::Refused(Reason::unknown_key(
+    "unknown key, without which other topics or less protection might be used",
+));
 const LOCAL_FILES: KeyEffect =
     refused("the agent does not find log files in this way; use `static_configs` or `file_sd_configs`");
 
@@ -87,7 +90,9 @@ pub const OTHER_KEYS: &Table<'_> = &[
     ("scrape_configs.syslog.tls_config.ca_file", used_as("scrape_configs.syslog.tls_config.client_ca_file")),
     (
         "scrape_configs.syslog.tls_config",
-        refused("unknown key, without which the port might be open to everybody"),
+        KeyEffect::Refused(Reason::unknown_key(
+            "unknown key, without which the port might be open to everybody",
+        )),
     ),
 ];
 

@@ -596,7 +596,7 @@ fn a_mounted_runtime_file_is_named() {
         let effects = translate(chart, &values).effects;
         let is_named = effects.iter().any(|(path, effect)| {
             *path == format!("{pods}.extraVolumeMounts")
-                && matches!(effect, KeyEffect::Refused(reason) if reason.contains("runtimeConfig"))
+                && matches!(effect, KeyEffect::Refused(reason) if reason.as_str().contains("runtimeConfig"))
         });
         assert_eq!(is_named, is_refused, "{values}: {effects:?}");
     }

@@ -3,7 +3,7 @@
 
 use super::stored_objects::{CONFIGURATIONS_NOT_READ, RULES_NOT_READ};
 use super::{NO_SUCH_SETTING, PLAIN_OBJECTS, STORE_OF_ONE_RING};
-use crate::effect::{KeyEffect, ignored, not_needed, refused, used_as};
+use crate::effect::{KeyEffect, Reason, ignored, not_needed, refused, used_as};
 use crate::tree::{self, set_default};
 use crate::walk::Table;
 use serde_json::Value;
@@ -24,9 +24,9 @@ const INDEX_IN_BLOCKS: KeyEffect = not_needed("blocks contain their index");
 const RESULT_CACHE: KeyEffect = not_needed("cached results are never outdated and need no settings");
 const RETRIES: KeyEffect = not_needed("requests are repeated with fixed pauses");
 const MACHINE_IDENTITY: KeyEffect = not_needed("the host's identity is used when there is no key");
-const UNKNOWN_LIMIT: KeyEffect = refused(
+const UNKNOWN_LIMIT: KeyEffect = KeyEffect::Refused(Reason::unknown_key(
     "unknown key, without which tenants would be less limited than the file says; correct or remove it",
-);
+));
 const ONE_REMOTE_WRITE: KeyEffect = ignored(
     "results of recording rules are in Trefoil's own metrics, and all tenants have the clients of ruler.remote_write",
 );
@@ -35,9 +35,9 @@ const ORIGINS: KeyEffect = used_as("trefoil.allowed_origins");
 const NO_TLS: KeyEffect = refused(
     "the port would not be encrypted like this; set server.http_tls_config or server.grpc_tls_config instead",
 );
-const UNKNOWN_TLS: KeyEffect = refused(
+const UNKNOWN_TLS: KeyEffect = KeyEffect::Refused(Reason::unknown_key(
     "unknown key, without which the port might be less protected than the file says; correct or remove it",
-);
+));
 const SSE_BY_TENANT: KeyEffect =
     refused("encryption by tenant is not supported; set common.storage.s3.sse for all, and remove the key");
 const FIXED: KeyEffect = not_needed("Trefoil has fixed values for it");

@@ -94,7 +94,7 @@ fn every_misplaced_protective_key_is_refused() {
         for section in sections.into_iter().filter(|section| length == 1 || *section != "security") {
             // Some names are right in several sections.
             let reason = reason(Product::Trefoil, &tree::joined(section, &name));
-            assert!(reason.is_none_or(|reason| reason.starts_with(UNKNOWN_KEY)), "{section} {name}");
+            assert!(reason.is_none_or(|reason| reason.starts_with(UNKNOWN_KEY.as_str())), "{section} {name}");
         }
     }
 }
@@ -389,7 +389,7 @@ fn other_names_of_protective_keys_are_refused() {
         }
     }
     let error = refusal("{trefoil: {}, multitenancy_enabled: true}", &[]);
-    assert!(error.contains("read as Trefoil's own") && !error.contains(UNKNOWN_KEY), "{error}");
+    assert!(error.contains("read as Trefoil's own") && !error.contains(UNKNOWN_KEY.as_str()), "{error}");
 }
 
 #[test]
