@@ -20,6 +20,9 @@ async function put(url: string, body: object, method = 'PUT'): Promise<void> {
   expect((await fetch(url, { method, headers, body: JSON.stringify(body) })).ok).toBe(true)
 }
 
+/** A time of day that is not due while a scene runs. */
+const anHourAgo = () => new Date(Date.now() - 3_600_000).toISOString().slice(11, 16)
+
 /** Width and height of a PNG. */
 function sizeOf(png: Buffer): [number, number] {
   expect(png.subarray(1, 4).toString()).toBe('PNG')
@@ -27,7 +30,7 @@ function sizeOf(png: Buffer): [number, number] {
 }
 
 function attachment(mail: string, name: string): Buffer {
-  return Buffer.from(mail.split(`filename="${name}"\r\n`)[1]?.split('--')[0] ?? '', 'base64')
+  return Buffer.from(mail.split(`filename="${name}"`)[1]?.split('\r\n\r\n')[1]?.split('--')[0] ?? '', 'base64')
 }
 
 /** A mail server that takes everything. Returns its port and the mails. */
@@ -98,7 +101,11 @@ test('a dashboard is sent by mail at its time, and when somebody asks', async ()
   visitedPages.add('dashboards')
   const [port, mails] = await mailServer()
   const at = new Date(Date.now() + 95_000).toISOString().slice(11, 16)
-  const reports = ['shop', 'missing'].map((board) => ({ board, receiver: 'anna', at: board === 'shop' ? at : '00:00' }))
+  const reports = ['shop', 'missing'].map((board) => ({
+    board,
+    receiver: 'anna',
+    at: board === 'shop' ? at : anHourAgo(),
+  }))
   const server = await startServer([
     'alertmanager.enable_api=true',
     `reports.chromium=${CHROMIUM}`,
@@ -141,7 +148,7 @@ test('with sign-in, each report shows what the token of its receiver may read', 
     `trefoil.role_bindings=${JSON.stringify(bindings)}`,
     `reports.chromium=${CHROMIUM}`,
     `reports.token_file=${tokens}`,
-    `reports.boards=${JSON.stringify(names.map((receiver) => ({ board: 'teams', receiver, at: '00:00' })))}`,
+    `reports.boards=${JSON.stringify(names.map((receiver) => ({ board: 'teams', receiver, at: anHourAgo() })))}`,
   ])
   async function send(user: string, path: string, body: object, method = 'POST'): Promise<string> {
     const headers = { 'Content-Type': 'application/json', 'X-WEBAUTH-USER': user }
@@ -196,7 +203,7 @@ test('the status names a report without a receiver before it is due', async () =
   const report = {
     dashboard: 'shop',
     receiver: 'nobody',
-    at: new Date(Date.now() - 3_600_000).toISOString().slice(11, 16),
+    at: anHourAgo(),
   }
   const { url } = await startServer([`reports.chromium=${CHROMIUM}`, `reports.dashboards=${JSON.stringify([report])}`])
   const status = async () => (await fetch(`${url}/cluster/status`)).text()

@@ -24,7 +24,6 @@ const SHUTDOWN_AFTER_PANIC: Duration = Duration::from_secs(30);
 fn main() -> ExitCode {
     raise_open_files_limit();
     allocator::use_small_pages();
-    agent::stage::install_logql(query::logql::run::compile_predicate);
     let mut args = std::env::args();
     let program = args.next().unwrap_or_else(|| "trefoil".to_owned());
     let args = Args::parse_from(std::iter::once(program).chain(migrate::flags::translate(args.collect())));

@@ -131,8 +131,12 @@ pub async fn start(
     };
     let found = Targets::new(&files)?.find().into_keys().collect();
     let config = AgentConfig { clients: vec![client], scrape_configs: vec![files], ..AgentConfig::default() };
-    let options =
-        AgentOptions { directory: data.join("agent"), registry: Registry::default(), clock: Clock::System };
+    let options = AgentOptions {
+        directory: data.join("agent"),
+        registry: Registry::default(),
+        clock: Clock::System,
+        predicate_compiler: agent::stage::reject_filters,
+    };
     let agent = Agent::start(config, options).await?;
     task::spawn("demo_shop", DemoSender::new(url, token)?.run());
     if let Some(lines) = own_log {

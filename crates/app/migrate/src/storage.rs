@@ -127,8 +127,7 @@ fn refuse_store_without_bucket(s3: &str, storage: &StorageConfig) -> Result<()> 
 
 fn check_encryption(path: &str, s3: &S3Config) -> Result<()> {
     let Err(error) = s3.encryption() else { return Ok(()) };
-    let (key, reason) = error.message().split_once(": ").unwrap_or(("sse", error.message()));
-    Err(RefusedKey::error(format!("{path}.{key}"), reason))
+    Err(RefusedKey::error(format!("{path}.{}", error.key), error.reason))
 }
 
 fn copy_settings_for_all_stores(config: &mut Config, file: &Value) {

@@ -21,16 +21,12 @@ use rules::file::RuleGroup;
 use rules::group::{GroupDefaults, GroupSource};
 use rules::ruler::Assignment;
 use rules::shares::Shares;
-use rules::source::RuleFiles;
+use rules::source::{CHECK_INTERVAL, FileWatch, RuleFiles, RuleTexts, Trigger};
 use rules::{GroupKey, Ruler};
 use std::sync::Arc;
-use std::time::Duration;
 use store::Phase;
 use tenant_state::{Documents, StateKind};
 use tokio::sync::watch;
-
-/// Time between two checks whether rule files have changed.
-const FILE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 static INVALID_FILE: Warning = Warning {
     cause: "a rule file cannot be loaded, so the previous rules of all files stay in force",
@@ -206,9 +202,16 @@ async fn watch_files(
     let is_loaded = registry.gauge(&crate::lifecycle::SUCCESSFUL, &[]);
     // On the first run the ruler has no rules from files yet. After a restart of this task, it is unknown which rules it has.
     let (mut current, mut known_hash, mut last_error) = (is_first.then(Vec::new), None, None);
+    let (mut file_watch, mut trigger) = (FileWatch::default(), Trigger::Reload);
     loop {
         let files = places.borrow_and_update().clone();
-        match task::run_blocking(move || read_changed(&files, known_hash)).await {
+        let changed;
+        (file_watch, changed) = task::run_blocking(move || {
+            let texts = file_watch.check(&files, trigger);
+            (file_watch, texts.and_then(|texts| parse_changed(&texts, known_hash)))
+        })
+        .await;
+        match changed {
             Ok(None) => {}
             Ok(Some((hash, groups))) => {
                 known_hash = Some(hash);
@@ -233,19 +236,20 @@ async fn watch_files(
             }
         }
         registry.warnings().set(&INVALID_FILE, "", last_error.is_some());
-        // At shutdown there are no more changes.
-        if let Ok(Err(_)) = tokio::time::timeout(FILE_CHECK_INTERVAL, places.changed()).await {
-            return;
-        }
+        trigger = match tokio::time::timeout(CHECK_INTERVAL, places.changed()).await {
+            Ok(Ok(())) => Trigger::Reload,
+            // At shutdown there are no more changes.
+            Ok(Err(_)) => return,
+            Err(_) => Trigger::Timer,
+        };
     }
 }
 
 /// Groups with the hash of the files in which they stand.
 type HashedGroups = (u64, Vec<(GroupKey, RuleGroup)>);
 
-/// Groups in `files`; `None` if the hash is still `known_hash`.
-fn read_changed(files: &RuleFiles, known_hash: Option<u64>) -> base::Result<Option<HashedGroups>> {
-    let texts = files.texts()?;
+/// Groups in `texts`; `None` if the hash is still `known_hash`.
+fn parse_changed(texts: &RuleTexts, known_hash: Option<u64>) -> base::Result<Option<HashedGroups>> {
     let hash = texts.hash();
     if known_hash == Some(hash) { Ok(None) } else { texts.parse().map(|groups| Some((hash, groups))) }
 }

@@ -2,7 +2,6 @@
 
 use base::setting::settings;
 use base::unit::Period;
-use base::{Error, Result};
 use serde::{Deserialize, Serialize, Serializer};
 use std::fmt;
 
@@ -116,29 +115,46 @@ pub enum Encryption<'a> {
     KmsKey(&'a str),
 }
 
+/// A setting with which objects would not be encrypted as configured.
+#[derive(Debug)]
+pub struct InvalidEncryption {
+    /// Path of the key within its section of S3.
+    pub key: &'static str,
+    /// The problem with the key, and how to fix it.
+    pub reason: String,
+}
+
+impl fmt::Display for InvalidEncryption {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.key, self.reason)
+    }
+}
+
+impl std::error::Error for InvalidEncryption {}
+
 impl S3Config {
     /// The configured encryption; `None` leaves it to the bucket.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Invalid`] for an encryption that would not take place as configured. The text begins with the key.
-    pub fn encryption(&self) -> Result<Option<Encryption<'_>>> {
+    /// An encryption that would not take place as configured.
+    pub fn encryption(&self) -> Result<Option<Encryption<'_>>, InvalidEncryption> {
+        let invalid = |key, reason: &str| InvalidEncryption { key, reason: reason.to_owned() };
         let sse = &self.sse;
         if !sse.kms_encryption_context.is_empty() {
-            return Err(Error::invalid(
-                "sse.kms_encryption_context: objects would be encrypted without this context; remove the key, and the store \
+            return Err(invalid(
+                "sse.kms_encryption_context",
+                "objects would be encrypted without this context; remove the key, and the store \
                  uses the name of the bucket or object as context",
             ));
         }
         match sse.r#type.as_str() {
             "" if !sse.kms_key_id.is_empty() => {
-                Err(Error::invalid("sse.kms_key_id: set sse.type to SSE-KMS, or remove the key"))
+                Err(invalid("sse.kms_key_id", "set sse.type to SSE-KMS, or remove the key"))
             }
             "" => Ok(self.sse_encryption.then_some(Encryption::StoreKeys)),
             "SSE-S3" => Ok(Some(Encryption::StoreKeys)),
             "SSE-KMS" => Ok(Some(Encryption::KmsKey(&sse.kms_key_id))),
-            other => {
-                Err(Error::invalid(format!("sse.type: {other:?} is not supported; use SSE-S3 or SSE-KMS")))
-            }
+            other => Err(invalid("sse.type", &format!("{other:?} is not supported; use SSE-S3 or SSE-KMS"))),
         }
     }
 }

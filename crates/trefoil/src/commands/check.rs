@@ -15,6 +15,7 @@ use migrate::chart::Chart;
 use migrate::effect::Effects;
 use migrate::{FileKind, KeyEffect, LoadedConfig, Product, RefusedKey, product};
 use model::Signal;
+use query::logql::run::compile_predicate;
 use report::{print_attention, print_effects, print_untranslated};
 use rules::source::RuleFiles;
 use serde_json::Value;
@@ -111,7 +112,7 @@ async fn check_agent(options: &CheckOptions, collector: Collector) -> Result<()>
     print_effects(&effects);
     print_attention(&effects, &[]);
     let unset: Vec<String> = loaded.iter().flat_map(|file| file.unset.clone()).collect();
-    let checked = loaded.and_then(|file| match agent::runtime::check(&file.config) {
+    let checked = loaded.and_then(|file| match agent::runtime::check(&file.config, compile_predicate) {
         Ok(()) => Ok(file.config),
         Err(error) => Err(file.explain(error)),
     });
@@ -142,7 +143,10 @@ async fn check_agent(options: &CheckOptions, collector: Collector) -> Result<()>
 fn all_reasons(first: &anyhow::Error, translated: &TranslatedFiles) -> String {
     let mut reasons = error_text::with_causes(first);
     for part in translated.parts() {
-        let Err(error) = part.and_then(|config| Ok(agent::runtime::check(&config)?)) else { continue };
+        let Err(error) = part.and_then(|config| Ok(agent::runtime::check(&config, compile_predicate)?))
+        else {
+            continue;
+        };
         let reason = error_text::with_causes(&error);
         // An error for the whole file names a list item by its index, and an error for a part names it by its name. So compare
         // only the text after that.
@@ -211,7 +215,7 @@ fn check_config(options: &CheckOptions, suggested: Product, file: &Value) -> Res
         }
     }
     let expand = if options.expand_env { " -config.expand-env=true" } else { "" };
-    let verdict = if effects.iter().any(|(_, effect)| migrate::is_unknown(effect)) {
+    let verdict = if effects.iter().any(|(_, effect)| effect.is_unknown_key()) {
         "The server starts, but ignores the unknown keys above; correct or remove them. Run it with:"
     } else {
         "The file is valid; run it with:"

@@ -157,7 +157,6 @@ async fn a_firing_rule_that_changes_its_place_pages_nobody_again() {
     server.start().await;
     let mut statuses = Vec::new();
     for file in files.iter().map(String::as_str).chain(["groups: []"]) {
-        // A server that read the file while it is empty would resolve the alert.
         let draft = server.dir().join("rules.new");
         std::fs::write(&draft, file).unwrap();
         std::fs::rename(draft, server.dir().join("rules.yaml")).unwrap();

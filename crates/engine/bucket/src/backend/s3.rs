@@ -48,7 +48,7 @@ pub fn open(config: &Config) -> Result<Option<Backend>> {
         builder = builder.with_endpoint(url);
     }
     let encryption =
-        config.encryption().map_err(|e| Error::invalid(format!("common.storage.s3.{}", e.message())))?;
+        config.encryption().map_err(|error| Error::invalid(format!("common.storage.s3.{error}")))?;
     if let Some(encryption) = encryption {
         builder = with_encryption(builder, encryption)?;
     }

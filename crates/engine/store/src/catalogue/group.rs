@@ -5,7 +5,7 @@
 
 use super::entry::Change;
 use super::{Catalogue, LogStatus, RACES_MAX, too_many_races};
-use base::{Error, Result};
+use base::Result;
 use model::BoxFuture;
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -105,7 +105,7 @@ impl Catalogue {
             }
             Err(error) => {
                 for waiting in waiting {
-                    let _ = waiting.reply.send(Err(Error::new(error.kind(), error.to_string())));
+                    let _ = waiting.reply.send(Err(bucket::copy_error(&error)));
                 }
             }
         }

@@ -11,6 +11,7 @@ use base::metrics::Registry;
 use migrate::KeyEffect;
 use migrate::agent::{AgentFile, Collector};
 use model::time::rfc3339;
+use query::logql::run::compile_predicate;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -44,7 +45,7 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
     let mut source = options.source();
     let (log_level, _) = server_log::start("info", false);
     source.check_paths()?;
-    let remote = RemoteConfig::new(&mut source)?;
+    let remote = RemoteConfig::new(&mut source, compile_predicate)?;
     if let Some(remote) = &remote {
         remote.start().await;
     }
@@ -52,7 +53,7 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
     if options.print_config {
         eprint!("{}", migrate::to_public_yaml(&file.config)?);
     }
-    agent::runtime::check(&file.config).map_err(|error| file.explain(error))?;
+    agent::runtime::check(&file.config, compile_predicate).map_err(|error| file.explain(error))?;
     warn_if_data_is_overridden(&options.data, &file);
     if options.verify_config {
         println!("config is valid");
@@ -76,7 +77,12 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
     task::count_panics_in(&registry);
     // Later steps of the clock are measured against this reading.
     Clock::System.confirmed_ns();
-    let agent_options = AgentOptions { directory: options.data, registry, clock: Clock::System };
+    let agent_options = AgentOptions {
+        directory: options.data,
+        registry,
+        clock: Clock::System,
+        predicate_compiler: compile_predicate,
+    };
     let agent = Agent::start(Configuration { config, programs }, agent_options).await?;
     record_dialect(&source, &outbox);
     let (reload, reloads) = mpsc::channel(1);
@@ -121,7 +127,7 @@ fn log_start(agent: &Agent) {
 }
 
 fn print_dry_run(file: &AgentFile) -> Result<()> {
-    agent::dry_run::run(&file.config, &mut |mut entry| {
+    agent::dry_run::run(&file.config, compile_predicate, &mut |mut entry| {
         println!("{}\t{}\t{}", rfc3339(entry.ts_ns), entry.labels.build(), entry.line);
     })?;
     Ok(())

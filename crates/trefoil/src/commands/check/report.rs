@@ -55,9 +55,9 @@ fn attention(effects: &Effects, notes: &[String]) -> String {
     let mut reasons: Vec<(&str, Vec<&str>)> = Vec::new();
     for (key, effect) in effects {
         let KeyEffect::Ignored(reason) = effect else { continue };
-        match reasons.iter_mut().find(|(known, _)| known == reason) {
+        match reasons.iter_mut().find(|(known, _)| *known == reason.as_str()) {
             Some((_, keys)) => keys.push(key),
-            None => reasons.push((reason, vec![key])),
+            None => reasons.push((reason.as_str(), vec![key])),
         }
     }
     let mut text = String::new();
