@@ -61,6 +61,9 @@ impl DemoSender {
     }
 
     /// Lets the shop run. Never returns.
+    ///
+    /// The history is sent newest first, in turns with the present. In the order of time, the minutes that have not arrived yet
+    /// would look like an outage.
     pub async fn run(self) {
         let mut second = Clock::System.now_ns() / SECOND_NS - PAST_S;
         let origin = self.ask(&format!("max(last_over_time({ORIGIN_METRIC}{{namespace='shop'}}[1h]))")).await;
@@ -68,24 +71,18 @@ impl DemoSender {
         // An earlier start may have left span metrics. Two counters in one series would look like resets.
         let query = "ceil(max(max_over_time(timestamp(traces_spanmetrics_calls_total)[1h:1m])))";
         let (past, counted_until) = (PastMetrics::new(second), self.ask(query).await.unwrap_or(0));
-        let (mut has_caught_up, mut series) = (false, BTreeSet::new());
+        let (mut is_live, mut is_loaded) = (false, false);
+        let (mut history, mut series) = (Vec::new(), BTreeSet::new());
         loop {
             let now = Clock::System.now_ns() / SECOND_NS;
             // A second is sent when it is over, and its requests have ended.
             let until = (now - 3).min(second + PAST_STEP_S);
-            if second >= until {
-                if !std::mem::replace(&mut has_caught_up, true) {
-                    self.send_first_own_samples().await;
-                    self.add_objects().await;
-                }
-                tokio::time::sleep(Duration::from_secs(1)).await;
-                continue;
-            }
+            let is_due = second < until;
             let (mut activity, mut samples) = (Activity::default(), Vec::new());
             while second < until {
                 let known = activity.spans.len();
                 shop.run_second(second, &mut activity);
-                if !has_caught_up && (counted_until..now - SLACK_S).contains(&second) {
+                if !is_live && (counted_until..now - SLACK_S).contains(&second) {
                     past.observe(second, &activity.spans[known..]);
                     if (second + 1) % SAMPLE_INTERVAL_S == 0 || second + 1 == now - SLACK_S {
                         let collected = past.collect().await;
@@ -97,12 +94,28 @@ impl DemoSender {
                 second += 1;
                 if second % SAMPLE_INTERVAL_S == 0 {
                     samples.extend(with_stale_markers(shop_samples(&shop, second), &mut series, second));
-                    if has_caught_up && second + SAMPLE_INTERVAL_S > now {
+                    if is_loaded && second + SAMPLE_INTERVAL_S > now {
                         samples.extend(self.own_samples().await);
                     }
                 }
             }
-            self.send(&activity, &samples).await;
+            is_live |= second >= now - SLACK_S;
+            if !is_live {
+                history.push((activity, samples));
+                tokio::task::yield_now().await;
+                continue;
+            }
+            if is_due {
+                self.send(&activity, &samples).await;
+            }
+            if let Some((activity, samples)) = history.pop() {
+                self.send(&activity, &samples).await;
+            } else if !std::mem::replace(&mut is_loaded, true) {
+                self.send_first_own_samples().await;
+                self.add_objects().await;
+            } else if !is_due {
+                tokio::time::sleep(Duration::from_secs(1)).await;
+            }
         }
     }
 
