@@ -47,7 +47,7 @@ impl Analysis for Analyzer {
     }
 
     fn watch_errors(&self) -> Arc<dyn ErrorWatch> {
-        Arc::new(NewErrors { marks: self.marks.clone(), state: Default::default() })
+        Arc::new(NewErrors { marks: self.marks.clone(), ..NewErrors::default() })
     }
 }
 

@@ -1,6 +1,7 @@
 mod blind;
 mod failures;
 mod isolation;
+mod upgrade;
 
 use crate::Analyzer;
 use base::{Clock, Pool};

@@ -59,9 +59,9 @@ pub struct News {
     pub since_ms: i64,
     /// Length of the time before in which a new error was not seen.
     pub look_back_ms: i64,
-    /// Whether the news dates from before the upgrade, when errors were grouped differently. It may keep an alert firing, but
-    /// must not start one.
-    pub is_from_upgrade: bool,
+    /// The time of the upgrade, if the news dates from before it and earlier releases grouped the error differently. A rule that
+    /// ran then has judged the error already, so the news may keep its alert firing, but must not start one.
+    pub regrouped_ms: Option<i64>,
     pub version: String,
     pub trace_id: String,
     pub query: Query,
@@ -124,8 +124,8 @@ impl Watch {
             return;
         }
         let since_ms = since_ns.div_euclid(MS_NS);
-        let is_before_upgrade =
-            regrouping::upgrade_ms(&collector.marks).is_some_and(|time_ms| since_ms < time_ms);
+        let regrouped_ms = regrouping::upgrade_ms(&collector.marks)
+            .filter(|time_ms| since_ms < *time_ms && collector.former_groups.has_changed(group));
         let news = News {
             id: group.id.clone(),
             aliases: group.aliases.clone(),
@@ -134,7 +134,7 @@ impl Watch {
             title: group.title.clone(),
             reason,
             since_ms,
-            is_from_upgrade: is_before_upgrade && collector.former_groups.has_changed(group),
+            regrouped_ms,
             look_back_ms: look_back_ns / MS_NS,
             version: group.last.version.clone(),
             trace_id: group.trace_id(),

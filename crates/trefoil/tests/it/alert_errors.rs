@@ -93,13 +93,13 @@ async fn an_error_rings_when_it_is_new_and_when_it_returns() {
 }
 
 #[tokio::test]
-async fn regrouping_rings_for_no_older_error_and_a_merge_ends_an_alert() {
+async fn a_first_rule_fires_for_an_error_from_before_the_start_and_a_merge_ends_an_alert() {
     let _clock = TestClock::start();
     let server = start("").await;
     let line =
         |seconds, status: u16| json!([ago_ns(seconds).to_string(), format!("ERROR answered HTTP {status}")]);
-    // Earlier releases have one group for the three, and the second is from before the start.
-    push(&server, "cart", &[line(1800, 401), line(300, 503), line(-1, 429)]).await;
+    // Earlier releases have one group for both, but none of them has evaluated this rule.
+    push(&server, "cart", &[line(1800, 401), line(60, 429)]).await;
     let alert = firing(&server, "NewError", 1).await.remove(0);
     assert_eq!(alert["annotations"]["error_title"], "answered HTTP 429");
 

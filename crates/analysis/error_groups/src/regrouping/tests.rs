@@ -50,7 +50,7 @@ impl Installation {
     /// The titles of the news that may begin an alert.
     async fn alerts(&self) -> Vec<String> {
         let news = self.world.reader.news(&mut Watch::default(), &self.marks().await, NOW_NS).await.unwrap();
-        news.into_iter().filter(|news| !news.is_from_upgrade).map(|news| news.title).collect()
+        news.into_iter().filter(|news| news.regrouped_ms.is_none()).map(|news| news.title).collect()
     }
 }
 

@@ -14,7 +14,7 @@ fn news(error: &str, place: &str) -> News {
         reason: Reason::New,
         since_ms: 100,
         look_back_ms: 0,
-        is_from_upgrade: false,
+        regrouped_ms: None,
         version: String::new(),
         trace_id: String::new(),
         query: Query::default(),
