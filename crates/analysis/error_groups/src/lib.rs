@@ -67,6 +67,7 @@ pub struct Reader {
 #[derive(Clone, Debug)]
 pub struct Request {
     pub range: TimeRange,
+    /// A name, or a display name such as `api (staging)`.
     pub service: String,
     pub environment: String,
     pub namespace: String,
@@ -187,6 +188,25 @@ impl Reader {
 
     /// Reads the range, and joins its groups. The group with the id `detailed` also keeps its examples.
     async fn collect(&self, request: &Request, marks: &Marks, detailed: Option<u64>) -> Result<Collector> {
+        let collector = Box::pin(self.collect_named(request, None, marks, detailed)).await?;
+        // A service may have parentheses in its own name, so the text is a display name only if no errors have that name.
+        match request.service.strip_suffix(')').and_then(|rest| rest.rsplit_once(" (")) {
+            Some((name, _)) if collector.groups.is_empty() && !name.is_empty() => {
+                let plain = Request { service: name.to_owned(), ..request.clone() };
+                Box::pin(self.collect_named(&plain, Some(&request.service), marks, detailed)).await
+            }
+            _ => Ok(collector),
+        }
+    }
+
+    /// Does the work of [`Reader::collect`] for a plain name. A `display_name` chooses among the services of that name.
+    async fn collect_named(
+        &self,
+        request: &Request,
+        display_name: Option<&str>,
+        marks: &Marks,
+        detailed: Option<u64>,
+    ) -> Result<Collector> {
         let (range, length_max) = (request.range, self.limits.max_query_length);
         if range.end_ns <= range.start_ns {
             return Err(Error::invalid("the end of the time range must be after its start"));
@@ -220,9 +240,9 @@ impl Reader {
         let scope = Scope::of_service(&request.service, collector.has_logs, spans_since_ns);
         let Some(mut slices) = Slices::plan(self, request, allowed, &scope).await? else {
             note_unread_spans(&mut collector, allowed.start_ns, spans_since_ns);
-            return self.join_places(self.scan(collector, allowed, &scope).await?).await;
+            return self.join_places(self.scan(collector, allowed, &scope).await?, display_name).await;
         };
-        let mut collector = self.join_places(Box::pin(slices.read(collector)).await?).await?;
+        let mut collector = self.join_places(Box::pin(slices.read(collector)).await?, display_name).await?;
         note_unread_spans(&mut collector, slices.covered_since_ns, slices.spans_since_ns);
         if slices.covered_since_ns > allowed.start_ns {
             collector.covered_since_ns = Some(slices.covered_since_ns);

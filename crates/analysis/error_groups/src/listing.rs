@@ -15,7 +15,12 @@ const LISTED_NS: i64 = HOUR_NS;
 
 impl Reader {
     /// Joins the groups of `collector` that belong to one service. Before, each is of one place as its streams state it.
-    pub(crate) async fn join_places(&self, mut collector: Collector) -> Result<Collector> {
+    /// With a `display_name`, only the groups of that service stay.
+    pub(crate) async fn join_places(
+        &self,
+        mut collector: Collector,
+        display_name: Option<&str>,
+    ) -> Result<Collector> {
         if collector.groups.is_empty() {
             return Ok(collector);
         }
@@ -35,7 +40,17 @@ impl Reader {
             collector.join(Arc::new(services));
             collector
         };
-        self.pool.run(join).await
+        let mut collector = self.pool.run(join).await?;
+        if let Some(wanted) = display_name {
+            collector.groups.retain(|_, group| group.display_name == wanted);
+            if collector.groups.is_empty() {
+                let name = &collector.request.service;
+                collector.note(format!(
+                    "No errors of {wanted} were found. Choose the service {name} to see all its places."
+                ));
+            }
+        }
+        Ok(collector)
     }
 
     /// Adds the sources without errors. They may have further parts of a place, or show that a missing part is ambiguous.

@@ -77,6 +77,7 @@ pub async fn errors(options: ErrorsOptions) -> Result<()> {
         let kind = text(&group["type"]);
         let separator = if kind.is_empty() { "" } else { ": " };
         vec![
+            text(&group["id"]),
             grouped(number(&group["count"])),
             text(group.get("displayName").unwrap_or(&group["service"])),
             text(&group["state"]),
@@ -85,7 +86,7 @@ pub async fn errors(options: ErrorsOptions) -> Result<()> {
         ]
     };
     print_table(
-        &["count", "service", "state", "last seen", "error"],
+        &["id", "count", "service", "state", "last seen", "error"],
         items(&answer["errors"]).iter().map(row).collect(),
     );
     Ok(())

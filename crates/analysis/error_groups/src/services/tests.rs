@@ -176,3 +176,19 @@ async fn a_flood_in_staging_hides_no_news_of_production() {
     assert_eq!(Vec::from_iter(news.iter().map(|news| &news.title)), ["fresh"]);
     assert!(watch.notes()[0].contains("missing for api (staging):"), "{:?}", watch.notes());
 }
+
+#[tokio::test]
+async fn a_display_name_selects_one_of_the_namesakes() {
+    let (world, none) = (World::new(), Marks::new());
+    let literal: &[_] = &[("service_name", "api (old)")];
+    for (labels, minutes) in [(STAGING, 9), (STAGING, 8), (PRODUCTION, 5), (literal, 4)] {
+        world.line_of(labels, ago(minutes), STACK, "").await;
+    }
+    let of = |service: &str| Request { service: service.into(), ..last_hour() };
+    assert_eq!(world.names_and_counts(&of("api (staging)")).await, ["api (staging): 2"]);
+    assert_eq!(world.names_and_counts(&of("api (old)")).await, ["api (old): 1"]);
+    let detail = world.reader.detail(&id_everywhere(), &of("api (production)"), &none).await.unwrap();
+    assert_eq!((&*detail.group.display_name, detail.occurrences.len()), ("api (production)", 1));
+    let unknown = world.reader.list(&of("api (test)"), &none).await.unwrap();
+    assert!(unknown.errors.is_empty() && unknown.notes[0].contains("Choose the service api "));
+}

@@ -1,7 +1,7 @@
 //! `errors`: exceptions and error lines in groups, or the stack trace of one group.
 
+use super::Tool;
 use super::findings::{add_links, time_of};
-use super::{Tool, namesakes};
 use crate::answer::{VALUE_CHARS_MAX, cut, integer_of, items, text_of};
 use crate::call::{Call, ToolError, ToolResult};
 use crate::parameter::{END, ENVIRONMENT, Kind, NAMESPACE, Parameter, SINCE, START, limit, optional};
@@ -82,16 +82,12 @@ pub fn group(group: &Value) -> Value {
 
 async fn run(call: &Call<'_>) -> ToolResult {
     let names = ["service", "search", "state", "environment", "namespace", "cluster"];
-    let (chosen, range) = (call.text("service"), call.range()?);
-    let service = namesakes::resolve(call, chosen, range).await?.name;
-    let params = names
-        .map(|name| (name, if name == "service" { service.clone() } else { call.text(name).to_owned() }));
+    let range = call.range()?;
+    let params = names.map(|name| (name, call.text(name).to_owned()));
     let id = call.text("id");
     if id.is_empty() {
         let answer = call.get_in("/trefoil/api/v1/errors", range, &params).await?;
-        let own =
-            items(&answer["errors"]).iter().filter(|one| service == chosen || one["displayName"] == chosen);
-        let mut groups: Vec<_> = own.map(group).collect();
+        let mut groups: Vec<_> = items(&answer["errors"]).iter().map(group).collect();
         call.keep(&mut groups, call.limit(), "groups");
         call.pass_on_notes(&answer);
         return Ok(json!({"errors": groups}));

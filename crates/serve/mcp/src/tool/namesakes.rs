@@ -10,15 +10,19 @@ use serde_json::Value;
 /// Finds the service that `text` names. A display name is looked up among the services that have errors in `range`.
 pub async fn resolve(call: &Call<'_>, text: &str, range: TimeRange) -> ToolResult<ServiceId> {
     let plain = ServiceId { name: text.to_owned(), place: Place::default() };
-    let Some((name, _)) = text.strip_suffix(')').and_then(|rest| rest.rsplit_once(" (")) else {
+    if !text.ends_with(')') {
         return Ok(plain);
-    };
-    let answer = call.get_in("/trefoil/api/v1/errors", range, &[("service", name.to_owned())]).await;
+    }
+    let answer = call.get_in("/trefoil/api/v1/errors", range, &[("service", text.to_owned())]).await;
     let answer = call.part("the places of services", answer)?;
-    let Some(group) = items(&answer["errors"]).iter().find(|group| group["displayName"] == text) else {
-        call.note(format!("if nothing is found, give the service without its place: {name}"));
+    let Some(group) = items(&answer["errors"]).first() else {
+        call.note("if nothing is found, give the service without its place in parentheses");
         return Ok(plain);
     };
+    let name = text_of(&group["service"]);
+    if name == text {
+        return Ok(plain);
+    }
     let add = |place: Place, part: PlacePart| place.with(part, text_of(&group["place"][part.name()]));
     Ok(ServiceId { name: name.to_owned(), place: PlacePart::ALL.into_iter().fold(Place::default(), add) })
 }

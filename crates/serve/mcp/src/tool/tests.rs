@@ -152,11 +152,7 @@ async fn a_display_name_finds_the_errors_of_its_service() {
             let name = format!("api ({namespace})");
             json!({"service": "api", "displayName": name, "place": {"namespace": namespace}})
         };
-        if params["service"] == "api" {
-            json!({"errors": [group("shop"), group("billing")]})
-        } else {
-            Value::Null
-        }
+        if params["service"] == "api (billing)" { json!({"errors": [group("billing")]}) } else { Value::Null }
     })
     .await;
     assert_eq!(column(&answer["errors"], "place"), json!(["namespace=billing"]));

@@ -32,13 +32,7 @@ pub async fn detail(Path(id): Path<String>, request: QueryRequest) -> HttpResult
 pub(super) async fn groups(request: &QueryRequest, range: TimeRange) -> HttpResult<Value> {
     let subject = subject(request, range)?;
     let (states, note) = marks::of_query(request, Subject::Error).await;
-    let mut list = reader(request)?.list(&subject, &states).await?;
-    // A service that has no errors under this name may be meant by its display name, such as `api (staging)`.
-    if let Some((name, _)) = subject.service.split_once(" (").filter(|_| list.errors.is_empty()) {
-        list =
-            reader(request)?.list(&Request { service: name.to_owned(), ..subject.clone() }, &states).await?;
-        list.errors.retain(|group| group.display_name == subject.service);
-    }
+    let list = reader(request)?.list(&subject, &states).await?;
     marks::settle(request, &list.settled).await;
     with_notes(request, &list, note)
 }
