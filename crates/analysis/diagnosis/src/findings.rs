@@ -13,6 +13,7 @@ use crate::system::{RELEASE_SECONDS, System, WHOLE};
 use crate::timeline::{PRESENT_SECONDS, largest, total};
 use crate::wording::{amount, counted, duration, names, quote};
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::Hasher as _;
 use std::ops::Range;
 
 const EVIDENCE_MAX: usize = 8;
@@ -501,9 +502,8 @@ fn id_of(kind: Kind, service: &str) -> String {
     } else if safe == service {
         format!("{kind}-{safe}")
     } else {
-        let hash = service.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
-            (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3)
-        });
-        format!("{kind}-{safe}-{hash:016x}")
+        let mut hasher = fnv::FnvHasher::default();
+        hasher.write(service.as_bytes());
+        format!("{kind}-{safe}-{:016x}", hasher.finish())
     }
 }

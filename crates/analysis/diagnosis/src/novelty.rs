@@ -40,7 +40,7 @@ pub fn judge(system: &System<'_>, baseline: &Baseline<'_>, symptoms: &mut [Sympt
             compare_old(system, baseline, symptom);
         } else if let Some(day) = pause.or_else(|| baseline.routine_day(system, symptom)) {
             (symptom.is_harmful, symptom.is_old) = (false, true);
-            let text = symptom.text.trim_end_matches(", which is new");
+            let text = symptom.text.replace(", which is new", "");
             symptom.text = format!("{text}; the same happened at this time {day}");
         }
     }

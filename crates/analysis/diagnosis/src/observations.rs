@@ -220,6 +220,8 @@ pub struct Message {
     pub count: Series,
     /// The most frequent texts with their counts, if the lines differ in more than their values.
     pub wordings: Vec<(String, Series)>,
+    /// The instance that has written nearly all of its lines, if the service has others.
+    pub writer: Option<Name>,
     /// Equal for the same error in all services and on all days; 0 if it is unknown.
     pub fingerprint: u64,
     /// The other end that the text blames, if it names one.

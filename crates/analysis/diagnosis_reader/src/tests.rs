@@ -450,11 +450,12 @@ async fn an_error_of_one_host_names_it() {
         (0..20).map(|minute| (START_NS + minute * MINUTE_NS, text.into(), metadata.clone())).collect()
     };
     for (host, level, text, expected) in [
-        ("a", "error", "disk failed", "disk failed"),
-        ("b", "info", "done", "disk failed (on a)"),
-        ("b", "error", "disk failed", "disk failed"),
+        ("a", "error", "disk failed", None),
+        ("b", "info", "done", Some("a")),
+        ("b", "error", "disk failed", None),
     ] {
         world.append(Signal::Line, &[("service_name", "worker")], lines(host, level, text)).await;
-        assert_eq!(world.observe().await.messages[0].text, expected);
+        let message = world.observe().await.messages.remove(0);
+        assert_eq!((&*message.text, message.writer.as_deref()), ("disk failed", expected));
     }
 }

@@ -60,6 +60,9 @@ pub fn detect(system: &System<'_>, baseline: &Baseline<'_>, symptoms: &mut Vec<S
         symptoms.extend(found.into_iter().map(|mut symptom| {
             let (text, _) = wording(message, &counts, &symptom.episode);
             symptom.chart.title = format!("{} in {}", quote_line(text), message.service);
+            symptom
+                .text
+                .extend(message.writer.iter().map(|name| format!("; the lines came mainly from {name}")));
             let query = message.query.clone().or(symptom.query);
             Symptom { message: Some(index), query, trace_ids: message.trace_ids.clone(), ..symptom }
         }));

@@ -140,6 +140,19 @@ fn the_slow_statement_is_named() {
 }
 
 #[test]
+fn the_query_and_the_trace_of_the_most_frequent_statement_show_that_statement() {
+    let mut observations = querying(ONSET, 9_000);
+    let is_rare = |trace_id: u128| trace_id.is_multiple_of(8);
+    for span in observations.spans.iter_mut().filter(|span| span.peer.is_some() && is_rare(span.trace_id)) {
+        span.name = "BEGIN".into();
+    }
+    let evidence = diagnose(&observations).findings.remove(0).evidence;
+    let fact = evidence.iter().find(|it| it.text.ends_with("is “SELECT stock”.")).unwrap();
+    assert!(fact.query.as_ref().unwrap().text.contains(r#"name = "SELECT stock""#), "{fact:?}");
+    assert!(!is_rare(u128::from_str_radix(fact.trace_id.as_ref().unwrap(), 16).unwrap()));
+}
+
+#[test]
 fn the_onset_is_that_of_the_first_slow_span() {
     let mut observations = nothing();
     trace(&mut observations, "web", |step, _| vec![("SELECT stock", if step < ONSET { 20 } else { 9_000 })]);

@@ -508,3 +508,21 @@ fn errors_that_come_with_the_requests_of_a_scanner_are_no_incident() {
     };
     assert_eq!([incidents(20.0), incidents(0.0)], [0, 1]);
 }
+
+#[test]
+fn the_writer_of_an_error_is_named_outside_the_quote() {
+    for is_crash in [false, true] {
+        let message = Message { writer: Some("h7".into()), is_crash, ..error("worker", "disk failed", None) };
+        let summary = findings(&system(&["worker"], Vec::new(), vec![message])).remove(0).summary;
+        assert!(summary.contains("“disk failed”") && summary.ends_with("mainly from h7."), "{summary}");
+    }
+}
+
+#[test]
+fn the_id_under_which_a_mark_is_stored_stays_the_same() {
+    let messages = vec![error("api (shop)", "disk failed", None)];
+    assert_eq!(
+        findings(&system(&["api (shop)"], Vec::new(), messages))[0].id,
+        "newerrors-apishop-12e949e0314b6e26"
+    );
+}

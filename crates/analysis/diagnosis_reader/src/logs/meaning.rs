@@ -15,7 +15,7 @@ use model::{DETECTED_LEVEL, LabelsRef};
 pub use servers::{SEVERE_TEXTS, reported_death};
 pub use statements::is_slow_statement;
 
-/// Characters of a text. A quote has room for these and for the name of an instance.
+/// Characters of a text. A quote has room for all of them.
 const TEXT_CHARS_MAX: usize = 180;
 
 /// The parts of a message that belong to one occurrence, or that the level says already.

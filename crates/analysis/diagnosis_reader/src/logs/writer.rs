@@ -39,7 +39,7 @@ impl Writer {
     }
 }
 
-/// Adds its writer to the text of each error, if other instances of the service write lines too.
+/// Sets the writer of each error, if other instances of the service write lines too.
 pub fn name_writers(groups: &mut [MessageGroup]) {
     let mut services: BTreeMap<Name, Writer> = BTreeMap::new();
     for group in groups.iter().filter(|group| !group.writer.instance.is_empty()) {
@@ -49,8 +49,7 @@ pub fn name_writers(groups: &mut [MessageGroup]) {
         let is_alone = *lines >= LINES_MIN && *lead as f64 >= LEAD_SHARE_MIN * *lines as f64;
         let has_others = services.get(&message.service).is_some_and(|all| all.lead < all.lines);
         if message.level == Level::Error && !instance.is_empty() && is_alone && has_others {
-            let texts = message.wordings.iter_mut().map(|one| &mut one.0).chain([&mut message.text]);
-            texts.for_each(|text| *text += &format!(" (on {instance})"));
+            message.writer = Some(instance.as_str().into());
         }
     }
 }
