@@ -108,12 +108,10 @@ fn gist(text: &str) -> (Vec<&str>, bool) {
 }
 
 fn same_message(message: &Message, day: &System<'_>) -> Series {
-    let mut counts = day.timeline.zeros();
     let all = day.observations.messages.iter();
-    all.filter(|old| (old.fingerprint, &old.service) == (message.fingerprint, &message.service))
-        .filter(|old| old.fingerprint != 0 || gist(&old.text) == gist(&message.text))
-        .for_each(|old| Timeline::add(&mut counts, &old.count));
-    counts
+    let same = all.filter(|old| (old.fingerprint, &old.service) == (message.fingerprint, &message.service));
+    let same = same.filter(|old| old.fingerprint != 0 || gist(&old.text) == gist(&message.text));
+    day.timeline.sum(same.map(|old| &old.count))
 }
 
 /// The values that the chart of a symptom had on an earlier day. Pods change their names, so a measure has those of all instances.
@@ -123,7 +121,7 @@ pub fn same_series(system: &System<'_>, symptom: &Symptom, day: &System<'_>) -> 
     let rates =
         |counts: &[f64]| vec![counts.iter().map(|count| count * seconds / timeline.step_seconds).collect()];
     if let Some(subject) = same_subject(system, symptom.subject, day) {
-        let (_, _, sums, weights) = figure(day, subject, symptom.sign);
+        let (_, sums, weights) = figure(day, subject, symptom.sign);
         vec![ratios(sums, &weights)]
     } else if let Some(index) = symptom.message {
         rates(&same_message(&system.observations.messages[index], day))

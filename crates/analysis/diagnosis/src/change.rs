@@ -68,15 +68,14 @@ pub struct Episode {
 }
 
 impl Episode {
+    pub fn new(steps: Range<usize>, baseline: Option<Range<usize>>, significance: f64) -> Self {
+        Self { steps, baseline: Vec::from_iter(baseline), significance, is_recurring: false }
+    }
+
     /// An episode that lasts until the end of the grid. Its significance is capped, so that a new problem ranks before it.
     pub fn against_earlier_day(steps: Range<usize>, significance: f64) -> Self {
-        let baseline = std::iter::once(steps.end..steps.end + 1).collect();
-        Self {
-            steps,
-            baseline,
-            significance: significance.min(2.0 * SIGNIFICANCE_STRONG),
-            is_recurring: false,
-        }
+        let baseline = steps.end..steps.end + 1;
+        Self::new(steps, Some(baseline), significance.min(2.0 * SIGNIFICANCE_STRONG))
     }
 
     /// Whether the baseline is the day before, whose totals follow the last step of the grid.

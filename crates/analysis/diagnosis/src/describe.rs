@@ -47,8 +47,9 @@ fn slow_limit(load: &Load, episode: &Episode) -> f64 {
 
 /// States how a subject changed in one respect. The symptom is not harmful, and its node is its cause.
 pub fn describe(system: &System<'_>, subject: Subject, sign: Kind, episode: Episode) -> Symptom {
-    let (node, (lead, title, unit), sums, weights) = figure(system, subject, sign);
+    let (node, sums, weights) = figure(system, subject, sign);
     let (usual, level) = episode.levels(sums, &weights);
+    let (clause, title, unit) = words(system, node, subject, sign, level);
     let timeline = &system.timeline;
     let when = window(timeline, &episode.steps);
     let mut comparison = match usual {
@@ -75,7 +76,7 @@ pub fn describe(system: &System<'_>, subject: Subject, sign: Kind, episode: Epis
         };
         format!("No {what} were recorded for {span}, down from {rate}/s")
     } else {
-        format!("{}{}{} {when}{comparison}", lead.0, amount(level, unit), lead.1)
+        format!("{clause} {when}{comparison}")
     };
     let baseline = (!episode.baseline.is_empty()).then_some(usual);
     let chart = chart(timeline, title, unit, ratios(sums, &weights), baseline);
@@ -91,80 +92,59 @@ pub fn describe(system: &System<'_>, subject: Subject, sign: Kind, episode: Epis
     Symptom { subject, query, trace_ids, events, ..Symptom::new(node, sign, episode, text, chart) }
 }
 
-/// The words before and after a figure, the title of its chart, and its unit.
-type Words = ((String, &'static str), String, Unit);
-
-/// The node, the words, the sums and the weights of a figure.
-type Figure<'a> = (usize, Words, &'a [f64], Vec<f64>);
-
-pub fn figure<'a>(system: &'a System<'_>, subject: Subject, sign: Kind) -> Figure<'a> {
-    let seconds = vec![system.timeline.step_seconds; system.timeline.steps];
+/// The node, the sums and the weights of a figure.
+pub fn figure<'a>(system: &'a System<'_>, subject: Subject, sign: Kind) -> (usize, &'a [f64], Vec<f64>) {
     let load = load_of(system, subject).unwrap_or(&system.nodes[WHOLE].requests);
-    let counts = || load.count.clone();
-    let Subject::Calls(id) = subject else {
-        let (node, name) = match subject {
-            Subject::Requests(node, Some(index)) => {
-                (node, format!("{} ({})", system.name(node), system.nodes[node].operations[index].0))
+    let (node, edge) = match subject {
+        Subject::Requests(node, _) => (node, None),
+        Subject::Calls(id) => (system.edges[id].client, Some(&system.edges[id])),
+        _ => (WHOLE, None),
+    };
+    match (sign, edge) {
+        (Kind::Errors, _) => (node, &load.failed, load.count.clone()),
+        (Kind::Latency, _) => (node, &load.seconds, load.count.clone()),
+        (Kind::Unreachable, Some(edge)) => (node, &edge.lost, load.count.clone()),
+        (Kind::Network | Kind::QueueLag, Some(edge)) => (node, &edge.gaps.seconds, edge.gaps.count.clone()),
+        (Kind::Retries, Some(edge)) => (node, &load.count, system.requests_behind(edge).to_vec()),
+        _ => (node, &load.count, vec![system.timeline.step_seconds; system.timeline.steps]),
+    }
+}
+
+/// The clause that states the `level` of a figure, the title of its chart, and its unit.
+fn words(
+    system: &System<'_>,
+    node: usize,
+    subject: Subject,
+    sign: Kind,
+    level: f64,
+) -> (String, String, Unit) {
+    let name = system.name(node);
+    let Subject::Calls(edge) = subject else {
+        let name = match subject {
+            Subject::Requests(_, Some(index)) => {
+                format!("{name} ({})", system.nodes[node].operations[index].0)
             }
-            Subject::Requests(node, None) => (node, system.name(node).to_owned()),
-            _ => (WHOLE, String::new()),
+            _ => name.to_owned(),
         };
-        let words = |verb: &str, rest, title: &str, unit| {
-            ((format!("{name} {verb} "), rest), format!("{title} of {name}"), unit)
+        let (verb, rest, title, unit) = match sign {
+            Kind::Errors => ("failed in", " of its requests", "Failed requests", Unit::Share),
+            Kind::Latency => ("was slow: requests took", " on average", "Mean duration", Unit::Seconds),
+            _ => ("handled requests at", "", "Requests", Unit::PerSecond),
         };
-        return match sign {
-            Kind::Errors => (
-                node,
-                words("failed in", " of its requests", "Failed requests", Unit::Share),
-                &load.failed,
-                counts(),
-            ),
-            Kind::Latency => (
-                node,
-                words("was slow: requests took", " on average", "Mean duration", Unit::Seconds),
-                &load.seconds,
-                counts(),
-            ),
-            _ => (node, words("handled requests at", "", "Requests", Unit::PerSecond), &load.count, seconds),
-        };
+        return (format!("{name} {verb} {}{rest}", amount(level, unit)), format!("{title} of {name}"), unit);
     };
-    let edge = &system.edges[id];
-    let route = format!("from {} to {}", system.name(edge.client), system.name(edge.server));
-    let words = |noun: &str, verb: &str, rest, title: &str, unit| {
-        ((format!("{noun} {route} {verb} "), rest), format!("{title} {route}"), unit)
+    let route = format!("from {name} to {}", system.name(system.edges[edge].server));
+    let noun = if sign == Kind::QueueLag { "Messages" } else { "Calls" };
+    let (verb, rest, title, unit) = match sign {
+        Kind::Errors => ("failed in", " of cases", "Failed calls", Unit::Share),
+        Kind::Unreachable => ("did not arrive in", " of cases", "Lost calls", Unit::Share),
+        Kind::Latency => ("were slow: they took", " on average", "Mean duration of calls", Unit::Seconds),
+        Kind::Network => ("spent", " between client and server", "Network time", Unit::Seconds),
+        Kind::QueueLag => ("waited", " on average", "Wait of messages", Unit::Seconds),
+        Kind::Retries => ("multiplied to", " for each request", "Calls for each request", Unit::Number),
+        _ => ("were made at", "", "Calls", Unit::PerSecond),
     };
-    let (words, sums, weights) = match sign {
-        Kind::Errors => {
-            (words("Calls", "failed in", " of cases", "Failed calls", Unit::Share), &load.failed, counts())
-        }
-        Kind::Unreachable => (
-            words("Calls", "did not arrive in", " of cases", "Lost calls", Unit::Share),
-            &edge.lost,
-            counts(),
-        ),
-        Kind::Latency => (
-            words("Calls", "were slow: they took", " on average", "Mean duration of calls", Unit::Seconds),
-            &load.seconds,
-            counts(),
-        ),
-        Kind::Network => (
-            words("Calls", "spent", " between client and server", "Network time", Unit::Seconds),
-            &edge.gaps.seconds,
-            edge.gaps.count.clone(),
-        ),
-        Kind::QueueLag => (
-            words("Messages", "waited", " on average", "Wait of messages", Unit::Seconds),
-            &edge.gaps.seconds,
-            edge.gaps.count.clone(),
-        ),
-        Kind::Retries => (
-            words("Calls", "multiplied to", " for each request", "Calls for each request", Unit::Number),
-            &load.count,
-            system.requests_behind(edge).to_vec(),
-        ),
-        _ => (words("Calls", "were made at", "", "Calls", Unit::PerSecond), &load.count, seconds),
-    };
-    (edge.client, words, sums, weights)
+    (format!("{noun} {route} {verb} {}{rest}", amount(level, unit)), format!("{title} {route}"), unit)
 }
 
 pub fn query_of(
@@ -174,13 +154,13 @@ pub fn query_of(
     episode: &Episode,
     example: Option<usize>,
 ) -> Option<Query> {
+    let is_failure = matches!(sign, Kind::Errors | Kind::Unreachable);
     let client = match subject {
         Subject::Calls(edge) => &system.nodes[system.edges[edge].client].requests,
         _ => load_of(system, subject)?,
     };
     if client.failures_query.is_some() || client.durations_query.is_some() {
         let (failures, durations) = (client.failures_query.as_ref(), client.durations_query.as_ref());
-        let is_failure = matches!(sign, Kind::Errors | Kind::Unreachable);
         return if is_failure { failures.or(durations) } else { durations.or(failures) }.cloned();
     }
     let condition = match sign {
@@ -195,21 +175,15 @@ pub fn query_of(
         }
         Subject::Calls(id) => {
             let edge = &system.edges[id];
-            if system.nodes[edge.server].is_instrumented()
-                && !matches!(sign, Kind::Errors | Kind::Unreachable)
-            {
-                return Some(queries::answers(
-                    system,
-                    system.name(edge.client),
-                    &condition,
-                    system.name(edge.server),
-                ));
+            let (client, server) = (system.name(edge.client), system.name(edge.server));
+            if system.nodes[edge.server].is_instrumented() && !is_failure {
+                return Some(queries::answers(system, client, &condition, server));
             }
             let call = example.filter(|span| system.traces.is_call(*span));
             let name = call.map(|span| queries::named(&system.traces.spans[span].name)).unwrap_or_default();
             queries::spans(
                 system,
-                system.name(edge.client),
+                client,
                 &format!(" && (kind = client || kind = producer){name}{condition}"),
             )
         }

@@ -103,7 +103,7 @@ impl Rules<'_> {
                 && cause.is_harmful
                 && matches!(effect.kind, Kind::Errors | Kind::Latency)
                 && a.start.abs_diff(b.start) <= self.slack
-                && self.calls(effect.cause, cause.cause);
+                && self.system.calls(effect.cause, cause.cause);
         }
         if cause.is_wrong_answer() && effect.kind == Kind::MissingOperation && effect.cause == cause.node {
             return true;
@@ -163,7 +163,7 @@ impl Rules<'_> {
             return false;
         }
         if matches!(cause.sign, Kind::Restarts | Kind::OomKills | Kind::Unreachable) {
-            return self.calls(effect.cause, cause.cause);
+            return self.system.calls(effect.cause, cause.cause);
         }
         if !is_quiet(cause.sign) || cause.is_minor || !self.reaches(effect.cause, cause.node) {
             return false;
@@ -185,10 +185,6 @@ impl Rules<'_> {
             && is_fit
             && (cause.is_incident() || !effect.is_incident())
             && 2.0 * cause.events >= effect.events
-    }
-
-    fn calls(&self, client: usize, server: usize) -> bool {
-        self.system.outgoing(client).any(|(_, edge)| edge.server == server)
     }
 
     fn reaches(&mut self, from: usize, to: usize) -> bool {

@@ -10,7 +10,7 @@ use crate::observations::Deployment;
 use crate::report::{Basis, Confidence, Evidence, Finding, Kind, Section, State, Unit};
 use crate::symptom::{Standing, Subject, Symptom};
 use crate::system::{RELEASE_SECONDS, System, WHOLE};
-use crate::timeline::{PRESENT_SECONDS, largest, total};
+use crate::timeline::{PRESENT_SECONDS, largest, overlap, total};
 use crate::wording::{amount, counted, duration, names, quote};
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hasher as _;
@@ -108,10 +108,7 @@ fn groups<'a>(system: &System<'_>, symptoms: &'a [Symptom]) -> Vec<Group<'a>> {
         let mut parts: Vec<(Range<usize>, Vec<&Symptom>)> = Vec::new();
         for &symptom in symptoms {
             let steps = &symptom.episode.steps;
-            let near = |(part, _): &&mut (Range<usize>, _)| {
-                steps.start < part.end + slack && part.start < steps.end + slack
-            };
-            match parts.iter_mut().rev().find(near) {
+            match parts.iter_mut().rev().find(|(part, _)| overlap(part, steps, slack)) {
                 Some((part, members)) => {
                     if symptom.is_incident() || !members[0].is_incident() {
                         part.end = part.end.max(steps.end);
@@ -170,9 +167,7 @@ impl<'a> Group<'a> {
         let harm =
             felt.min_by_key(|one| (one.path.len(), one.sign, one.is_explained, is_part(one))).unwrap_or(lead);
         let shows_harm = |occurrence: &Range<usize>| {
-            let is_within =
-                |steps: &Range<usize>| steps.start < occurrence.end && occurrence.start < steps.end;
-            symptoms.iter().any(|one| is_alike(one, harm) && is_within(&one.episode.steps))
+            symptoms.iter().any(|one| is_alike(one, harm) && overlap(&one.episode.steps, occurrence, 0))
         };
         let is_always_alike = occurrences.iter().all(shows_harm);
         Some(Self { symptoms, lead, harm, is_incident: is_harmful, occurrences, is_always_alike })
@@ -409,9 +404,7 @@ fn lead_of<'a>(
     let is_harmful = |kind: Kind| symptoms.iter().any(|one| one.kind == kind && one.is_incident());
     let rated = symptoms.iter().filter(|one| !one.is_explained).map(|&one| {
         let steps = &one.episode.steps;
-        let is_current = steps.start < latest.end + 2
-            && latest.start < steps.end + 2
-            && (one.is_incident() || !one.is_old || !is_incident);
+        let is_current = overlap(steps, latest, 2) && (one.is_incident() || !one.is_old || !is_incident);
         let can_cause = match one.kind {
             Kind::OomKills | Kind::Restarts => true,
             Kind::Saturation if one.episode.baseline.is_empty() || 2 * steps.len() < latest.len() => false,

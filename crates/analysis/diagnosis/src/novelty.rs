@@ -34,7 +34,7 @@ pub fn judge(system: &System<'_>, baseline: &Baseline<'_>, symptoms: &mut [Sympt
                 symptom.is_harmful &= !is_marginal(system, symptom);
             }
         }
-        let pause = pauses.iter().find(|(pause, _)| pause.node == symptom.node && pause.overlaps(symptom, 0));
+        let pause = pauses.iter().find(|(pause, _)| pause.node == symptom.node && pause.overlaps(symptom));
         let pause = pause.filter(|_| symptom.sign == Kind::TrafficDrop).map(|(_, day)| *day);
         if symptom.is_old && symptom.message.is_none() {
             compare_old(system, baseline, symptom);

@@ -18,6 +18,20 @@ pub struct Grid {
     pub steps: usize,
 }
 
+impl Grid {
+    /// Start of the step `step`.
+    pub fn start_of(self, step: usize) -> i64 {
+        self.start_ns.saturating_add(self.step_ns.saturating_mul(step as i64))
+    }
+
+    /// The step that contains `ts_ns`.
+    #[inline]
+    pub fn step_of(self, ts_ns: i64) -> Option<usize> {
+        let step = usize::try_from(ts_ns.checked_sub(self.start_ns)?.div_euclid(self.step_ns)).ok()?;
+        (step < self.steps).then_some(step)
+    }
+}
+
 /// Everything that a diagnosis reads.
 #[derive(Clone, Debug, Default)]
 pub struct Observations {
@@ -296,10 +310,12 @@ pub struct Measure {
 }
 
 /// The time from which a service ran another version.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Deployment {
-    pub service: Name,
-    pub version: Name,
-    pub previous: Name,
+    /// Display name of the service.
+    pub service: String,
+    pub version: String,
+    /// The version that had most recently begun before this one.
+    pub previous: String,
     pub at_ns: i64,
 }

@@ -12,7 +12,7 @@ use crate::observations::Message;
 use crate::report::Kind;
 use crate::symptom::{Attribution, Standing, Subject, Symptom};
 use crate::system::{Node, Role, System, WHOLE};
-use crate::timeline::ratio;
+use crate::timeline::{overlap, ratio};
 use std::collections::BTreeSet;
 use std::ops::Range;
 
@@ -103,14 +103,10 @@ impl Period {
         Self { onsets: symptom.strikes.iter().copied().chain([steps.start]).collect(), steps }
     }
 
-    fn overlaps(&self, steps: &Range<usize>, slack: usize) -> bool {
-        self.steps.start < steps.end + slack && steps.start < self.steps.end + slack
-    }
-
     fn coincides(&self, other: &Self, slack: usize) -> bool {
         let is_near =
             |onset: &usize| other.onsets.range(onset.saturating_sub(slack)..=onset + slack).next().is_some();
-        self.overlaps(&other.steps, slack)
+        overlap(&self.steps, &other.steps, slack)
             && (self.shares_most_time(other) || self.onsets.iter().any(is_near))
     }
 
@@ -152,7 +148,7 @@ impl Inquiry<'_> {
                 let (symptom, period) = (&symptoms[index], Period::of(&symptoms[index]));
                 let joins = |suspect: &Suspect| {
                     suspect.period.coincides(&period, self.slack)
-                        || suspect.is_incident && suspect.period.overlaps(&period.steps, 0)
+                        || suspect.is_incident && overlap(&suspect.period.steps, &period.steps, 0)
                 };
                 let position = own.iter().rposition(joins).unwrap_or_else(|| {
                     own.push(Suspect::new(symptom.cause, period.clone(), symptom.is_incident()));

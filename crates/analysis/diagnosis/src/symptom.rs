@@ -3,7 +3,7 @@
 use crate::change::{Episode, SIGNIFICANCE_STRONG};
 use crate::observations::{Name, Series};
 use crate::report::{Chart, Kind, Query, Unit};
-use crate::timeline::Timeline;
+use crate::timeline::{Timeline, overlap};
 
 /// The requests or calls in which a symptom shows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -142,10 +142,9 @@ impl Symptom {
         self.last_callee == Some(self.cause)
     }
 
-    /// Whether the episodes overlap or are at most `slack` steps apart.
-    pub fn overlaps(&self, other: &Self, slack: usize) -> bool {
-        let (a, b) = (&self.episode.steps, &other.episode.steps);
-        a.start < b.end + slack && b.start < a.end + slack
+    /// Whether the episodes overlap.
+    pub fn overlaps(&self, other: &Self) -> bool {
+        overlap(&self.episode.steps, &other.episode.steps, 0)
     }
 }
 

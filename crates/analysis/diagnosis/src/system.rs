@@ -207,10 +207,8 @@ impl<'a> System<'a> {
 
     fn add_totals(&mut self, observations: &Observations) {
         let mut whole = Node::default();
-        for node in &self.nodes {
-            accumulate(&mut whole.requests.count, &node.requests.count, &self.timeline);
-            accumulate(&mut whole.lines, &node.lines, &self.timeline);
-        }
+        whole.requests.count = self.timeline.sum(self.nodes.iter().map(|node| &node.requests.count));
+        whole.lines = self.timeline.sum(self.nodes.iter().map(|node| &node.lines));
         let counts = self.nodes.iter().map(|node| (&node.requests.count, node.requests.count.iter().sum()));
         self.busiest = largest(counts).map(|(counts, _)| counts.clone()).unwrap_or_default();
         let first_line = first_step(&whole.lines);
@@ -268,6 +266,10 @@ impl<'a> System<'a> {
 
     pub fn outgoing(&self, node: usize) -> impl Iterator<Item = (usize, &Edge)> {
         self.nodes[node].outgoing.iter().map(|id| (*id, &self.edges[*id]))
+    }
+
+    pub fn calls(&self, client: usize, server: usize) -> bool {
+        self.outgoing(client).any(|(_, edge)| edge.server == server)
     }
 
     /// Whether the calls of an edge began long after the client's data did, and not much earlier than `episode`.

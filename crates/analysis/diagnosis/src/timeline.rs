@@ -11,7 +11,7 @@ const VALUE_MAX: f64 = 1e30;
 /// The grid of a diagnosis, with its range.
 #[derive(Clone, Copy, Debug)]
 pub struct Timeline {
-    grid: Grid,
+    pub grid: Grid,
     pub steps: usize,
     pub step_seconds: f64,
     /// First step of the range.
@@ -38,14 +38,8 @@ impl Timeline {
         })
     }
 
-    pub fn step_at(&self, time_ns: i64) -> Option<usize> {
-        let step =
-            usize::try_from(time_ns.checked_sub(self.grid.start_ns)?.div_euclid(self.grid.step_ns)).ok()?;
-        (step < self.steps).then_some(step)
-    }
-
     pub fn start_ms(&self, step: usize) -> i64 {
-        self.grid.start_ns.saturating_add(self.grid.step_ns.saturating_mul(step as i64)) / 1_000_000
+        self.grid.start_of(step) / 1_000_000
     }
 
     /// Number of steps that cover a duration; at least one.
@@ -79,8 +73,13 @@ impl Timeline {
 
     /// A copy with the length of the grid, in which unusable counts are 0.
     pub fn counts(&self, counts: &[f64]) -> Series {
+        self.sum([counts])
+    }
+
+    /// The sum of several such counts, step by step.
+    pub fn sum(&self, all: impl IntoIterator<Item = impl AsRef<[f64]>>) -> Series {
         let mut sums = self.zeros();
-        Self::add(&mut sums, counts);
+        all.into_iter().for_each(|counts| Self::add(&mut sums, counts.as_ref()));
         sums
     }
 
@@ -104,6 +103,11 @@ pub fn first_step(counts: &[f64]) -> usize {
 /// Sum over some steps. A series that was never filled is empty, and sums to 0.
 pub fn total(series: &[f64], steps: &Range<usize>) -> f64 {
     series.get(steps.clone()).map_or(0.0, |part| part.iter().sum())
+}
+
+/// Whether two times overlap, or are less than `slack` steps apart.
+pub fn overlap(a: &Range<usize>, b: &Range<usize>, slack: usize) -> bool {
+    a.start < b.end + slack && b.start < a.end + slack
 }
 
 /// A quotient that is 0 if the divisor is.

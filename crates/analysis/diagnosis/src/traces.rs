@@ -24,7 +24,7 @@ pub struct Traces<'a> {
 impl<'a> Traces<'a> {
     pub fn new(spans: &'a [Span], timeline: &Timeline) -> Self {
         let steps: Vec<usize> =
-            spans.iter().map(|span| timeline.step_at(span.start_ns).unwrap_or(usize::MAX)).collect();
+            spans.iter().map(|span| timeline.grid.step_of(span.start_ns).unwrap_or(usize::MAX)).collect();
         let within = spans.iter().enumerate().filter(|(index, _)| steps[*index] != usize::MAX);
         let mut keys: Vec<(u128, u64, usize)> =
             within.map(|(index, span)| (span.trace_id, span.span_id, index)).collect();

@@ -48,7 +48,7 @@ pub struct Context<'a> {
 
 impl<'a> Context<'a> {
     pub fn new(reader: &'a Reader, grid: Grid, oldest_ns: i64, now_ns: i64) -> Self {
-        let range = TimeRange::new(grid.start_ns, crate::grid::start_of(grid, grid.steps));
+        let range = TimeRange::new(grid.start_ns, grid.start_of(grid.steps));
         let (is_earlier, is_overview, is_incomplete, notes, leases) = Default::default();
         Self { reader, grid, range, now_ns, is_earlier, is_overview, is_incomplete, oldest_ns, notes, leases }
     }
@@ -100,6 +100,11 @@ impl<'a> Context<'a> {
     /// Holds `lease` until the diagnosis is done.
     pub fn keep(&self, lease: Lease) {
         self.leases.lock().push(lease);
+    }
+
+    /// Counts `bytes` as used until the diagnosis is done.
+    pub fn hold(&self, bytes: usize) -> Result<()> {
+        self.reader.memory.lease(bytes as u64).map(|lease| self.keep(lease))
     }
 
     fn permitted(&self, range: TimeRange) -> TimeRange {

@@ -52,13 +52,8 @@ pub(crate) async fn read(context: &Context<'_>, inventory: &Inventory) -> Result
                 && known.at_ns.abs_diff(change.at_ns) < PAUSE_NS.unsigned_abs()
         };
         match deployments.iter_mut().find(is_reported) {
-            Some(known) => known.previous = change.previous.as_str().into(),
-            None => deployments.push(Deployment {
-                service: change.service.as_str().into(),
-                version: change.version.as_str().into(),
-                previous: change.previous.as_str().into(),
-                at_ns: change.at_ns,
-            }),
+            Some(known) => known.previous.clone_from(&change.previous),
+            None => deployments.push(change.clone()),
         }
     }
     deployments.sort_by(|a, b| (a.at_ns, &a.service).cmp(&(b.at_ns, &b.service)));

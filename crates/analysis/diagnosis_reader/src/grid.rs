@@ -23,36 +23,27 @@ pub fn of_range(range: TimeRange, oldest_ns: i64, now_ns: i64) -> Grid {
     Grid { start_ns: end_ns - steps * step_ns, step_ns, steps: steps as usize }
 }
 
-/// Start of the step `step`.
-pub fn start_of(grid: Grid, step: usize) -> i64 {
-    grid.start_ns + step as i64 * grid.step_ns
-}
-
-/// The step that contains `ts_ns`.
-pub fn step_of(grid: Grid, ts_ns: i64) -> Option<usize> {
-    let step = usize::try_from(ts_ns.checked_sub(grid.start_ns)?.div_euclid(grid.step_ns)).ok()?;
-    (step < grid.steps).then_some(step)
-}
-
 /// Adds `amount` to `series`, evenly over the time from `from_ns` to `to_ns`. The part outside the grid is dropped.
 pub fn spread(grid: Grid, series: &mut [f64], (from_ns, to_ns): (i64, i64), amount: f64) {
     let to_ns = to_ns.max(from_ns.saturating_add(1));
     let per_ns = amount / to_ns.saturating_sub(from_ns) as f64;
     let mut at_ns = from_ns.max(grid.start_ns);
-    let Some(first) = step_of(grid, at_ns) else { return };
+    let Some(first) = grid.step_of(at_ns) else { return };
     for (step, value) in series.iter_mut().enumerate().skip(first) {
         if at_ns >= to_ns {
             break;
         }
-        let until_ns = start_of(grid, step + 1).min(to_ns);
+        let until_ns = grid.start_of(step + 1).min(to_ns);
         *value += per_ns * (until_ns - at_ns) as f64;
         at_ns = until_ns;
     }
 }
 
-/// Adds the rows of a stream to `series`, as far as the index tells their times.
-pub fn add_rows(grid: Grid, series: &mut [f64], stats: &StreamStats) {
-    stats.runs.iter().for_each(|run| spread(grid, series, (run.min_ns, run.max_ns), run.rows as f64));
+/// The rows of `streams` in each step, as far as the index tells their times.
+pub fn rows<'a>(grid: Grid, streams: impl IntoIterator<Item = &'a StreamStats>) -> Series {
+    let (mut rows, runs) = (zeros(grid), streams.into_iter().flat_map(|stats| &stats.runs));
+    runs.for_each(|run| spread(grid, &mut rows, (run.min_ns, run.max_ns), run.rows as f64));
+    rows
 }
 
 pub fn zeros(grid: Grid) -> Series {

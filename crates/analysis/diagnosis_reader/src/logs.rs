@@ -24,10 +24,11 @@ use crate::inventory::Inventory;
 use base::Result;
 use counts::{Counts, InstanceVolumes};
 use diagnosis::Observations;
-use diagnosis::observations::{Level, Name};
+use diagnosis::observations::{Level, Message, Name};
 use diagnosis::signs::is_failure;
 use directory::Directory;
 use levels::Reads;
+use messages::MessageGroup;
 use model::LabelsRef;
 use sample::Lines;
 use std::collections::BTreeSet;
@@ -35,7 +36,6 @@ use std::sync::Arc;
 use streams::LineStreams;
 
 pub use meaning::of_exception as message_of_exception;
-pub use messages::MessageGroup;
 
 /// The lines that were read beside the other signals.
 #[derive(Default)]
@@ -69,7 +69,7 @@ impl Logs {
     pub async fn add_to(
         self,
         observations: &mut Observations,
-        exceptions: Vec<MessageGroup>,
+        exceptions: Vec<Message>,
         context: &Context<'_>,
         inventory: &Inventory,
     ) -> Result<earlier::Demand> {
@@ -92,8 +92,8 @@ impl Logs {
 
         // The pattern of an access log changes with the status, which would look like a line that has vanished.
         groups.retain(|group| !group.is_access_log || !requesting.contains(&group.message.service));
-        messages::add_exceptions(&mut groups, exceptions);
         observations.messages = groups.into_iter().map(|group| group.message).collect();
+        messages::add_exceptions(&mut observations.messages, exceptions);
 
         // A reported death is a crash of the service that it names, and never of its reporter.
         for message in observations.messages.iter_mut().filter(|message| message.is_crash) {

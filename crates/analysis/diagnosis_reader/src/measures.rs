@@ -128,7 +128,7 @@ pub async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<Vec<Me
     let (grid, hosts) = (context.grid, HostNames::read(context, inventory).await?);
     let scraped_ns = inventory.first_scrape_ns.filter(|first_ns| *first_ns > grid.start_ns + HELD_NS);
     let scraped_step =
-        scraped_ns.map_or(0, |first_ns| grid::step_of(grid, first_ns + HELD_NS).unwrap_or(grid.steps));
+        scraped_ns.map_or(0, |first_ns| grid.step_of(first_ns + HELD_NS).unwrap_or(grid.steps));
     let setting = Arc::new(Setting { grid, scope: inventory.scope.clone(), hosts, scraped_step });
     let reads: Vec<_> = plans.into_iter().map(|plan| read_plan(context, setting.clone(), plan)).collect();
     let mut reads = futures_util::stream::iter(reads).buffered(CONCURRENT_READS);
@@ -153,9 +153,7 @@ async fn read_plan(context: &Context<'_>, setting: Arc<Setting>, plan: Plan) -> 
         };
         let (measures, count) =
             context.reader.pool.run(move || plan.measures(&setting, &own, other.as_ref())).await?;
-        context.keep(
-            context.reader.memory.lease((measures.len() * (grid.steps * size_of::<f64>() + 512)) as u64)?,
-        );
+        context.hold(measures.len() * (grid.steps * size_of::<f64>() + 512))?;
         if count > MEASURES_MAX {
             context.note(format!("Small changes of {name} may be missing. Choose a namespace."));
         }

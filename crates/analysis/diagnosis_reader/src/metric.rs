@@ -8,7 +8,7 @@ mod native;
 pub use native::HistogramPart;
 
 use crate::context::{Context, Sink, too_many};
-use crate::grid::{self, spread, step_of};
+use crate::grid::{self, spread};
 use base::unit::{MINUTE_NS, SECOND_NS};
 use base::{Lease, Result};
 use diagnosis::observations::{Grid, Series};
@@ -180,7 +180,7 @@ impl Partial {
         let mut points =
             ts_ns.iter().copied().zip(values.iter().copied()).filter(|(_, value)| value.is_finite());
         if reading == Reading::Gauge {
-            for (step, value) in points.filter_map(|(ts_ns, value)| Some((step_of(grid, ts_ns)?, value))) {
+            for (step, value) in points.filter_map(|(ts_ns, value)| Some((grid.step_of(ts_ns)?, value))) {
                 self.values[step] += value;
                 self.counts[step] += 1;
             }
@@ -196,8 +196,8 @@ impl Partial {
                 self.values[step] += increase(last.1, point.1);
             } else {
                 self.add_increase(grid, reading, last, point);
-                if let Some(next) = step_of(grid, point.0).filter(|_| is_spread) {
-                    (step, step_end_ns) = (next, grid::start_of(grid, next + 1));
+                if let Some(next) = grid.step_of(point.0).filter(|_| is_spread) {
+                    (step, step_end_ns) = (next, grid.start_of(next + 1));
                 }
             }
             (before_last, last) = (Some(last), point);

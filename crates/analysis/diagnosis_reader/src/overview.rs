@@ -54,9 +54,7 @@ pub struct Division {
 
 fn rows_in(context: &Context<'_>, streams: &[StreamStats]) -> f64 {
     let hour = diagnosis::observations::Grid { step_ns: context.range.length_ns(), steps: 1, ..context.grid };
-    let mut rows = [0.0];
-    streams.iter().for_each(|stats| grid::add_rows(hour, &mut rows, stats));
-    rows[0]
+    grid::rows(hour, streams)[0]
 }
 
 /// The number of times that the lines of the grid fit into the tenant's limits on scanned bytes, with a margin.

@@ -213,13 +213,13 @@ async fn read_requests(
         tally.finish(buckets.as_ref())
     };
     let (requests, instances) = context.reader.pool.run(job).await?;
-    context.keep(context.reader.memory.lease(series_bytes(grid.steps, requests.len() + instances.len()))?);
+    context.hold(series_bytes(grid.steps, requests.len() + instances.len()))?;
     Ok((requests, instances))
 }
 
 /// The memory of entries with five series.
-fn series_bytes(steps: usize, entries: usize) -> u64 {
-    (entries * 5 * steps * size_of::<f64>()) as u64
+pub fn series_bytes(steps: usize, entries: usize) -> usize {
+    entries * 5 * steps * size_of::<f64>()
 }
 
 fn is_rejection(status: &str) -> bool {

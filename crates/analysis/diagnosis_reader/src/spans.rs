@@ -7,13 +7,12 @@ mod sample;
 use crate::context::Context;
 use crate::grid;
 use crate::inventory::Inventory;
-use crate::logs::MessageGroup;
 use crate::requests::MetricTraffic;
 use base::unit::MINUTE_NS;
 use base::{ErrorKind, Result};
 use collector::{Collector, SPAN_BYTES};
-use diagnosis::observations::{Aggregates, Grid, Instance, Requests, Series, Span, Weight};
-use model::{Matcher, Selection, Signal};
+use diagnosis::observations::{Aggregates, Grid, Instance, Message, Requests, Series, Span, Weight};
+use model::{Matcher, Selection, Signal, TimeRange};
 
 /// Most spans that are all read, by the estimate of the index.
 const SPANS_MAX: usize = 300_000;
@@ -41,8 +40,14 @@ struct Streams {
     spans_max: usize,
 }
 
+impl Streams {
+    fn selection(&self, context: &Context<'_>, range: TimeRange) -> Result<Selection> {
+        Ok(Selection { matchers: self.matchers.clone(), ..context.selection(Signal::Span, range)? })
+    }
+}
+
 /// Reads the requests, and the exceptions in the events of spans if these are read over the whole grid.
-pub async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<(Traffic, Vec<MessageGroup>)> {
+pub async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<(Traffic, Vec<Message>)> {
     let streams = streams(context, inventory).await?;
     let (traffic, exceptions) = Box::pin(read_grid(context, inventory, streams.as_ref())).await?;
     if traffic.spans.iter().any(|span| span.weight != Weight::default()) {
@@ -58,7 +63,7 @@ async fn read_grid(
     context: &Context<'_>,
     inventory: &Inventory,
     streams: Option<&Streams>,
-) -> Result<(Traffic, Vec<MessageGroup>)> {
+) -> Result<(Traffic, Vec<Message>)> {
     let estimate = streams.map_or(f64::INFINITY, |streams| grid::total(&streams.rows));
     let longest = context.reader.limits.max_search_duration;
     // The baseline comes on top of the range that the limit is about.
@@ -114,8 +119,7 @@ async fn streams(context: &Context<'_>, inventory: &Inventory) -> Result<Option<
     let affordable =
         usize::try_from(context.reader.memory.limit_bytes() / 3 / SPAN_BYTES).unwrap_or(usize::MAX);
     let job = move || {
-        let mut rows = grid::zeros(grid);
-        streams.iter().for_each(|stats| grid::add_rows(grid, &mut rows, stats));
+        let rows = grid::rows(grid, streams.iter());
         let matchers = if scope.is_filtered() { scope.matchers(streams.iter())? } else { Vec::new() };
         Ok(Some(Streams { matchers, rows, spans_max: affordable.clamp(1, SPANS_MAX) }))
     };
@@ -142,15 +146,11 @@ async fn scan(
     inventory: &Inventory,
     streams: &Streams,
     thinning: u64,
-) -> Result<(Traffic, Vec<MessageGroup>)> {
+) -> Result<(Traffic, Vec<Message>)> {
     // The estimate may be too low.
     let mut collector = Collector::new(context, inventory, streams.spans_max * 3 / 2, thinning)?;
     if inventory.spans.as_ref().is_some_and(|streams| !streams.is_empty()) {
-        let selection = Selection {
-            matchers: streams.matchers.clone(),
-            ..context.selection(Signal::Span, context.range)?
-        };
-        collector = context.scan(selection, collector).await?;
+        collector = context.scan(streams.selection(context, context.range)?, collector).await?;
     }
     let mut counted = MetricTraffic::default();
     counted.add_traced(collector.services());

@@ -4,6 +4,8 @@ use crate::namesakes::Services;
 use model::service::ServiceId;
 use std::collections::BTreeMap;
 
+pub use diagnosis::observations::Deployment as VersionChange;
+
 /// Time without rows after which a version has paused. Services with few requests send nothing for some minutes.
 pub const PAUSE_NS: i64 = 10 * base::unit::MINUTE_NS;
 
@@ -15,17 +17,6 @@ type Versions = BTreeMap<String, Vec<(i64, i64)>>;
 pub struct VersionHistory {
     /// By the service as the labels of the rows identify it.
     services: BTreeMap<ServiceId, Versions>,
-}
-
-/// A service that began to run a version.
-#[derive(Clone, Debug, PartialEq)]
-pub struct VersionChange {
-    /// Display name of the service.
-    pub service: String,
-    pub version: String,
-    /// The version that had most recently begun before this one.
-    pub previous: String,
-    pub at_ns: i64,
 }
 
 impl VersionHistory {

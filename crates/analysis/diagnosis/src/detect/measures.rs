@@ -145,13 +145,7 @@ fn steady_rise(timeline: &Timeline, values: &[f64]) -> Option<Episode> {
     let is_filling = rise >= RISE_SHARES.1.max(1.0 - level)
         && seconds >= FULL_SECONDS_MIN
         && (1.0 - level) / rise * seconds <= UNTIL_FULL_SECONDS_MAX;
-    let baseline = std::iter::once(first..start).collect();
-    is_filling.then_some(Episode {
-        steps,
-        baseline,
-        significance: 2.0 * SIGNIFICANCE_STRONG,
-        is_recurring: false,
-    })
+    is_filling.then(|| Episode::new(steps, Some(first..start), 2.0 * SIGNIFICANCE_STRONG))
 }
 
 /// The steps in which processes ended, divided where they lie far apart.
@@ -186,10 +180,13 @@ pub fn of_loop(
 }
 
 impl Workload<'_> {
+    pub fn sums(&self) -> Vec<f64> {
+        self.system.timeline.sum(self.measures.iter().map(|measure| &measure.values))
+    }
+
     fn restarts(&self, kind: Kind, symptoms: &mut Vec<Symptom>) {
         let (timeline, name) = (&self.system.timeline, self.system.name(self.node));
-        let mut counts = timeline.zeros();
-        self.measures.iter().for_each(|measure| Timeline::add(&mut counts, &measure.values));
+        let counts = self.sums();
         for run in loops(timeline, &counts) {
             let count_of =
                 |one: &Measure| total(&timeline.counts(&one.values), &(run[0]..run[run.len() - 1] + 1));

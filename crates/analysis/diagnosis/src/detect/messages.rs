@@ -75,7 +75,7 @@ pub fn detect(system: &System<'_>, baseline: &Baseline<'_>, symptoms: &mut Vec<S
             let what = format!("logged {}", counted(episode.during(&errors), "error"));
             let symptom = describe(system, id, &what, &errors, episode);
             let is_quoted = |one: &Symptom| {
-                one.node == id && one.overlaps(&symptom, 0) && 2.0 * one.events >= symptom.events
+                one.node == id && one.overlaps(&symptom) && 2.0 * one.events >= symptom.events
             };
             if !symptoms[start..].iter().any(is_quoted) {
                 symptoms.push(symptom);

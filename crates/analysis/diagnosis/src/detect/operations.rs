@@ -122,9 +122,7 @@ fn blame_common_callees(symptoms: &mut [Symptom]) {
     for (callee, indexes) in by_callee {
         for &index in &indexes {
             let one = &symptoms[index];
-            if indexes
-                .iter()
-                .any(|other| symptoms[*other].node != one.node && symptoms[*other].overlaps(one, 0))
+            if indexes.iter().any(|other| symptoms[*other].node != one.node && symptoms[*other].overlaps(one))
             {
                 let symptom = &mut symptoms[index];
                 (symptom.cause, symptom.path, symptom.candidates) = (callee, vec![symptom.node], Vec::new());

@@ -108,8 +108,8 @@ fn chronic_failures(system: &System<'_>, load: &Load, unit: f64) -> Option<Episo
     let share = |steps| (total(&load.failed, steps), total(&load.count, steps));
     let has_healthy_start = system.timeline.seconds_of(&healthy) >= HEALTHY_START_SECONDS_MIN
         && contrast_of_shares(share(&healthy), share(&failing)) >= SIGNIFICANCE_STRONG * unit;
-    let (steps, baseline) = if has_healthy_start { (failing, vec![healthy]) } else { (steps, Vec::new()) };
-    Some(Episode { steps, baseline, significance: SIGNIFICANCE_STRONG, is_recurring: false })
+    let (steps, baseline) = if has_healthy_start { (failing, Some(healthy)) } else { (steps, None) };
+    Some(Episode::new(steps, baseline, SIGNIFICANCE_STRONG))
 }
 
 fn slowness(system: &System<'_>, subject: Subject, sign: Kind, load: &Load, symptoms: &mut Vec<Symptom>) {
@@ -166,8 +166,7 @@ fn climb(system: &System<'_>, load: &Load) -> Option<Episode> {
     let is_climbing = (1..6).all(|sixth| mean(sixth) > mean(sixth - 1))
         && total(&load.count, &part(0)) >= HICCUP.1
         && mean(5) >= MULTIPLIED.1 * mean(0) + ROUTINE_SECONDS_MAX;
-    let (steps, significance) = (part(1).start..end, 2.0 * SIGNIFICANCE_STRONG);
-    is_climbing.then(|| Episode { steps, baseline: vec![part(0)], significance, is_recurring: false })
+    is_climbing.then(|| Episode::new(part(1).start..end, Some(part(0)), 2.0 * SIGNIFICANCE_STRONG))
 }
 
 /// Traces for each span of an episode. The spans of one trace are slow together, so they count as one observation.

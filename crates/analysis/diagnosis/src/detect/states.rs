@@ -6,7 +6,7 @@ use crate::observations::{Measure, MeasureKind};
 use crate::report::{Kind, Unit};
 use crate::symptom::{Standing, Symptom, chart};
 use crate::system::{Node, Role};
-use crate::timeline::{Timeline, quantile, total};
+use crate::timeline::{quantile, total};
 use crate::wording::{duration, number, window};
 use std::ops::Range;
 
@@ -35,6 +35,14 @@ fn times_of(values: &[f64], holds: impl Fn(f64) -> bool) -> Vec<Range<usize>> {
 }
 
 impl Workload<'_> {
+    /// The first measure that counts anything in `steps`.
+    fn active_in(&self, steps: &Range<usize>) -> Option<&Measure> {
+        self.measures
+            .iter()
+            .copied()
+            .find(|one| total(&self.system.timeline.counts(&one.values), steps) > 0.0)
+    }
+
     pub fn outages(&self, symptoms: &mut Vec<Symptom>) {
         let (timeline, name) = (&self.system.timeline, self.system.name(self.node));
         for measure in &self.measures {
@@ -99,8 +107,7 @@ impl Workload<'_> {
     /// compared, because a series often exists only while there is a fault.
     pub fn faults(&self, symptoms: &mut Vec<Symptom>) {
         let (timeline, name) = (&self.system.timeline, self.system.name(self.node));
-        let mut counts = timeline.zeros();
-        self.measures.iter().for_each(|measure| Timeline::add(&mut counts, &held(timeline, measure)));
+        let counts = self.sums();
         let first = self.system.first_data.min(timeline.steps);
         let early = first..(first + timeline.steps_in(FAULT_SECONDS_MIN.0)).min(timeline.steps);
         let usual = quantile(&mut counts[early].to_vec(), 0.5).max(0.0);
@@ -111,11 +118,7 @@ impl Workload<'_> {
         }
         for (steps, is_old) in times {
             let seconds = timeline.seconds_of(&steps);
-            let is_faulty =
-                |one: &&&Measure| held(timeline, one)[steps.clone()].iter().any(|count| *count > 0.0);
-            let Some(measure) =
-                self.measures.iter().find(is_faulty).filter(|_| seconds >= FAULT_SECONDS_MIN.0)
-            else {
+            let Some(measure) = self.active_in(&steps).filter(|_| seconds >= FAULT_SECONDS_MIN.0) else {
                 continue;
             };
             let peak = number(counts[steps.clone()].iter().copied().fold(0.0, f64::max));
@@ -151,12 +154,10 @@ impl Workload<'_> {
 
     pub fn events(&self, symptoms: &mut Vec<Symptom>) {
         let (timeline, name) = (&self.system.timeline, self.system.name(self.node));
-        let mut counts = timeline.zeros();
-        self.measures.iter().for_each(|measure| Timeline::add(&mut counts, &measure.values));
+        let counts = self.sums();
         let weights = timeline.ones(self.system.first_data..timeline.steps);
         for episode in Test::new(Noise::Poisson, &counts, &weights, EVENT_FACTORS.0, timeline).episodes() {
-            let has_events = |one: &&&Measure| episode.during(&timeline.counts(&one.values)) > 0.0;
-            let Some(measure) = self.measures.iter().find(has_events) else { continue };
+            let Some(measure) = self.active_in(&episode.steps) else { continue };
             let ((usual, rate), events) = (episode.rates(&counts), episode.during(&counts));
             let text = format!(
                 "{name}: {events:.0} {} {}, where {:.0} would be usual",
@@ -181,13 +182,4 @@ impl Workload<'_> {
             });
         }
     }
-}
-
-/// Returns the values of a gauge, with each value held until the next sample. Samples may be rarer than steps.
-fn held(timeline: &Timeline, measure: &Measure) -> Vec<f64> {
-    let (values, length) = (timeline.values(&measure.values), timeline.steps_in(FAULT_SECONDS_MIN.0 / 2.0));
-    let latest = |step: usize| {
-        values[step.saturating_sub(length)..=step].iter().copied().rfind(|value| !value.is_nan())
-    };
-    (0..timeline.steps).map(|step| latest(step).unwrap_or(0.0)).collect()
 }

@@ -8,7 +8,7 @@ use crate::queries;
 use crate::report::{Kind, Unit};
 use crate::symptom::{Standing, Subject, Symptom, chart};
 use crate::system::{Node, System, WHOLE};
-use crate::timeline::{Timeline, first_step, quantile, ratio, total};
+use crate::timeline::{Timeline, first_step, overlap, quantile, ratio, total};
 use crate::wording::{duration, number, window};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -32,8 +32,7 @@ const STEADY_SECONDS_MIN: f64 = 1_800.0;
 
 pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
     let (timeline, whole) = (&system.timeline, &system.nodes[WHOLE]);
-    let mut all = timeline.counts(&whole.requests.count);
-    Timeline::add(&mut all, &whole.lines);
+    let all = timeline.sum([&whole.requests.count, &whole.lines]);
     let unit = system.traces.unit(system.traces.order.iter().copied()).unwrap_or(1.0);
     let blackouts = silences(timeline, (&all, unit), system.first_step());
     for (counts, unit, noun) in [(&whole.requests.count, unit, "requests"), (&whole.lines, 1.0, "log lines")]
@@ -41,7 +40,7 @@ pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
         for episode in silences(timeline, (counts, unit), first_step(counts)) {
             let mut symptom = silence(system, WHOLE, noun, counts, episode);
             let steps = &symptom.episode.steps;
-            if blackouts.iter().any(|one| one.steps.start < steps.end && steps.start < one.steps.end) {
+            if blackouts.iter().any(|one| overlap(&one.steps, steps, 0)) {
                 let span = duration(timeline.seconds_of(steps));
                 symptom.text = format!("No spans or logs arrived from any service for {span}");
             }
@@ -78,11 +77,7 @@ pub fn detect_absent(system: &mut System<'_>, baseline: &Baseline<'_>, symptoms:
     let has_data =
         |day: &&System<'_>| !day.observations.has_only_volumes && day.first_step() < day.timeline.steps;
     let days = Vec::from_iter(baseline.0.iter().filter(has_data).filter(|_| is_complete));
-    let activity = |timeline: &Timeline, node: &Node| {
-        let mut counts = timeline.counts(&node.lines);
-        Timeline::add(&mut counts, &node.requests.count);
-        counts
-    };
+    let activity = |timeline: &Timeline, node: &Node| timeline.sum([&node.lines, &node.requests.count]);
     let mut steady = BTreeMap::<_, Vec<_>>::new();
     for (day, node) in days.iter().flat_map(|day| day.nodes.iter().map(move |node| (day, node))) {
         let counts = activity(&day.timeline, node);

@@ -99,7 +99,7 @@ fn is_linked(inquiry: &Inquiry<'_>, origin: &Suspect, effect: &Suspect) -> bool 
     }
     // The walk has ruled out the measured calls, but traces lack the attempts to connect.
     let is_open = !node.has_known_calls() || cause.role == Role::Database && effect.shows(&[Kind::Errors]);
-    let is_called = system.outgoing(effect.cause).any(|(_, edge)| edge.server == origin.cause);
+    let is_called = system.calls(effect.cause, origin.cause);
     node.runs_only_in(origin.cause) && effect.standing < origin.standing
         || is_called && is_open && effect.standing <= Standing::OwnError && origin.is_incident
 }

@@ -120,7 +120,7 @@ fn places_of(inquiry: &Inquiry<'_>, symptom: &Symptom) -> Vec<usize> {
     if symptom.standing == Standing::Down && !symptom.instances.is_empty() {
         // Each process that is down has a symptom of its own.
         let others = inquiry.symptoms.iter().filter(|one| {
-            (one.node, one.sign) == (symptom.node, symptom.sign) && one.overlaps(symptom, 0) && !one.is_old
+            (one.node, one.sign) == (symptom.node, symptom.sign) && one.overlaps(symptom) && !one.is_old
         });
         let down: Vec<Option<&Process>> =
             others.flat_map(|one| &one.instances).map(|name| processes.get(name)).collect();

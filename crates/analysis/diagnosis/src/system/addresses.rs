@@ -141,7 +141,7 @@ fn unanswered(
     let is_database = *kind != PeerKind::Service || !product.is_empty();
     let mut alike: Vec<usize> =
         databases.iter().copied().filter(|id| is_database && system.nodes[*id].may_be(product)).collect();
-    let is_called = |id: usize| system.outgoing(client).any(|(_, edge)| edge.server == id);
+    let is_called = |id: usize| system.calls(client, id);
     alike.sort_by_key(|id| {
         let node = &system.nodes[*id];
         (!is_called(*id), node.product != *product, node.lines.is_empty())

@@ -2,7 +2,7 @@
 
 use super::streams::{LEVELS, LineStreams, affordable, level_position, note_services, selector};
 use crate::context::{Context, Sink};
-use crate::grid::{self, step_of};
+use crate::grid;
 use crate::instances;
 use crate::inventory::Scope;
 use crate::namesakes::{PlaceFilter, place_label_names};
@@ -45,7 +45,7 @@ impl Sink for Counter {
         let rows = run.rows.as_ref();
         let mut levels = vec![None; rows.shared_contents()];
         for (position, ts_ns) in rows.ts_ns.iter().enumerate() {
-            let Some(step) = step_of(self.grid, *ts_ns) else { continue };
+            let Some(step) = self.grid.step_of(*ts_ns) else { continue };
             let level_of_row = || level_position(rows.row(position).metadata);
             let level = match levels.get_mut(rows.content(position)) {
                 Some(known) => *known.get_or_insert_with(level_of_row),
@@ -84,11 +84,11 @@ fn estimate(
     streams: &[StreamStats],
     limits: &Limits,
 ) -> (Vec<(Name, f64)>, BTreeSet<Name>) {
-    let (mut estimates, mut selectors) = (BTreeMap::<&str, [f64; 1]>::new(), BTreeSet::new());
+    let (mut estimates, mut selectors) = (BTreeMap::<&str, f64>::new(), BTreeSet::new());
     for stats in streams {
         let labels = stats.stream.labels.as_ref();
         let service = scope.service_of(labels).unwrap_or_default();
-        grid::add_rows(range, estimates.entry(service).or_default(), stats);
+        *estimates.entry(service).or_default() += grid::rows(range, [stats])[0];
         if !limits.blocked_queries.is_empty() {
             selectors.insert((service, selector(labels, &PlaceFilter::default())));
         }
@@ -97,7 +97,7 @@ fn estimate(
     let blocked = selectors.into_iter().filter(|(_, query)| check(query).is_err());
     let blocked: BTreeSet<Name> = blocked.map(|(service, _)| service.into()).collect();
     estimates.retain(|service, _| !blocked.contains(*service));
-    (estimates.into_iter().map(|(service, [rows])| (service.into(), rows)).collect(), blocked)
+    (estimates.into_iter().map(|(service, rows)| (service.into(), rows)).collect(), blocked)
 }
 
 /// The instances of each of `services`, and the labels of streams that name them.

@@ -70,10 +70,8 @@ impl Directory {
         if directory.is_truncated {
             context.note(format!("Only {INSTANCES_MAX} instances were compared by their node and zone."));
         }
-        let memory = context.reader.memory.lease((directory.instances.len() * INSTANCE_BYTES) as u64);
-        let Some(memory) = context.optional("Instances", memory)? else { return Ok(Self::default()) };
-        context.keep(memory);
-        Ok(directory)
+        let held = context.hold(directory.instances.len() * INSTANCE_BYTES);
+        Ok(context.optional("Instances", held.map(|()| directory))?.unwrap_or_default())
     }
 
     fn add(&mut self, service: Option<&str>, labels: LabelsRef<'_>) {

@@ -86,9 +86,9 @@ impl Reads<'_> {
         let complete = others.map(|lines| lines.names(false)).unwrap_or_default();
         let crashes = Box::pin(self.crashes(|name| has_others(name) && !complete.contains(name))).await;
         let crashes = self.context.optional("Some crashes", crashes)?.unwrap_or_default();
-        let keys: BTreeSet<_> = crashes.iter().filter_map(MessageGroup::key).collect();
+        let keys: BTreeSet<_> = crashes.iter().filter_map(|group| messages::key(&group.message)).collect();
         for (_, own) in groups.iter_mut().filter(|(level, _)| *level == Level::Info) {
-            own.retain(|group| group.key().is_none_or(|key| !keys.contains(&key)));
+            own.retain(|group| messages::key(&group.message).is_none_or(|key| !keys.contains(&key)));
         }
         let all = groups.into_iter().flat_map(|(_, own)| own).chain(crashes);
         Ok((messages::merge_equal(all.collect()), levels))
@@ -106,9 +106,9 @@ impl Reads<'_> {
         if position != INFO || !self.context.is_earlier {
             note_services(self.context, what, &omitted, reason);
         }
-        let lines = Lines::new(self.context, self.streams, LEVELS[position], Subject::Both)?;
+        let lines = Lines::new(self, LEVELS[position], Subject::Both)?;
         let (stored, lines_max) = (self.stored(position, &chosen), self.share * LINES_MAX[position]);
-        let lines = lines.read(self.context, self.streams, stored, lines_max).await?;
+        let lines = lines.read(self, stored, lines_max).await?;
         // A rare line below warnings makes no finding, unless it is a crash, for which all lines are searched.
         if position != INFO {
             self.note(what, &lines.names(true), RARE_ONES);
@@ -127,7 +127,7 @@ impl Reads<'_> {
         self.note(what, &cut, RARE_ONES);
         let series: usize = groups.iter().map(|group| 1 + group.message.wordings.len()).sum();
         let bytes = series * (context.grid.steps * size_of::<f64>() + MESSAGE_BYTES);
-        context.keep(context.reader.memory.lease(bytes as u64)?);
+        context.hold(bytes)?;
         Ok((groups, lines))
     }
 
@@ -140,8 +140,8 @@ impl Reads<'_> {
             LineFilter { negated: false, any: texts.map(|text| Needle::text(text.as_bytes())).collect() };
         let (part, lines_max) =
             ((self.context.range, Some(Predicate::Line(filter))), self.share * CRASH_LINES_MAX.1);
-        let lines = Lines::new(self.context, self.streams, Level::Info, Subject::Messages)?;
-        let lines = lines.read_first(self.context, self.streams, &chosen, part, lines_max).await?;
+        let lines = Lines::new(self, Level::Info, Subject::Messages)?;
+        let lines = lines.read_first(self, &chosen, part, lines_max).await?;
         let (mut groups, _) = self.group(lines, "The crashes of").await?;
         groups.retain(|group| group.message.level == Level::Error);
         Ok(groups)
@@ -166,10 +166,8 @@ impl Reads<'_> {
                 Some(label) => Predicate::Metadata(Matcher::new(label, MatchOp::Regex, &sign.1)?),
                 None => Predicate::Line(LineFilter { negated: false, any }),
             };
-            let lines = Lines::new(self.context, self.streams, Level::Info, Subject::Requests)?;
-            let mut lines = lines
-                .read_matching(self.context, self.streams, &services, filter, lines_max / count as f64)
-                .await?;
+            let lines = Lines::new(self, Level::Info, Subject::Requests)?;
+            let mut lines = lines.read_matching(self, &services, filter, lines_max / count as f64).await?;
             let is_counted = |one: &Record| {
                 one.outcome == Outcome::Failure && one.layout.sign_of_failure().as_ref() == Some(&sign)
             };
@@ -186,21 +184,20 @@ impl Reads<'_> {
 
     /// The requests below warnings of the candidates. The lines of one step show first which of them log any.
     pub async fn requests(&self, is_candidate: impl Fn(&Name) -> bool) -> Result<Lines> {
-        let (context, streams) = (self.context, self.streams);
+        let context = self.context;
         let (candidates, _) = self.divide(INFO, is_candidate, f64::INFINITY);
         let stored = self.stored(INFO, &candidates);
         let writers = |step: &usize| stored.values().filter(|own| own[*step] > 0.0).count();
         // The earliest step with the most logging services is chosen. It lies in the baseline, when the services still worked.
         let step = (0..context.grid.steps).rev().max_by_key(writers).unwrap_or_default();
-        let range =
-            TimeRange::new(grid::start_of(context.grid, step), grid::start_of(context.grid, step + 1));
-        let new = || Lines::new(context, streams, Level::Info, Subject::Requests);
-        let probe = new()?.read_first(context, streams, &candidates, (range, None), PROBED_LINES_MAX).await?;
+        let range = TimeRange::new(context.grid.start_of(step), context.grid.start_of(step + 1));
+        let new = || Lines::new(self, Level::Info, Subject::Requests);
+        let probe = new()?.read_first(self, &candidates, (range, None), PROBED_LINES_MAX).await?;
         let has_requests =
             |name: &Name| probe.services.get(name).is_some_and(|own| !own.requests.all.is_empty());
         let (chosen, omitted) = self.divide(INFO, has_requests, REQUEST_LINES_MAX.0);
         let reason = "were not counted, because there are too many lines for this range";
         note_services(context, "The requests in the logs of", &omitted, reason);
-        new()?.read(context, streams, self.stored(INFO, &chosen), self.share * REQUEST_LINES_MAX.1).await
+        new()?.read(self, self.stored(INFO, &chosen), self.share * REQUEST_LINES_MAX.1).await
     }
 }

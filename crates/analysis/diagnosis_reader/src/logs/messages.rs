@@ -31,17 +31,9 @@ pub struct MessageGroup {
     pub(super) is_access_log: bool,
 }
 
-impl MessageGroup {
-    /// An exception in the events of spans.
-    pub fn of_spans(message: Message) -> Self {
-        Self { message, writer: Writer::default(), is_access_log: false }
-    }
-
-    /// Equal for the same error of one service. Patterns have none.
-    pub(super) fn key(&self) -> Option<(Name, u64)> {
-        let message = &self.message;
-        (message.fingerprint != 0).then(|| (message.service.clone(), message.fingerprint))
-    }
+/// Equal for the same error of one service. Patterns have none.
+pub fn key(message: &Message) -> Option<(Name, u64)> {
+    (message.fingerprint != 0).then(|| (message.service.clone(), message.fingerprint))
 }
 
 /// Variants of one message, the most frequent first, and the stages of LogQL that find them.
@@ -156,7 +148,7 @@ pub fn group(lines: &Lines, is_earlier: bool) -> Result<(Vec<MessageGroup>, BTre
 pub fn merge_equal(groups: Vec<MessageGroup>) -> Vec<MessageGroup> {
     let (mut merged, mut positions) = (Vec::<MessageGroup>::new(), BTreeMap::new());
     for group in groups {
-        let key = group.key().map(|key| (key, group.message.level as u8));
+        let key = key(&group.message).map(|key| (key, group.message.level as u8));
         let position = key.map(|key| *positions.entry(key).or_insert(merged.len()));
         let Some(known) = position.and_then(|position| merged.get_mut(position)) else {
             merged.push(group);
@@ -170,26 +162,18 @@ pub fn merge_equal(groups: Vec<MessageGroup>) -> Vec<MessageGroup> {
 }
 
 /// Adds the exceptions of spans to those of lines. One that is both recorded and logged counts once.
-pub fn add_exceptions(groups: &mut Vec<MessageGroup>, exceptions: Vec<MessageGroup>) {
-    let logged: BTreeMap<(Name, u64), usize> = groups
-        .iter()
-        .enumerate()
-        .rev()
-        .filter_map(|(position, group)| Some((group.key()?, position)))
-        .collect();
+pub fn add_exceptions(messages: &mut Vec<Message>, exceptions: Vec<Message>) {
+    let keys = messages.iter().enumerate().rev().filter_map(|(position, one)| Some((key(one)?, position)));
+    let logged = BTreeMap::from_iter(keys);
     for exception in exceptions {
-        let Some(position) = exception.key().and_then(|key| logged.get(&key)) else {
-            groups.push(exception);
+        let Some(position) = key(&exception).and_then(|key| logged.get(&key)) else {
+            messages.push(exception);
             continue;
         };
-        let known = &mut groups[*position].message;
-        known
-            .count
-            .iter_mut()
-            .zip(exception.message.count)
-            .for_each(|(count, other)| *count = count.max(other));
+        let known = &mut messages[*position];
+        known.count.iter_mut().zip(exception.count).for_each(|(count, other)| *count = count.max(other));
         if known.trace_ids.is_empty() {
-            known.trace_ids = exception.message.trace_ids;
+            known.trace_ids = exception.trace_ids;
         }
     }
 }

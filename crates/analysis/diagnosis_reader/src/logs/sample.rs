@@ -3,11 +3,12 @@
 //! Each service gets an equal share of the lines, and the unused part of its share goes to the other services. A service with
 //! more lines gives the same number from each step, so a quiet baseline is read completely however loud the failure is.
 
+use super::levels::Reads;
 use super::records::Records;
-use super::streams::{LineStreams, selector};
+use super::streams::selector;
 use super::variants::{Line, Variants};
-use crate::context::{Context, Sink};
-use crate::grid::{self, step_of};
+use crate::context::Sink;
+use crate::grid;
 use crate::instances;
 use crate::inventory::Scope;
 use base::unit::MS_NS;
@@ -114,10 +115,10 @@ pub fn fair_share(mut amounts: Vec<f64>, mut budget: f64) -> f64 {
 }
 
 impl Lines {
-    pub fn new(context: &Context<'_>, streams: &LineStreams, level: Level, subject: Subject) -> Result<Self> {
+    pub fn new(reads: &Reads<'_>, level: Level, subject: Subject) -> Result<Self> {
         Ok(Self {
-            grid: context.grid,
-            scope: streams.scope.clone(),
+            grid: reads.context.grid,
+            scope: reads.streams.scope.clone(),
             level,
             subject,
             services: BTreeMap::new(),
@@ -125,7 +126,7 @@ impl Lines {
             filter: None,
             times_ns: Vec::new(),
             buffer: Vec::new(),
-            memory: context.lease()?,
+            memory: reads.context.lease()?,
         })
     }
 
@@ -137,8 +138,7 @@ impl Lines {
     /// Reads about `lines_max` of the lines whose numbers are `stored`.
     pub async fn read(
         mut self,
-        context: &Context<'_>,
-        streams: &LineStreams,
+        reads: &Reads<'_>,
         stored: BTreeMap<Name, Series>,
         lines_max: f64,
     ) -> Result<Self> {
@@ -149,51 +149,49 @@ impl Lines {
         }
         let (complete, sampled) = (self.names(false), self.names(true));
         if !complete.is_empty() {
-            let mut selection = streams.selection(context, &complete, Some(self.level)).await?;
+            let mut selection = reads.streams.selection(reads.context, &complete, Some(self.level)).await?;
             selection.predicates.extend(self.filter.clone());
-            self = context.scan(selection, self).await?;
+            self = reads.context.scan(selection, self).await?;
         }
         if sampled.is_empty() {
             return Ok(self);
         }
-        let mut lines = streams.selection(context, &sampled, Some(self.level)).await?;
+        let mut lines = reads.streams.selection(reads.context, &sampled, Some(self.level)).await?;
         lines.predicates.extend(self.filter.clone());
         let without_texts = |lines: &Selection| Selection {
             projection: Projection { body: false, metadata: false },
             stats: Arc::default(),
             ..lines.clone()
         };
-        self = context.scan(without_texts(&lines), self.begin(Scan::Times)).await?;
+        self = reads.context.scan(without_texts(&lines), self.begin(Scan::Times)).await?;
         let is_coarse = self.times_ns.iter().any(|ts_ns| ts_ns % MS_NS == 0);
         lines.predicates.push(Predicate::Times(TimeSet::new(std::mem::take(&mut self.times_ns))));
         self.services.values_mut().for_each(|own| own.offered.fill(0.0));
         if is_coarse {
-            self = context.scan(without_texts(&lines), self.begin(Scan::Matches)).await?;
+            self = reads.context.scan(without_texts(&lines), self.begin(Scan::Matches)).await?;
         }
-        context.scan(lines, self.begin(Scan::Sample)).await
+        reads.context.scan(lines, self.begin(Scan::Sample)).await
     }
 
     /// Counts the lines of `services` that pass `filter`, and reads about `lines_max` of them.
     pub async fn read_matching(
         mut self,
-        context: &Context<'_>,
-        streams: &LineStreams,
+        reads: &Reads<'_>,
         services: &BTreeSet<Name>,
         filter: Predicate,
         lines_max: f64,
     ) -> Result<Self> {
         self.filter = Some(filter.clone());
-        self = self.read_first(context, streams, services, (context.range, Some(filter)), 0.0).await?;
+        self = self.read_first(reads, services, (reads.context.range, Some(filter)), 0.0).await?;
         let stored = std::mem::take(&mut self.services).into_iter().map(|(name, own)| (name, own.stored));
         let stored = stored.filter(|(_, counts)| grid::total(counts) > 0.0).collect();
-        self.begin(Scan::Complete).read(context, streams, stored, lines_max).await
+        self.begin(Scan::Complete).read(reads, stored, lines_max).await
     }
 
     /// Reads about `lines_max` lines of `services` in `range` that pass `filter`: the newest of each step.
     pub async fn read_first(
         mut self,
-        context: &Context<'_>,
-        streams: &LineStreams,
+        reads: &Reads<'_>,
         services: &BTreeSet<Name>,
         (range, filter): (TimeRange, Option<Predicate>),
         lines_max: f64,
@@ -203,13 +201,14 @@ impl Lines {
         }
         let steps = (range.length_ns() / self.grid.step_ns).max(1) as f64;
         let step_lines = Some((lines_max / steps / services.len() as f64).ceil());
-        let service = |name: &Name| (name.clone(), ServiceLines::new(grid::zeros(context.grid), step_lines));
+        let service =
+            |name: &Name| (name.clone(), ServiceLines::new(grid::zeros(reads.context.grid), step_lines));
         self.services = services.iter().map(service).collect();
-        let mut lines = streams.selection(context, services, Some(self.level)).await?;
+        let mut lines = reads.streams.selection(reads.context, services, Some(self.level)).await?;
         lines.range =
             TimeRange::new(range.start_ns.max(lines.range.start_ns).min(range.end_ns), range.end_ns);
         lines.predicates.extend(filter);
-        context.scan(lines, self.begin(Scan::First)).await
+        reads.context.scan(lines, self.begin(Scan::First)).await
     }
 
     /// Frees the memory of the messages, once they are grouped.
@@ -241,7 +240,7 @@ impl Sink for Lines {
             (self.level, self.subject) == (Level::Info, Subject::Both) && self.scope.traced.contains(name);
         let subject = if is_traced { Subject::Messages } else { self.subject };
         for row in run.rows.rows().rev() {
-            let Some(step) = step_of(self.grid, row.ts_ns) else { continue };
+            let Some(step) = self.grid.step_of(row.ts_ns) else { continue };
             let wanted = service.step_lines.unwrap_or(service.stored[step].max(1.0));
             let is_read = match self.scan {
                 Scan::Times => {

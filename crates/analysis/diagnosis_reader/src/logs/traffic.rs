@@ -75,7 +75,7 @@ pub async fn read(
     let found = context.reader.pool.run(job).await?;
     let entries: usize =
         found.values().map(|one| one.operations.len() + one.instances.len() + one.calls.len()).sum();
-    context.keep(context.reader.memory.lease((entries * 5 * context.grid.steps * size_of::<f64>()) as u64)?);
+    context.hold(crate::requests::series_bytes(context.grid.steps, entries))?;
     if !context.is_earlier {
         let with = |test: fn(&ServiceRequests) -> bool| {
             found.iter().filter(|(_, one)| test(one)).map(|(name, _)| name.clone()).collect()

@@ -69,7 +69,7 @@ async fn read_meaning(
     let (grid, scope, meaning) =
         (context.grid, inventory.scope.clone(), meanings::Calls { failed, ..meaning.clone() });
     let calls = context.reader.pool.run(move || calls(grid, &scope, &meaning, &metrics)).await?;
-    context.keep(context.reader.memory.lease(series_bytes(grid.steps, calls.len()))?);
+    context.hold(series_bytes(grid.steps, calls.len()))?;
     Ok(calls)
 }
 

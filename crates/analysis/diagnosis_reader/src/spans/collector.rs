@@ -3,10 +3,10 @@
 use crate::context::{Context, Sink, too_many};
 use crate::examples::Examples;
 use crate::expression::Expression;
-use crate::grid::{self, step_of};
+use crate::grid;
 use crate::instances;
 use crate::inventory::{Inventory, Scope};
-use crate::logs::{MessageGroup, message_of_exception};
+use crate::logs::message_of_exception;
 use base::{Lease, Result};
 use diagnosis::observations::{Grid, Level, Message, Name, PeerKind, Source, Span, SpanKind, Weight};
 use diagnosis::report::{Language, Query};
@@ -177,7 +177,7 @@ impl Collector {
     }
 
     /// The spans, each once and in an order that does not depend on the store, and their exceptions.
-    pub async fn finish(self, context: &Context<'_>) -> Result<(Vec<Span>, Vec<MessageGroup>)> {
+    pub async fn finish(self, context: &Context<'_>) -> Result<(Vec<Span>, Vec<Message>)> {
         let Self { mut spans, exceptions, senders, memory, .. } = self;
         context.keep(memory);
         if exceptions.len() >= EXCEPTIONS_MAX {
@@ -195,9 +195,7 @@ impl Collector {
             separate_shared_ids(&mut spans);
             spans
         };
-        let group = |(message, traces): (Message, Examples)| {
-            MessageGroup::of_spans(Message { trace_ids: traces.ids(), ..message })
-        };
+        let group = |(message, traces): (Message, Examples)| Message { trace_ids: traces.ids(), ..message };
         Ok((context.reader.pool.run(job).await?, exceptions.into_values().map(group).collect()))
     }
 
@@ -302,7 +300,7 @@ impl Collector {
                 };
                 (message, Examples::default())
             });
-            step_of(self.grid, span.start_ns).into_iter().for_each(|step| message.count[step] += 1.0);
+            self.grid.step_of(span.start_ns).into_iter().for_each(|step| message.count[step] += 1.0);
             self.new_bytes += traces.add(span.start_ns, || Some(u128::from_be_bytes(span.trace_id)));
         }
         Some(title)

@@ -12,7 +12,7 @@ use crate::requests::MetricTraffic;
 use base::{Error, Result};
 use diagnosis::Observations;
 use diagnosis::observations::Span;
-use model::{Selection, Signal, TimeRange};
+use model::{Signal, TimeRange};
 
 /// Most spans that are scanned, and most that are kept, by the estimate of the index.
 const SCANNED_SPANS_MAX: f64 = 300_000.0;
@@ -54,10 +54,8 @@ pub async fn read(
 /// Reads a sample of the traces in the grid. If the grid has too many spans to scan, the range is narrowed around the same time
 /// of day.
 async fn spans(context: &Context<'_>, inventory: &Inventory, streams: &Streams) -> Result<Vec<Span>> {
-    let (grid, mut rows) = (context.grid, grid::zeros(context.grid));
-    for stats in context.streams(Signal::Span, streams.matchers.clone()).await? {
-        grid::add_rows(grid, &mut rows, &stats);
-    }
+    let grid = context.grid;
+    let rows = grid::rows(grid, &context.streams(Signal::Span, streams.matchers.clone()).await?);
     let (mut first, mut end) = (0, grid.steps);
     while grid::total(&rows[first..end]) > SCANNED_SPANS_MAX && end - first > 1 {
         if first + end < 2 * (grid.steps - LEAD_MINUTES) { first += 1 } else { end -= 1 }
@@ -72,9 +70,8 @@ async fn spans(context: &Context<'_>, inventory: &Inventory, streams: &Streams) 
     let kept = KEPT_SPANS_MAX.min(streams.spans_max / 8).max(1);
     let thinning = (estimate / kept as f64).ceil();
     let collector = Collector::new(context, inventory, 2 * kept, thinning as u64)?;
-    let range = TimeRange::new(grid::start_of(grid, first), grid::start_of(grid, end));
-    let selection =
-        Selection { matchers: streams.matchers.clone(), ..context.selection(Signal::Span, range)? };
+    let range = TimeRange::new(grid.start_of(first), grid.start_of(end));
+    let selection = streams.selection(context, range)?;
     let (mut spans, _) = context.scan(selection, collector).await?.finish(context).await?;
     spans.iter_mut().for_each(|span| span.weight.0 *= thinning);
     Ok(spans)

@@ -6,13 +6,12 @@
 use super::Streams;
 use super::collector::{Collector, mixed};
 use crate::context::{Context, Sink};
-use crate::grid::{start_of, step_of};
 use crate::inventory::Inventory;
 use base::Result;
 use base::unit::{MS_NS, SECOND_NS};
 use diagnosis::observations::Span;
 use model::span::{SpanHead, TraceId};
-use model::{Predicate, Projection, Run, Selection, Signal, TimeRange};
+use model::{Predicate, Projection, Run, Selection, TimeRange};
 use std::collections::BTreeMap;
 
 /// Spans in a sample, about.
@@ -60,12 +59,7 @@ impl Sink for Beginnings {
 }
 
 pub async fn read(context: &Context<'_>, inventory: &Inventory, streams: &Streams) -> Result<Vec<Span>> {
-    let selection = |range| {
-        Ok::<_, base::Error>(Selection {
-            matchers: streams.matchers.clone(),
-            ..context.selection(Signal::Span, range)?
-        })
-    };
+    let selection = |range| streams.selection(context, range);
     let Some(data) = time_with_spans(context, streams) else { return Ok(Vec::new()) };
     let middle_ns = data.start_ns + data.length_ns() / 2;
     let probe = selection(TimeRange::new(middle_ns, middle_ns + SECOND_NS))?;
@@ -102,8 +96,8 @@ fn time_with_spans(context: &Context<'_>, streams: &Streams) -> Option<TimeRange
     } else {
         (first, last + 1)
     };
-    let end_ns = start_of(context.grid, end).min(context.range.end_ns - context.unsettled_ns());
-    Some(TimeRange::new(start_of(context.grid, first), end_ns)).filter(|range| range.length_ns() > 0)
+    let end_ns = context.grid.start_of(end).min(context.range.end_ns - context.unsettled_ns());
+    Some(TimeRange::new(context.grid.start_of(first), end_ns)).filter(|range| range.length_ns() > 0)
 }
 
 /// Slices with `wanted` spans together, newest first. They are denser towards the end, where an ongoing
@@ -120,7 +114,7 @@ fn slices(
     let mean_rows = crate::grid::total(&streams.rows) * context.grid.step_ns as f64 / data.length_ns() as f64;
     let slice = |slice: u64| {
         let end_ns = end_of(slice);
-        let rows = step_of(context.grid, end_ns - 1).map_or(0.0, |step| streams.rows[step]).max(mean_rows);
+        let rows = context.grid.step_of(end_ns - 1).map_or(0.0, |step| streams.rows[step]).max(mean_rows);
         let width_ns = (context.grid.step_ns as f64 * wanted as f64 / count as f64 / rows) as i64;
         TimeRange::new(end_ns.saturating_sub(width_ns.max(MS_NS)).max(end_of(slice + 1)), end_ns)
     };

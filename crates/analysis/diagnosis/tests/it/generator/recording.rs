@@ -263,9 +263,9 @@ impl Recording {
                 .filter(|time| self.step_of(*time).is_some() && system.telemetry.has_versions)?;
             let pods = &service.replicas[0];
             Some(Deployment {
-                service: service.name.clone(),
-                version: pods[1].source.version.clone(),
-                previous: pods[0].source.version.clone(),
+                service: service.name.to_string(),
+                version: pods[1].source.version.to_string(),
+                previous: pods[0].source.version.to_string(),
                 at_ns: time_ns(time),
             })
         });

@@ -129,9 +129,7 @@ fn add_json(fields: &mut Vec<Field>, name: String, value: Value, depth: usize) {
     match value {
         _ if fields.len() >= FIELDS_MAX || name.len() > NAME_BYTES_MAX => {}
         Value::String(value) => fields.push(Field { label: name, value, is_in_line: true }),
-        Value::Number(number) => {
-            fields.push(Field { label: name, value: number.to_string(), is_in_line: true });
-        }
+        Value::Number(number) => fields.push(Field::new(name, &number.to_string(), true)),
         Value::Object(members) if depth < DEPTH_MAX => {
             members
                 .into_iter()
