@@ -34,13 +34,13 @@ pub fn judge(system: &System<'_>, baseline: &Baseline<'_>, symptoms: &mut [Sympt
                 symptom.is_harmful &= !is_marginal(system, symptom);
             }
         }
-        let pause = pauses.iter().find(|(pause, _)| pause.node == symptom.node && pause.overlaps(symptom, 0));
+        let pause = pauses.iter().find(|(pause, _)| pause.node == symptom.node && pause.overlaps(symptom));
         let pause = pause.filter(|_| symptom.sign == Kind::TrafficDrop).map(|(_, day)| *day);
         if symptom.is_old && symptom.message.is_none() {
             compare_old(system, baseline, symptom);
         } else if let Some(day) = pause.or_else(|| baseline.routine_day(system, symptom)) {
             (symptom.is_harmful, symptom.is_old) = (false, true);
-            let text = symptom.text.trim_end_matches(", which is new");
+            let text = symptom.text.replace(", which is new", "");
             symptom.text = format!("{text}; the same happened at this time {day}");
         }
     }

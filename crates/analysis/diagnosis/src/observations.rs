@@ -18,6 +18,20 @@ pub struct Grid {
     pub steps: usize,
 }
 
+impl Grid {
+    /// Start of the step `step`.
+    pub fn start_of(self, step: usize) -> i64 {
+        self.start_ns.saturating_add(self.step_ns.saturating_mul(step as i64))
+    }
+
+    /// The step that contains `ts_ns`.
+    #[inline]
+    pub fn step_of(self, ts_ns: i64) -> Option<usize> {
+        let step = usize::try_from(ts_ns.checked_sub(self.start_ns)?.div_euclid(self.step_ns)).ok()?;
+        (step < self.steps).then_some(step)
+    }
+}
+
 /// Everything that a diagnosis reads.
 #[derive(Clone, Debug, Default)]
 pub struct Observations {
@@ -220,6 +234,8 @@ pub struct Message {
     pub count: Series,
     /// The most frequent texts with their counts, if the lines differ in more than their values.
     pub wordings: Vec<(String, Series)>,
+    /// The instance that has written nearly all of its lines, if the service has others.
+    pub writer: Option<Name>,
     /// Equal for the same error in all services and on all days; 0 if it is unknown.
     pub fingerprint: u64,
     /// The other end that the text blames, if it names one.
@@ -294,10 +310,12 @@ pub struct Measure {
 }
 
 /// The time from which a service ran another version.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Deployment {
-    pub service: Name,
-    pub version: Name,
-    pub previous: Name,
+    /// Display name of the service.
+    pub service: String,
+    pub version: String,
+    /// The version that had most recently begun before this one.
+    pub previous: String,
     pub at_ns: i64,
 }
