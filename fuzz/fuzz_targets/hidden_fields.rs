@@ -1,7 +1,7 @@
 //! Masking of any row: no panic, JSON stays valid, and no text in front of a hidden value uncovers it.
 #![no_main]
 
-use hidden_fields::HiddenFields;
+use hidden_fields::{HiddenFields, PseudonymKey};
 use model::{BatchBuilder, Labels, RowRef, Signal, Tenant};
 use serde_json::{Value, json};
 use std::sync::LazyLock;
@@ -18,7 +18,7 @@ libfuzzer_sys::fuzz_target!(|body: &[u8]| {
     for signal in [Signal::Line, Signal::Span] {
         let mut batch = BatchBuilder::new(Tenant::single(), signal, 0);
         batch.add_rows(labels.as_ref(), [RowRef { ts_ns: 0, body, metadata: labels.as_ref() }]);
-        let _ = HIDDEN.mask_batch(&batch.build());
+        let _ = HIDDEN.mask_batch(&batch.build(), &PseudonymKey::from_secret(b"fuzz"));
     }
     for line in [format!("[{text}]"), json!({"log": text}).to_string()] {
         if serde_json::from_str::<Value>(&line).is_ok() {

@@ -165,7 +165,7 @@ def collector(case: Case, numbers: Iterator[int]) -> str:
             pipeline["exporters"].append("otlphttp/copy")
     for kind, settings in used(config, "exporters"):
         if authority := (settings.get("tls") or {}).get("ca_file"):
-            case.files[authority] = (HERE.parent / "certificates/authority.pem").read_text()
+            case.files[authority] = (HERE.parent / "fixtures/certificates/authority.pem").read_text()
         if kind == "prometheus":
             settings["endpoint"] = f"127.0.0.1:{9000 + next(numbers)}"
             case.scrape.append(f"http://{settings['endpoint']}/metrics")

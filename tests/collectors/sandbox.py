@@ -58,7 +58,7 @@ def write(name: str, content: str | bytes) -> None:
 def enter(program: str) -> None:
     folders = sorted(filter(os.path.exists, {"/usr", "/bin", "/lib", "/lib64", sys.prefix, sys.base_prefix}))
     subprocess.run(["sh", "-ec", SETUP, program, *folders], check=True)
-    shutil.copytree(HERE.parent / "certificates", "certificates")
+    shutil.copytree(HERE.parent / "fixtures/certificates", "certificates")
     socket.sethostname("node-1")
     os.chroot(".")
     authority = Path("/certificates/authority.pem").read_text()

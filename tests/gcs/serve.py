@@ -20,7 +20,7 @@ from testbench.rest_server import db, root, server
 from werkzeug.serving import make_server
 
 BUCKET = "trefoil-test"
-CERTIFICATES = Path(__file__).resolve().parent.parent / "certificates"
+CERTIFICATES = Path(__file__).resolve().parent.parent / "fixtures/certificates"
 # Small, so that most listings have several pages.
 PAGE_ENTRIES = 7
 

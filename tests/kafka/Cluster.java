@@ -23,7 +23,7 @@ import org.apache.kafka.common.TopicPartitionInfo;
 /** A KRaft cluster on the loopback. Each node is a process with a broker and a controller. The user ann has the password "secret". */
 public final class Cluster {
     static final Path TESTS = Path.of(System.getProperty("trefoil.tests"));
-    static final Path CA = TESTS.resolve("certificates/authority.pem");
+    static final Path CA = TESTS.resolve("fixtures/certificates/authority.pem");
 
     /** OPEN is plain text, SECURE needs TLS and SASL, and MUTUAL also a client certificate. */
     enum Listener { OPEN, SECURE, MUTUAL, INTERNAL, CONTROLLER }

@@ -39,7 +39,7 @@ fn origins(target: &str) -> &'static [Origin] {
         "aggregation_record" => &[Tests("crates/engine/aggregation/src/coverage")],
         "alert_matchers" => &[Tests("crates/alerting/alertmanager")],
         "alertmanager_config" => &[Tests("crates/alerting/alertmanager"), Manual],
-        "batch" => &[Records("tests/data_directories")],
+        "batch" => &[Records("tests/fixtures/data_directories")],
         "calendar" => &[Tests("crates/alerting/alertmanager/src/schedule")],
         "pod_annotations" => &[Tests("crates/collect/receivers/src/creator")],
         "sessions" => &[Files("crates/access/sessions/src/golden", ".json")],
@@ -87,7 +87,7 @@ fn origins(target: &str) -> &'static [Origin] {
         }
         "tempo_block" => &[Files("crates/collect/tempofile/golden", ".json")],
         "wal_segment" => {
-            &[Files("crates/core/wal/src/segment", ".wal"), Files("tests/data_directories", ".wal")]
+            &[Files("crates/core/wal/src/segment", ".wal"), Files("tests/fixtures/data_directories", ".wal")]
         }
         _ => query_origins(target),
     }

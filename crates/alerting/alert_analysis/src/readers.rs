@@ -63,7 +63,11 @@ impl Analyzer {
         let (Some(store), [tenant]) = (&self.marks, scope.tenants.as_slice()) else { return Marks::new() };
         let store = store.of_team(engines.policy().selectors_id());
         let marks = tokio::time::timeout(MARKS_TIMEOUT, store.list_followed(tenant, subject)).await;
-        marks.ok().and_then(Result::ok).unwrap_or_default()
+        let marks = marks.unwrap_or_else(|_| Err(base::Error::unavailable("the read took too long")));
+        let warn = |error: &base::Error| {
+            tracing::warn!(%error, %tenant, "cannot read the marks of errors and findings; alerts disregard them");
+        };
+        marks.inspect_err(warn).unwrap_or_default()
     }
 }
 

@@ -14,7 +14,7 @@ use model::{
     BoxFuture, Direction, Labels, LabelsBuilder, Limits, PerSignal, Projection, QueryResult, Select,
     Selection, Series, Tenant, TenantLimits, TimeRange,
 };
-use policy::Policy;
+use policy::{Policy, PseudonymKey};
 use query::logql::run::{InstantQuery, LogEngine, RangeQuery};
 use query::promql::MetricQuery;
 use query::promql::parse::ast::Expr;
@@ -56,6 +56,7 @@ pub struct Engines {
     memory: Option<ByteBudget>,
     /// Policy that `stores` apply.
     policy: Policy,
+    pseudonym_key: PseudonymKey,
     recorder: Option<ReadRecorder>,
 }
 
@@ -82,6 +83,7 @@ impl Engines {
             lookback_ns: LOOKBACK_NS,
             memory: None,
             policy: Policy::unrestricted(),
+            pseudonym_key: PseudonymKey::default(),
             recorder: None,
         }
     }
@@ -89,8 +91,17 @@ impl Engines {
     /// The engines that read only what `policy` permits, also in joins, evidence and the diagnosis.
     #[must_use]
     pub fn restricted(&self, policy: Policy) -> Self {
-        let stores = self.stores.as_ref().map(|store| policy.restrict(store.clone(), self.pool.clone()));
+        let stores = self
+            .stores
+            .as_ref()
+            .map(|store| policy.restrict(store.clone(), self.pool.clone(), &self.pseudonym_key));
         Self { policy, ..self.with_stores(stores) }
+    }
+
+    /// The engines whose policies give hidden labels the same pseudonyms as other readers with this key get.
+    #[must_use]
+    pub fn with_pseudonym_key(self, pseudonym_key: PseudonymKey) -> Self {
+        Self { pseudonym_key, ..self }
     }
 
     #[must_use]

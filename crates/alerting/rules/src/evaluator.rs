@@ -37,6 +37,7 @@ use freeze::Freeze;
 use inputs::FrozenRules;
 use missed::{Gap, MissedSteps};
 use missing_data::Lack;
+pub use model::sample::GROUP_EVALUATION;
 use model::{Append, BoxFuture, Labels, LabelsBuilder, Limits};
 use new_errors::NewErrors;
 use outage::Outage;
@@ -53,9 +54,6 @@ pub const ALERTS: &str = "ALERTS";
 
 /// Metric with the times since which alerts are active, in Unix seconds.
 pub const ALERTS_FOR_STATE: &str = "ALERTS_FOR_STATE";
-
-/// Metric with the time of the newest evaluation of each group, in Unix seconds. It tells after a restart what was missed.
-pub const GROUP_EVALUATION: &str = "trefoil_rule_group_last_evaluation_timestamp_seconds";
 
 /// Metric with a series for each frozen recording rule. Its value is the time until which it holds, in Unix seconds.
 pub const RULE_FROZEN: &str = "trefoil_rule_frozen_until_timestamp_seconds";

@@ -110,7 +110,5 @@ pub fn name_of(uid: &str) -> String {
 
 /// A number for a uid, because clients of Grafana's older API expect one: FNV-1a without the highest bit.
 pub fn number_of(uid: &str) -> u32 {
-    let hash =
-        uid.bytes().fold(0x811c_9dc5_u32, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193));
-    hash & 0x7fff_ffff
+    base::fnv32::fnv1a(uid.bytes()) & 0x7fff_ffff
 }

@@ -59,10 +59,7 @@ impl<'a> Json<'a> {
         match self.0.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')) {
             Some(plain) if !plain.contains('\\') => Cow::Borrowed(plain),
             // The string is valid JSON, so only a lone surrogate could make its decoding fail.
-            Some(_) => Cow::Owned(
-                serde_json::from_str(&model::surrogates::replace_lone(self.0))
-                    .unwrap_or_else(|_| self.0.to_owned()),
-            ),
+            Some(_) => Cow::Owned(model::json::from_str(self.0).unwrap_or_else(|_| self.0.to_owned())),
             None => Cow::Borrowed(""),
         }
     }

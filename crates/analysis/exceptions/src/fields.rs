@@ -3,7 +3,6 @@
 use crate::pairs::{take_pair, take_quoted};
 use crate::{TEXT_BYTES_MAX, cut, message};
 use model::log_fields::{ERROR, ERROR_TYPE, Field, LINES, LOG4J_FRAMES, MESSAGE, STACK_TRACE, is_named};
-use model::surrogates::replace_lone;
 use serde_json::Value;
 
 /// The field or attribute with which a sender chooses the group of an error.
@@ -24,7 +23,7 @@ impl Fields {
         let line = line.trim();
         if line.starts_with('{') {
             let mut fields = Self::default();
-            fields.add_json("", serde_json::from_str(&replace_lone(line)).ok()?, 0);
+            fields.add_json("", model::json::from_str(line).ok()?, 0);
             return Some(fields);
         }
         Self::parse_pairs(line).or_else(|| Self::parse_sentence_with_pairs(line))
@@ -40,7 +39,7 @@ impl Fields {
         for (name, value) in pairs {
             let value = message::without_colours(cut(value, TEXT_BYTES_MAX));
             // Arrays stay JSON in metadata.
-            match value.starts_with('[').then(|| serde_json::from_str::<Value>(&replace_lone(&value))) {
+            match value.starts_with('[').then(|| model::json::from_str::<Value>(&value)) {
                 Some(Ok(array)) => fields.add_json(name, array, 0),
                 _ => fields.add(name, value.into_owned()),
             }

@@ -12,7 +12,7 @@ const CONTEXT: &str = "\nDuring handling of the above exception, another excepti
 pub(crate) fn traceback(line: &str, metadata: &[(&str, &str)]) -> Option<String> {
     let parse = |text: &str| {
         let text = Some(cut(text, TEXT_BYTES_MAX)).filter(|text| text.contains("\"exc_type\""))?;
-        serde_json::from_str::<Value>(&model::surrogates::replace_lone(text)).ok()
+        model::json::from_str::<Value>(text).ok()
     };
     let of_metadata = || parse(metadata.iter().find(|(name, _)| *name == FIELD)?.1);
     let chain =

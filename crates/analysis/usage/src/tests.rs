@@ -10,6 +10,7 @@ use model::{
     Append as _, BatchBuilder, Labels, LabelsRef, Limits, PerSignal, RowRef, RunStats, Select, Selection,
     Signal, Tenant, TimeRange,
 };
+use policy::PseudonymKey;
 use policy::{HiddenFields, Policy};
 use std::sync::Arc;
 use tenant_state::{CurrentErasures, Documents, Erasure, StateKind};
@@ -61,7 +62,11 @@ impl Fixture {
         let selectors: Vec<String> = selectors.iter().map(|text| (*text).to_owned()).collect();
         let policy = Policy::new(&selectors, HiddenFields::default()).unwrap();
         Source {
-            store: policy.restrict_with_own_streams(self.store.clone(), Pool::inline()),
+            store: policy.restrict_with_own_streams(
+                self.store.clone(),
+                Pool::inline(),
+                &PseudonymKey::default(),
+            ),
             policy,
             tenant: Tenant::single(),
             signal: Signal::Line,

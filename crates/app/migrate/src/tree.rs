@@ -169,7 +169,7 @@ pub fn from_pairs<'p>(pairs: impl IntoIterator<Item = &'p String>) -> anyhow::Re
     for pair in pairs {
         let Some((key, value)) = pair.split_once('=') else {
             // The text behind the key may be a secret.
-            let pair = pair.split([':', ' ']).next().unwrap_or_default();
+            let pair = without_value(pair);
             anyhow::bail!(
                 "--set {pair:?} must have the form KEY=VALUE, as in --set server.http_listen_port=3200"
             );

@@ -52,6 +52,8 @@ pub struct RulerParts<'a> {
     pub registry: &'a base::metrics::Registry,
     /// Compute threads.
     pub pool: &'a Pool,
+    /// See [`api::context::Core::pseudonym_key`].
+    pub pseudonym_key: &'a policy::PseudonymKey,
     /// Memory for all queries of the process.
     pub query_memory: &'a ByteBudget,
     /// Limits on the rule groups and alerts of tenants.
@@ -143,13 +145,14 @@ fn environment(parts: &RulerParts<'_>, sink: Arc<dyn AlertSink>) -> Result<Envir
     )?;
     // Rules read as users do, also those without an owner.
     let view = |store: &SignalStore| {
-        policy::Policy::unrestricted().restrict(store.select.clone(), parts.pool.clone())
+        policy::Policy::unrestricted().restrict(store.select.clone(), parts.pool.clone(), parts.pseudonym_key)
     };
     let stores = parts.by_signal.as_ref().map(view);
     let labels = ruler.external_labels.iter().map(|(name, value)| (name.as_str(), value.as_str()));
     // Rules do not wait for the evaluation of other queries.
     let pool = parts.pool.sibling();
-    let mut engines = Engines::new(stores, parts.limits.clone(), pool.clone(), parts.clock.clone());
+    let mut engines = Engines::new(stores, parts.limits.clone(), pool.clone(), parts.clock.clone())
+        .with_pseudonym_key(parts.pseudonym_key.clone());
     if let Some(recorder) = parts.recorder.cloned() {
         engines = engines
             .with_recorder(Arc::new(move |store, policy| recorder.wrap(store, usage::Reader::Rule, policy)));

@@ -32,6 +32,7 @@ use deletion::deletes::DeleteRequests;
 use error_groups::MarkStore;
 use fleet::detail::DetailRequests;
 use model::{PerSignal, Tenant, TenantLimits};
+use policy::PseudonymKey;
 use push_admission::samples::StoredMetricMetadata;
 use quota::Quotas;
 use rules::source::RuleFiles;
@@ -116,7 +117,6 @@ pub async fn start(
     installation: Installation,
 ) -> Result<(Context, RunningServices, Arc<Handoff>)> {
     let Foundation { config, clock, registry, pool, bucket, limits, tenancy, node, stores, .. } = foundation;
-    share_pseudonyms(config)?;
     let (mut by_signal, handoff) = node.connect(stores, pool, registry);
     let older_blocks = copy_older_blocks(foundation, &mut by_signal).await?;
     let forwarder = remote_write::start(config, tenancy, &mut by_signal.metrics, registry, clock)?;
@@ -195,6 +195,7 @@ async fn start_core(foundation: &Foundation, stores: PerSignal<SignalStore>, quo
         pool: pool.clone(),
         query_memory,
         quotas,
+        pseudonym_key: pseudonym_key(config)?,
         admission: ha_tracker::start(config, bucket, node).await?,
     })
 }
@@ -255,13 +256,12 @@ impl SharedWithRuler {
 }
 
 /// Gives hidden labels the same pseudonyms on all nodes and after restarts.
-fn share_pseudonyms(config: &Config) -> Result<()> {
-    if !config.trefoil.hidden_fields.is_empty()
-        && let Some(secret) = sessions::server_secrets(config)?.first()
-    {
-        hidden_fields::HiddenFields::set_secret(secret.as_bytes());
+fn pseudonym_key(config: &Config) -> Result<PseudonymKey> {
+    if config.trefoil.hidden_fields.is_empty() {
+        return Ok(PseudonymKey::default());
     }
-    Ok(())
+    let secrets = sessions::server_secrets(config)?;
+    Ok(secrets.first().map(|secret| PseudonymKey::from_secret(secret.as_bytes())).unwrap_or_default())
 }
 
 /// Keeps the documents of all services in the local copy, if there is one.
@@ -315,6 +315,7 @@ fn start_alerting(
         clock,
         registry,
         pool,
+        pseudonym_key: &core.pseudonym_key,
         query_memory: &core.query_memory,
         quotas: &core.quotas,
         distributor: distributor.clone(),

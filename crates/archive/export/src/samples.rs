@@ -5,12 +5,10 @@ use crate::columns::Columns;
 use crate::schema::{BUCKET_COLUMNS, EXEMPLAR_COLUMNS, HISTOGRAM_COLUMNS, SCALAR_COLUMNS};
 use crate::table::Table;
 use base::Result;
-use model::sample::{ResetHint, Sample, is_stale};
+use model::sample::{METRIC_NAME, ResetHint, Sample, is_stale};
 use model::{FLOAT_BODY_BYTES, LabelsRef, Run};
 use query::promql::run::sample::Samples;
 use query::promql::run::sample::histogram::Histogram;
-
-const METRIC_NAME: &str = "__name__";
 
 /// The content of a row besides its time and series.
 #[derive(Clone, Copy)]

@@ -113,7 +113,7 @@ pub async fn all_addresses(host: &str) -> Result<Vec<IpAddr>> {
 
 /// FNV-1a, by which blackbox exporter shows that an address has changed.
 fn fnv(bytes: &[u8]) -> u32 {
-    bytes.iter().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193))
+    base::fnv32::fnv1a(bytes.iter().copied())
 }
 
 /// A host without the brackets around an address of IPv6.

@@ -13,7 +13,7 @@ use tokio::net::{TcpListener, TcpStream, UdpSocket};
 const TIMEOUT: Duration = Duration::from_secs(20);
 
 fn file(name: &str) -> String {
-    format!("{}/../../../tests/certificates/{name}", env!("CARGO_MANIFEST_DIR"))
+    format!("{}/../../../tests/fixtures/certificates/{name}", env!("CARGO_MANIFEST_DIR"))
 }
 
 fn prober(settings: &str) -> Result<Prober> {

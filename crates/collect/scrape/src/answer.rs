@@ -6,7 +6,9 @@ use crate::settings::{JobSettings, Limits};
 use base::ErrorKind;
 use base::unit::MS_NS;
 use discovery::relabel::Relabeling;
-use model::sample::{Histogram, STALE_BITS, Sample as StoredSample, exemplar_body, float_body};
+use model::sample::{
+    CUSTOM_SCHEMA, Histogram, STALE_BITS, Sample as StoredSample, exemplar_body, float_body,
+};
 use model::{BatchBuilder, Labels, LabelsBuilder, LabelsRef, RowRef, Signal, Tenant};
 use wire::WireError;
 use wire::exposition::custom_buckets::CustomBuckets;
@@ -22,9 +24,6 @@ const FUTURE_MS_MAX: i64 = 10 * 60_000;
 
 /// Maximum number of characters of all labels of an exemplar, as in OpenMetrics.
 const EXEMPLAR_CHARS_MAX: usize = 128;
-
-/// Schema of histograms with custom buckets, whose resolution cannot be reduced.
-const CUSTOM_SCHEMA: i32 = -53;
 
 /// Numbers of samples and series in a scrape.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -123,8 +123,7 @@ struct DockerLine {
 
 /// Reads Docker's format, as [`read_cri`] does.
 fn read_docker(entry: &mut Entry) -> Option<LinePart> {
-    let DockerLine { log, stream, time } =
-        serde_json::from_str(&model::surrogates::replace_lone(&entry.line)).ok()?;
+    let DockerLine { log, stream, time } = model::json::from_str(&entry.line).ok()?;
     if let Some(ts_ns) = rfc3339_ns(&time) {
         entry.ts_ns = ts_ns;
     }

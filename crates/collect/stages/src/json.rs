@@ -6,7 +6,6 @@ use crate::metrics::LineMetrics;
 use agent_config::JsonStageConfig;
 use base::{Error, Result};
 use model::go_regex::GoRegex;
-use model::surrogates::replace_lone;
 use std::sync::Arc;
 
 /// Reason for lines that are no JSON object.
@@ -52,9 +51,9 @@ impl Json {
 impl Stage for Json {
     fn apply(&mut self, mut entry: Entry) -> Option<Entry> {
         let object = match &self.source {
-            None => serde_json::from_str(&replace_lone(&entry.line)),
+            None => model::json::from_str(&entry.line),
             Some(source) => match entry.extracted.text(source) {
-                Some(text) => serde_json::from_str(&replace_lone(&text)),
+                Some(text) => model::json::from_str(&text),
                 None => return Some(entry),
             },
         };

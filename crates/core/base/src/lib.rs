@@ -11,6 +11,7 @@ pub mod clock;
 pub mod disk;
 pub mod error;
 pub mod file;
+pub mod fnv32;
 pub mod hex;
 pub mod masked;
 pub mod memory;

@@ -5,7 +5,7 @@ use tokio::net::TcpListener;
 
 /// Path of a certificate or key.
 pub fn certificate(name: &str) -> String {
-    format!("{}/../../../tests/certificates/{name}", env!("CARGO_MANIFEST_DIR"))
+    format!("{}/../../../tests/fixtures/certificates/{name}", env!("CARGO_MANIFEST_DIR"))
 }
 
 /// Answers requests with `answers`, one after the other, and returns the requests.

@@ -4,6 +4,7 @@
 //! encoded twice.
 
 use crate::labels::LabelsRef;
+use crate::sample::{GROUP_EVALUATION, METRIC_NAME};
 use crate::signal::Signal;
 use crate::tenant::Tenant;
 use crate::varint;
@@ -188,6 +189,20 @@ impl Batch {
     /// Number of rows in all streams.
     pub fn row_count(&self) -> u64 {
         self.row_count
+    }
+
+    /// Number of rows without the samples of [`GROUP_EVALUATION`]. If those counted, no alert could tell that a server with rules
+    /// has stopped ingesting.
+    pub fn ingested_row_count(&self) -> u64 {
+        // One search of the bytes takes much less time than reading the labels of each series.
+        if self.signal() != Signal::Sample
+            || memchr::memmem::find(&self.bytes, GROUP_EVALUATION.as_bytes()).is_none()
+        {
+            return self.row_count;
+        }
+        let ingested =
+            self.streams().filter(|series| series.labels.get(METRIC_NAME) != Some(GROUP_EVALUATION));
+        ingested.map(|series| series.row_count).sum()
     }
 
     /// The encoded batch.

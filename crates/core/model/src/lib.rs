@@ -18,6 +18,7 @@ pub mod fields;
 pub mod filter;
 pub mod go_regex;
 mod ingestion_policy;
+pub mod json;
 pub mod labels;
 pub mod late_days;
 pub mod limits;
@@ -50,7 +51,6 @@ mod span_weights;
 pub mod sparse_time;
 pub mod stream;
 pub mod stream_owner;
-pub mod surrogates;
 pub mod tenant;
 pub mod tenant_label;
 pub mod time;
@@ -84,7 +84,7 @@ pub use row_shard::RowShard;
 pub use run_rows::{
     EncodedFloats, NumberBodies, NumberTemplate, ReducedBodies, ReducedRows, RowsRef, RunRows,
 };
-pub use sample::{FLOAT_BODY_BYTES, decode_float, float_body};
+pub use sample::{FLOAT_BODY_BYTES, METRIC_NAME, decode_float, float_body};
 pub use select::{
     BoxFuture, Deletions, Direction, EraseStep, FieldValue, Follow, FollowEvent, Operate, Run, RunStats,
     RunStream, ScanCounts, ScanStats, Select, Selection, SeparationTimes, StreamQuery, StreamStats,

@@ -302,7 +302,7 @@ pub fn regex_replace<'a>(
 
 /// Parses JSON. The result for an invalid text is nil.
 fn from_json<'a>(text: &str) -> Value<'a> {
-    serde_json::from_str(&model::surrogates::replace_lone(text)).map_or(Value::Nil, from_json_value)
+    model::json::from_str(text).map_or(Value::Nil, from_json_value)
 }
 
 fn from_json_value<'a>(value: serde_json::Value) -> Value<'a> {

@@ -6,7 +6,7 @@
 use model::sample::Histogram;
 
 /// Label that holds the name of the metric.
-pub const METRIC_NAME: &[u8] = b"__name__";
+pub const METRIC_NAME: &[u8] = model::sample::METRIC_NAME.as_bytes();
 
 /// Maximum age of a counter for which its start time is kept. Senders repeat the start time with every sample, but only the first
 /// samples need it.

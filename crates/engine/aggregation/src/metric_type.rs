@@ -5,8 +5,6 @@
 use model::LabelsRef;
 use std::collections::HashMap;
 
-/// Endings of the names of counters.
-const COUNTER_ENDINGS: [&str; 4] = ["_total", "_count", "_sum", "_bucket"];
 /// A series that rises this often for each fall behaves like a counter.
 const RISES_PER_FALL: u64 = 10;
 /// Number of small falls that any counter may have, because it can pass half its former value soon after a reset.
@@ -34,7 +32,7 @@ impl MetricType {
     }
 
     pub(crate) fn of_metric(name: &str) -> Self {
-        if COUNTER_ENDINGS.iter().any(|ending| name.ends_with(ending)) { Self::Counter } else { Self::Gauge }
+        if model::sample::has_counter_suffix(name) { Self::Counter } else { Self::Gauge }
     }
 }
 

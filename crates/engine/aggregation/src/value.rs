@@ -1,9 +1,6 @@
 //! Floats and native histograms as values that can be added and scaled.
 
-use model::sample::{Buckets as StoredBuckets, Histogram, ResetHint, Sample};
-
-/// Schema of histograms with custom buckets.
-const CUSTOM_SCHEMA: i32 = -53;
+use model::sample::{Buckets as StoredBuckets, CUSTOM_SCHEMA, Histogram, ResetHint, Sample};
 
 /// Index and count of each bucket that is not empty, ascending by index.
 type Buckets = Vec<(i32, f64)>;

@@ -15,6 +15,7 @@ mod select;
 mod text;
 mod value_kind;
 
+pub use pseudonym::PseudonymKey;
 pub use rewriter::Rewriter;
 
 use base::{Pool, Result};
@@ -47,12 +48,6 @@ impl HiddenFields {
         let names: Vec<_> = fields.iter().filter_map(|name| FieldName::new(name).ok()).collect();
         let labels = renaming::configured_labels(&names, limits);
         fields.iter().cloned().chain(labels.into_iter().map(str::to_owned)).collect()
-    }
-
-    /// Sets the secret of the pseudonyms in stream labels, so that they are equal on all nodes and after a restart. Only the
-    /// first call has an effect. Until then the process uses a random secret.
-    pub fn set_secret(secret: &[u8]) {
-        pseudonym::set_secret(secret);
     }
 
     /// Whether nothing is hidden.
@@ -123,11 +118,11 @@ impl HiddenFields {
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`] for a row that cannot be decoded.
-    pub fn mask_batch(&self, batch: &Batch) -> Result<Batch> {
+    pub fn mask_batch(&self, batch: &Batch, key: &PseudonymKey) -> Result<Batch> {
         if self.is_empty() {
             return Ok(batch.clone());
         }
-        let masker = Masker::new(self.0.clone(), batch.tenant(), batch.signal());
+        let masker = Masker::new(self.0.clone(), key, batch.tenant(), batch.signal());
         let mut masked = BatchBuilder::new(batch.tenant().clone(), batch.signal(), batch.received_ns());
         for stream in batch.streams() {
             for row in stream.rows() {
@@ -145,11 +140,11 @@ impl HiddenFields {
     }
 
     /// Returns a view of `store` in which the hidden values are masked before any matcher or filter sees them.
-    pub fn wrap(&self, store: Arc<dyn Select>, pool: Pool) -> Arc<dyn Select> {
+    pub fn wrap(&self, store: Arc<dyn Select>, pool: Pool, key: &PseudonymKey) -> Arc<dyn Select> {
         if self.is_empty() {
             store
         } else {
-            Arc::new(select::MaskedStore { store, rules: self.0.clone(), pool })
+            Arc::new(select::MaskedStore { store, rules: self.0.clone(), pool, key: key.clone() })
         }
     }
 }

@@ -8,7 +8,7 @@ pub use spans::SpanNeeds;
 
 use crate::renaming::{self, LINE};
 use crate::rule::{Rules, hides_copy, hides_field, may_have_copy, replacement};
-use crate::{pseudonym, text};
+use crate::{PseudonymKey, text};
 use base::Result;
 use model::attribute::TextType;
 use model::segment::{SEGMENT_NAME, Segment};
@@ -20,8 +20,8 @@ use std::sync::{Arc, Mutex};
 pub struct Masker {
     pub rules: Arc<Rules>,
     pub signal: Signal,
-    /// Tenant of the pseudonyms; `None` if labels get none.
-    tenant: Option<Tenant>,
+    /// `None` if labels get no pseudonyms.
+    pseudonyms: Option<(PseudonymKey, Tenant)>,
     /// Labels of the series that this masker and its clones have masked.
     known: Arc<Mutex<crate::known_labels::KnownLabels>>,
 }
@@ -48,12 +48,12 @@ enum LabelChange {
 }
 
 impl Masker {
-    pub fn new(rules: Arc<Rules>, tenant: &Tenant, signal: Signal) -> Self {
-        Self { rules, signal, tenant: Some(tenant.clone()), known: Arc::default() }
+    pub fn new(rules: Arc<Rules>, key: &PseudonymKey, tenant: &Tenant, signal: Signal) -> Self {
+        Self { rules, signal, pseudonyms: Some((key.clone(), tenant.clone())), known: Arc::default() }
     }
 
     pub fn without_pseudonyms(rules: Arc<Rules>, signal: Signal) -> Self {
-        Self { rules, signal, tenant: None, known: Arc::default() }
+        Self { rules, signal, pseudonyms: None, known: Arc::default() }
     }
 
     pub fn stream(&self, stream: Arc<Stream>) -> Arc<Stream> {
@@ -148,8 +148,8 @@ impl Masker {
 
     fn change(&self, scope: LabelScope, label: &str, value: &str) -> Option<LabelChange> {
         let (name, text_type) = self.field_of(label);
-        let suffix = || match (scope, &self.tenant) {
-            (LabelScope::Stream, Some(tenant)) => pseudonym::suffix(tenant, label, value),
+        let suffix = || match (scope, &self.pseudonyms) {
+            (LabelScope::Stream, Some((key, tenant))) => key.suffix(tenant, label, value),
             _ => String::new(),
         };
         if self.removes(scope, &name) {

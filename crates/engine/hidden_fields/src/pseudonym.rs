@@ -2,27 +2,31 @@
 
 use aws_lc_rs::hmac::{self, HMAC_SHA256, Key};
 use model::Tenant;
-use std::sync::{LazyLock, OnceLock};
+use std::sync::{Arc, OnceLock};
 
 /// Bytes of the HMAC that are shown. Among a million values of one label, two collide with a chance of 1 in 37 million.
 const PSEUDONYM_BYTES: usize = 8;
 
-static SHARED_KEY: OnceLock<Key> = OnceLock::new();
-static PROCESS_KEY: LazyLock<Key> = LazyLock::new(|| Key::new(HMAC_SHA256, &rand::random::<[u8; 32]>()));
+/// Key of the pseudonyms of a server. The default is a random key, which its clones share.
+#[derive(Clone, Debug, Default)]
+pub struct PseudonymKey(Arc<OnceLock<Key>>);
 
-/// Derives the key from a secret that may have other uses.
-pub fn set_secret(secret: &[u8]) {
-    let derived = hmac::sign(&Key::new(HMAC_SHA256, secret), b"trefoil pseudonyms of hidden labels");
-    SHARED_KEY.get_or_init(|| Key::new(HMAC_SHA256, derived.as_ref()));
-}
-
-/// Suffix for the masked `value` of the label `name`. A value that is known in another tenant or label tells nothing about it.
-pub fn suffix(tenant: &Tenant, name: &str, value: &str) -> String {
-    let mut context = hmac::Context::with_key(SHARED_KEY.get().unwrap_or_else(|| &PROCESS_KEY));
-    for part in [tenant.as_str(), name, value] {
-        context.update(part.as_bytes());
-        // UTF-8 never has this byte.
-        context.update(&[0xff]);
+impl PseudonymKey {
+    /// Derives the key from a secret that may have other uses. Pseudonyms are then equal on all nodes and after a restart.
+    pub fn from_secret(secret: &[u8]) -> Self {
+        let derived = hmac::sign(&Key::new(HMAC_SHA256, secret), b"trefoil pseudonyms of hidden labels");
+        Self(Arc::new(Key::new(HMAC_SHA256, derived.as_ref()).into()))
     }
-    format!("#{}", base::hex::encode(&context.sign().as_ref()[..PSEUDONYM_BYTES]))
+
+    /// Suffix for the masked `value` of the label `name`. A value that is known in another tenant or label tells nothing about it.
+    pub(crate) fn suffix(&self, tenant: &Tenant, name: &str, value: &str) -> String {
+        let key = self.0.get_or_init(|| Key::new(HMAC_SHA256, &rand::random::<[u8; 32]>()));
+        let mut context = hmac::Context::with_key(key);
+        for part in [tenant.as_str(), name, value] {
+            context.update(part.as_bytes());
+            // UTF-8 never has this byte.
+            context.update(&[0xff]);
+        }
+        format!("#{}", base::hex::encode(&context.sign().as_ref()[..PSEUDONYM_BYTES]))
+    }
 }

@@ -7,6 +7,7 @@ mod runs;
 mod span_runs;
 mod tested_fields;
 
+use crate::PseudonymKey;
 use crate::masker::{LabelScope, Masker};
 use crate::rule::Rules;
 use crate::text;
@@ -29,11 +30,12 @@ pub struct MaskedStore {
     pub store: Arc<dyn Select>,
     pub rules: Arc<Rules>,
     pub pool: Pool,
+    pub key: PseudonymKey,
 }
 
 impl MaskedStore {
     fn masker(&self, query: &StreamQuery) -> Masker {
-        Masker::new(self.rules.clone(), &query.tenant, query.signal)
+        Masker::new(self.rules.clone(), &self.key, &query.tenant, query.signal)
     }
 
     /// Masks the message of an error, which may name a stream.

@@ -216,15 +216,30 @@ fn a_guess_does_not_get_the_pseudonym_of_the_value() {
     let labels = |value| Labels::from_pairs([("password", value)]);
     assert_eq!(personal().mask_output_labels(labels("guess").as_ref()), labels(MASK));
     assert_eq!(personal().mask_output_labels(labels("***#12").as_ref()), labels("***#12"));
-    let suffix = |tenant, name| pseudonym::suffix(&model::Tenant::new(tenant).unwrap(), name, "guess");
+    let suffix = |tenant, name| pseudonym_key().suffix(&model::Tenant::new(tenant).unwrap(), name, "guess");
     assert!(suffix("a", "x") != suffix("b", "x") && suffix("a", "x") != suffix("a", "y"));
 }
 
 #[test]
 fn the_segment_of_a_downsampled_sample_is_not_masked() {
     let hidden = rule(&["segment"], &[], &[r"\d{9,}"]).unwrap();
-    let masker = masker::Masker::new(hidden.0, &model::Tenant::single(), model::Signal::Sample);
+    let masker =
+        masker::Masker::new(hidden.0, &pseudonym_key(), &model::Tenant::single(), model::Signal::Sample);
     let segment = model::segment::Segment::new(0, 300_000_000_000, 19, 300_000_000_000).unwrap();
     assert_eq!(masker.metadata(segment.metadata().as_ref()), None);
     assert!(masker.metadata(model::Labels::from_pairs([("order", "1234567890")]).as_ref()).is_some());
+}
+
+fn pseudonym_key() -> PseudonymKey {
+    PseudonymKey::from_secret(b"the secret of the tests")
+}
+
+#[test]
+fn servers_in_one_process_share_pseudonyms_only_if_they_share_the_secret() {
+    let suffix = |key: &PseudonymKey| key.suffix(&model::Tenant::single(), "host", "web-1");
+    assert_eq!(suffix(&pseudonym_key()), suffix(&pseudonym_key()));
+    assert_ne!(suffix(&pseudonym_key()), suffix(&PseudonymKey::from_secret(b"another secret")));
+    let random = PseudonymKey::default();
+    assert_eq!(suffix(&random.clone()), suffix(&random));
+    assert_ne!(suffix(&random), suffix(&PseudonymKey::default()));
 }

@@ -13,7 +13,7 @@ pub mod stored;
 mod tenant_views;
 
 use base::{Error, Pool, Result};
-pub use hidden_fields::HiddenFields;
+pub use hidden_fields::{HiddenFields, PseudonymKey};
 use model::OwnStream;
 use model::{Batch, LabelsRef, MatchOp, Matcher, Select, Signal};
 use own_streams::OwnStreamsByName;
@@ -184,29 +184,39 @@ impl Policy {
 
     /// Returns the view of `store` under this policy, in which the server's own streams match only selectors that name them. Hidden
     /// values are masked on `pool`.
-    pub fn restrict(&self, store: Arc<dyn Select>, pool: Pool) -> Arc<dyn Select> {
-        self.restrict_with_own_streams(Arc::new(OwnStreamsByName(store)), pool)
+    pub fn restrict(&self, store: Arc<dyn Select>, pool: Pool, key: &PseudonymKey) -> Arc<dyn Select> {
+        self.restrict_with_own_streams(Arc::new(OwnStreamsByName(store)), pool, key)
     }
 
     /// The same view for readers that account for all stored data. The server's own streams match as others do, if they are permitted.
-    pub fn restrict_with_own_streams(&self, store: Arc<dyn Select>, pool: Pool) -> Arc<dyn Select> {
+    pub fn restrict_with_own_streams(
+        &self,
+        store: Arc<dyn Select>,
+        pool: Pool,
+        key: &PseudonymKey,
+    ) -> Arc<dyn Select> {
         let permitted = if self.is_unrestricted() && !self.hides_audit_log {
             store
         } else {
             Arc::new(RestrictedSelect { store, policy: self.clone() })
         };
-        self.hidden.wrap(permitted, pool)
+        self.hidden.wrap(permitted, pool, key)
     }
 
     /// Returns the view for reading a trace by its id, in which the spans that are not permitted are placeholders. The caller
     /// must treat a trace that has only placeholders as not found.
-    pub fn restrict_with_placeholders(&self, store: Arc<dyn Select>, pool: Pool) -> Arc<dyn Select> {
+    pub fn restrict_with_placeholders(
+        &self,
+        store: Arc<dyn Select>,
+        pool: Pool,
+        key: &PseudonymKey,
+    ) -> Arc<dyn Select> {
         if self.selectors().is_empty() {
-            return self.restrict(store, pool);
+            return self.restrict(store, pool, key);
         }
         let permitted = Arc::new(RestrictedSelect { store: store.clone(), policy: self.clone() });
         let view = PlaceholderSelect { store, permitted, policy: self.clone(), pool: pool.clone() };
-        self.hidden.wrap(Arc::new(view), pool)
+        self.hidden.wrap(Arc::new(view), pool, key)
     }
 
     /// Returns `batch` without the streams that are not permitted. Hidden fields are left to the caller.

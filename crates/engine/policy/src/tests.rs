@@ -112,7 +112,7 @@ async fn the_view_equals_a_filter_on_all_streams() {
         };
         let mut expected: Vec<Run> = store.select(selection.clone()).try_collect().await.unwrap();
         expected.retain(|run| naive_permits(&policy, signal, &run.stream.labels));
-        let view = policy.restrict(Arc::new(store), Pool::inline());
+        let view = policy.restrict(Arc::new(store), Pool::inline(), &PseudonymKey::default());
         let runs: Vec<Run> = view.select(selection.clone()).try_collect().await.unwrap();
         assert_eq!(rows(&runs), rows(&expected), "{policy:?} {:?}", selection.matchers);
         for (at, run) in runs.iter().enumerate() {
@@ -305,13 +305,13 @@ async fn own_streams_are_read_only_if_they_are_named_and_permitted() {
         (masking(&[]), &[]),
         (policy(&[any]), &[]),
     ] {
-        let view = policy.restrict(store.clone(), Pool::inline());
+        let view = policy.restrict(store.clone(), Pool::inline(), &PseudonymKey::default());
         assert_eq!(jobs(&*view, select(any)).await, ["shop"], "{policy:?}");
         assert_eq!(jobs(&*view, select(named)).await, own, "{policy:?}");
-        let view = policy.restrict_with_own_streams(store.clone(), Pool::inline());
+        let view = policy.restrict_with_own_streams(store.clone(), Pool::inline(), &PseudonymKey::default());
         assert_eq!(jobs(&*view, select(any)).await, [&["shop"], own].concat(), "{policy:?}");
     }
-    let view = Policy::unrestricted().restrict(store, Pool::inline());
+    let view = Policy::unrestricted().restrict(store, Pool::inline(), &PseudonymKey::default());
     assert_eq!(view.label_values(selection(Signal::Line).stream_query(), "job").await.unwrap().len(), 3);
 }
 

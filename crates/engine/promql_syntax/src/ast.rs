@@ -6,11 +6,9 @@
 use super::functions::Function;
 use super::span::Span;
 use model::Matcher;
+pub use model::sample::METRIC_NAME;
 pub use query_shared::operators::{GroupSide, Grouping};
 use query_shared::words;
-
-/// Label that holds the name of a metric.
-pub const METRIC_NAME: &str = "__name__";
 
 /// Expression.
 #[derive(Clone, Debug, PartialEq)]

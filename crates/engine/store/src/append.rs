@@ -170,7 +170,7 @@ impl Engine {
         let inserted = head.insert(&batch, position);
         drop(gate);
         drop(reservation);
-        self.metrics.count_rows(&batch);
+        self.metrics.rows.add(batch.ingested_row_count() as f64);
         self.metrics.duplicates.add(inserted.duplicates as f64);
         self.followers.publish(&batch);
         if head.held_bytes() >= self.flush_bytes || self.head_budget.should_flush() {

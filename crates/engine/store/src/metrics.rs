@@ -4,8 +4,7 @@
 
 use base::metrics::{Counter, Gauge, Histogram, Metric, Registry, Series};
 use hashbrown::{HashMap, HashSet};
-use model::sample::{GROUP_EVALUATION, METRIC_NAME};
-use model::{Batch, Signal, Tenant};
+use model::{Signal, Tenant};
 use parking_lot::Mutex;
 use std::sync::Arc;
 
@@ -360,7 +359,7 @@ pub struct Metrics {
     /// Appends that waited for a flush to catch up.
     pub paced_appends: Counter,
     /// Appended rows.
-    rows: Counter,
+    pub rows: Counter,
     /// Rows dropped as duplicates.
     pub duplicates: Counter,
     /// Blocks removed by retention.
@@ -519,20 +518,5 @@ impl Metrics {
         let counter = self.registry.counter(&FLUSHED, &[self.signal.name(), reason]);
         self.show_as_loki(&loki::FLUSHED, &[reason], &counter);
         counter
-    }
-
-    /// Counts the rows of an appended batch. Samples of [`GROUP_EVALUATION`] are left out, or no alert could tell that a server with
-    /// rules has stopped ingesting.
-    pub fn count_rows(&self, batch: &Batch) {
-        let mut rows = batch.row_count();
-        // One search of the bytes takes much less time than reading the labels of each series.
-        if batch.signal() == Signal::Sample
-            && memchr::memmem::find(batch.bytes(), GROUP_EVALUATION.as_bytes()).is_some()
-        {
-            let evaluations =
-                batch.streams().filter(|series| series.labels.get(METRIC_NAME) == Some(GROUP_EVALUATION));
-            rows -= evaluations.map(|series| series.row_count).sum::<u64>();
-        }
-        self.rows.add(rows as f64);
     }
 }

@@ -5,16 +5,13 @@ use crate::overflow::{OVERFLOW, Reserve, Reserves, Subject, has_fixed_values, is
 use base::hex;
 use base::shares::{Holder, Shares};
 use hashbrown::HashMap;
-use model::sample::{STALE_BITS, exemplar_body, float_body};
+use model::sample::{METRIC_NAME, STALE_BITS, exemplar_body, float_body};
 use model::span::TraceId;
 use model::stream::fingerprint;
 use model::{BatchBuilder, Labels, LabelsBuilder, LabelsRef, RowRef};
 use std::borrow::Cow;
 use std::sync::Arc;
 use tenant_state::Erasure;
-
-/// Label with the name of the metric.
-const METRIC_NAME: &str = "__name__";
 
 /// Label that tells the series of several processes apart, as several generators of Tempo have it.
 const INSTANCE: &str = "__metrics_gen_instance";

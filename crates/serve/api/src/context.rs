@@ -26,6 +26,7 @@ use ingest_rules::AdmittedAppend;
 use log_protocols::RepeatTracker;
 use model::{Append, Follow, Operate, PerSignal, Select, Tenant, TenantLimits};
 use policy::Policy;
+use policy::PseudonymKey;
 use push_admission::AdmissionState;
 use push_admission::delta_sums::{DeltaSumParts, DeltaSums};
 use push_pipeline::{PushContext, PushParts};
@@ -100,6 +101,8 @@ pub struct Core {
     pub quotas: Quotas,
     /// Caches and rate limiters of admission.
     pub admission: Arc<AdmissionState>,
+    /// Gives hidden labels the same pseudonyms in queries and rules.
+    pub pseudonym_key: PseudonymKey,
 }
 
 impl Core {
@@ -123,6 +126,7 @@ impl Core {
             pool,
             query_memory,
             admission: Arc::default(),
+            pseudonym_key: PseudonymKey::default(),
             config,
         }
     }
@@ -206,7 +210,8 @@ fn push_context(parts: &ContextParts, metrics: &GuardedStore) -> PushContext {
 impl Context {
     /// Makes the context of a server.
     pub fn new(parts: ContextParts) -> Self {
-        let stores = parts.core.stores.clone().map(GuardedStore::from);
+        let stores =
+            parts.core.stores.clone().map(|store| GuardedStore::new(store, parts.core.pseudonym_key.clone()));
         Self(OpaqueArc::new(Inner {
             pushes: push_context(&parts, &stores.metrics),
             stores,
@@ -239,6 +244,11 @@ impl Context {
     /// See [`Core::limits`].
     pub fn limits(&self) -> &TenantLimits {
         &self.0.parts.core.limits
+    }
+
+    /// See [`Core::pseudonym_key`].
+    pub(crate) fn pseudonym_key(&self) -> &PseudonymKey {
+        &self.0.parts.core.pseudonym_key
     }
 
     /// See [`Core::clock`].

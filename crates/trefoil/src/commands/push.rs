@@ -5,7 +5,7 @@ use super::input::{StopFlag, StoppableInput};
 use super::shell;
 use super::upload::{Chunk, QUEUED_CHUNKS_MAX, UploadOptions, stop_signal, upload};
 use crate::args::PushOptions;
-use crate::terminal::{Colors, ProgressBar, bytes_text, count_text, grouped};
+use crate::terminal::{Colors, ProgressBar, bytes_text, count_text};
 use anyhow::{Context, Result, bail};
 use logfile::{Encoding, LogText, SkippedText};
 use model::{Labels, LabelsBuilder};
@@ -53,7 +53,8 @@ pub async fn run(options: PushOptions) -> Result<()> {
     drop(progress);
     // The thread may wait for a pipe for ever if the user stopped the command.
     let read = if summary.is_stopped { Ok(()) } else { result.await? };
-    if !options.quiet && (read.is_ok() || summary.lines > 0) {
+    let has_succeeded = read.is_ok() && summary.doubtful_lines == 0;
+    if !options.quiet && (has_succeeded || summary.lines > 0) {
         let seconds = started.elapsed().as_secs_f64();
         let text = format!(
             "{} lines, {} from {} in {seconds:.1}s ({}/s)",
@@ -70,7 +71,7 @@ pub async fn run(options: PushOptions) -> Result<()> {
     }
     read?;
     if summary.doubtful_lines > 0 {
-        bail!("the server rejected some of {} lines", grouped(summary.doubtful_lines));
+        bail!("the server rejected all or some of {}", count_text(summary.doubtful_lines, "line"));
     }
     Ok(())
 }

@@ -1,6 +1,6 @@
 //! Data directories that earlier releases have written. This release must open each of them and return all rows.
 //!
-//! `tests/data_directories/<commit>` holds a directory written by that commit: two flushes of each signal, and rows that
+//! `tests/fixtures/data_directories/<commit>` holds a directory written by that commit: two flushes of each signal, and rows that
 //! only the write-ahead log has, since the process was killed. The rows are those of [`Rows`], so that this file alone says
 //! what must be found. Add the directory of a new release with
 //!
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-const DIRECTORIES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/data_directories");
+const DIRECTORIES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures/data_directories");
 /// Time of the first row: 2026-03-01T00:00:00Z.
 const START_S: i64 = 1_772_323_200;
 /// Rows of each signal that one push has. The first two pushes are flushed, the last one is not.

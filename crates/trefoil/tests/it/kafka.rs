@@ -448,7 +448,8 @@ async fn brokers_get_credentials_over_tls() {
 }
 
 async fn check_each_mechanism(broker: &Broker) {
-    let file = |name: &str| format!("{}/../../tests/certificates/{name}", env!("CARGO_MANIFEST_DIR"));
+    let file =
+        |name: &str| format!("{}/../../tests/fixtures/certificates/{name}", env!("CARGO_MANIFEST_DIR"));
     for mechanism in ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"] {
         let secret = if mechanism == "OAUTHBEARER" { TOKEN } else { "secret" };
         let keys = |password: &str, ca_file: &str| json!({"type": "sasl", "sasl_config": {"mechanism": mechanism, "user": "ann", "password": password, "use_tls": true, "ca_file": ca_file}});
@@ -476,7 +477,8 @@ async fn check_each_mechanism(broker: &Broker) {
 }
 
 async fn check_client_certificate_and_oauth(broker: &Broker) {
-    let file = |name: &str| format!("{}/../../tests/certificates/{name}", env!("CARGO_MANIFEST_DIR"));
+    let file =
+        |name: &str| format!("{}/../../tests/fixtures/certificates/{name}", env!("CARGO_MANIFEST_DIR"));
     let authority = file("authority.pem");
     let issuer = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let token_url = format!("http://{}/token", issuer.local_addr().unwrap());

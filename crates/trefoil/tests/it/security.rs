@@ -6,7 +6,7 @@ use std::process::{Command, Output, Stdio};
 
 /// Path of a file that `certificates/make.sh` has made.
 fn certificate(name: &str) -> String {
-    format!("{}/../../tests/certificates/{name}", env!("CARGO_MANIFEST_DIR"))
+    format!("{}/../../tests/fixtures/certificates/{name}", env!("CARGO_MANIFEST_DIR"))
 }
 
 /// Starts a server that requires certificates and tokens, without waiting for it.

@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::process::{Child, Command};
 use std::time::Duration;
 
-const CERTIFICATES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/certificates");
+const CERTIFICATES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/fixtures/certificates");
 const ADMIN: &str = "cn=admin,dc=test";
 
 /// The DN has characters that a filter must escape.

@@ -96,7 +96,7 @@ async fn mail_server(greeting: &'static str) -> (String, tokio::task::JoinHandle
 
 /// Path of a certificate or key for tests.
 fn certificate(name: &str) -> String {
-    format!("{}/../../../tests/certificates/{name}", env!("CARGO_MANIFEST_DIR"))
+    format!("{}/../../../tests/fixtures/certificates/{name}", env!("CARGO_MANIFEST_DIR"))
 }
 
 fn server(address: String, requires_tls: bool) -> MailServer {

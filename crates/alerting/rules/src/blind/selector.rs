@@ -196,7 +196,7 @@ impl Selector {
     /// Query that is above zero while a counter counts; `None` if the selector has no counter.
     pub fn increase(&self) -> Option<(Language, String)> {
         let name = self.metric_name()?;
-        let is_counter = ["_total", "_count", "_sum", "_bucket"].iter().any(|suffix| name.ends_with(suffix));
+        let is_counter = model::sample::has_counter_suffix(name);
         is_counter.then(|| (Language::PromQl, format!("count({self} > {self} offset 1m)")))
     }
 

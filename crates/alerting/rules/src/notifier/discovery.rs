@@ -167,8 +167,8 @@ fn from_url(text: &str, config: &RulerConfig) -> Result<Discovery> {
     let (authority, path) = rest.find('/').map_or((rest, ""), |at| rest.split_at(at));
     let (user, address) = authority.rsplit_once('@').map_or((None, authority), |(user, address)| {
         let (name, password) = user.split_once(':').unwrap_or((user, ""));
-        let decoded = |text: &str| template::strings::url_decode(&text.replace('+', "%2B"));
-        (Some((decoded(name).unwrap_or_default(), decoded(password).unwrap_or_default())), address)
+        let decoded = |text| percent_encoding::percent_decode_str(text).decode_utf8_lossy().into_owned();
+        (Some((decoded(name), decoded(password))), address)
     });
     if !matches!(scheme, "http" | "https") || address.is_empty() {
         return Err(invalid());

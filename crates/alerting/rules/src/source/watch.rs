@@ -26,7 +26,8 @@ pub enum Trigger {
     Timer,
 }
 
-/// The state of each rule file by its tenant and path. A file that keeps changing does not delay the others.
+/// The state of each rule file by its tenant and path (`StateKind::RuleGroups`).
+/// A file that keeps changing does not delay the others.
 #[derive(Debug, Default)]
 pub struct FileWatch(BTreeMap<(Tenant, String), WatchedFile>);
 

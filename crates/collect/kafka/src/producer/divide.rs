@@ -58,8 +58,7 @@ fn trace_hash(span: &[u8]) -> Result<u64, WireError> {
         .iter()
         .flat_map(|byte| [byte >> 4, byte & 15])
         .map(|digit| b"0123456789abcdef"[usize::from(digit)]);
-    let hash =
-        digits.fold(0x811c_9dc5_u32, |hash, digit| (hash ^ u32::from(digit)).wrapping_mul(0x0100_0193));
+    let hash = base::fnv32::fnv1a(digits);
     Ok((hash as i32).unsigned_abs().into())
 }
 

@@ -305,7 +305,7 @@ fn is_leap_year(year: i32) -> bool {
     days_since_1970(year, 3, 1) - days_since_1970(year, 2, 28) == 2
 }
 
-/// What a file has shown of the hour that clocks pass twice at the end of daylight saving time.
+/// The progress of a file through the hour that clocks pass twice at the end of daylight saving time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum RepeatedHour {
     NotSeen,

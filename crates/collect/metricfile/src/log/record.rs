@@ -2,12 +2,9 @@
 
 use crate::bytes::Reader;
 use base::Result;
-use model::sample::{Buckets, Histogram, ResetHint};
+use model::sample::{Buckets, CUSTOM_SCHEMA, Histogram, ResetHint};
 use model::{Labels, LabelsBuilder};
 use std::ops::RangeInclusive;
-
-/// Schema of histograms with custom buckets.
-const CUSTOM_SCHEMA: i32 = -53;
 
 /// Types of the records that are read before the samples.
 const SERIES: u8 = 1;

@@ -135,8 +135,7 @@ impl Sampler {
 
     /// Spreads the FNV-1a hash over the bits of a random value in the Collector's layout. Low buckets become high values.
     fn hash(&self, id: &[u8]) -> u64 {
-        let step = |hash: u32, byte: &u8| (hash ^ u32::from(*byte)).wrapping_mul(16_777_619);
-        let hash = u64::from(self.hash_seed.to_le_bytes().iter().chain(id).fold(2_166_136_261, step));
+        let hash = u64::from(base::fnv32::fnv1a(self.hash_seed.to_le_bytes().iter().chain(id).copied()));
         let (bucket, filler) = (hash % BUCKETS, hash >> (u32::BITS - BUCKET_BITS));
         (BUCKETS - 1 - bucket) << (RANDOM_BITS - BUCKET_BITS)
             | (filler ^ (filler << 10)) << BUCKET_BITS

@@ -4,11 +4,8 @@ use super::labels::{LabelText, series_labels, write_series};
 use super::{Description, ExpositionVisitor, Sample, SampleExemplar, SampleValue};
 use crate::WireError;
 use crate::series::MetricType;
-use model::sample::{Buckets, Histogram, ResetHint};
+use model::sample::{Buckets, CUSTOM_SCHEMA, Histogram, ResetHint};
 use std::borrow::Cow;
-
-/// Schema of histograms with custom buckets, as in Prometheus.
-const CUSTOM_SCHEMA: i32 = -53;
 
 /// Collects the series of each classic histogram and passes on a native one for them. [`CustomBuckets::finish`] passes on the last.
 pub struct CustomBuckets<'v> {

@@ -2,14 +2,12 @@
 
 use crate::WireError;
 use crate::series::MetricType;
+use model::sample::METRIC_NAME;
 use std::borrow::Cow;
 use std::fmt::Write as _;
 
 /// Name and value of a label.
 pub type LabelText<'a> = (Cow<'a, str>, Cow<'a, str>);
-
-/// Label with the name of the metric.
-const METRIC_NAME: &str = "__name__";
 
 /// Maximum number of labels of a series. Admission has a lower limit, which operators set.
 const LABELS_MAX: usize = 10_000;

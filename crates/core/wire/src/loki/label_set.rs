@@ -6,11 +6,9 @@
 use crate::push::LabelPairs;
 use base::{Error, Result};
 use model::labels::GoQuoted;
+use model::sample::METRIC_NAME;
 use std::borrow::Cow;
 use std::fmt::Write as _;
-
-/// Label for the name of a metric. Streams of logs do not have it, so it is dropped.
-const METRIC_NAME: &str = "__name__";
 
 /// Parses `text`. The labels are sorted by name. Empty values and the name of a metric are left out.
 ///

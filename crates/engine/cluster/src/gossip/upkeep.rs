@@ -20,7 +20,7 @@ const ADDRESSES_MAX: usize = 16;
 /// Members that are asked for the mark of a node that has started without the bucket.
 const WITNESSES: usize = 3;
 
-/// What a node has to do in the bucket.
+/// Work that a node has to do in the bucket.
 enum Duty {
     /// The node has started without the bucket, and must still check that the bucket belongs to its cluster.
     CheckIdentity,

@@ -275,7 +275,8 @@ async fn a_secret_is_changed_node_by_node() {
 #[tokio::test]
 async fn only_nodes_with_a_certificate_are_answered() {
     let mut config = config::Config::for_tests();
-    let file = |name| format!("{}/../../../tests/certificates/{name}.pem", env!("CARGO_MANIFEST_DIR"));
+    let file =
+        |name| format!("{}/../../../tests/fixtures/certificates/{name}.pem", env!("CARGO_MANIFEST_DIR"));
     let tls = &mut config.memberlist;
     tls.tls_enabled = true;
     (tls.tls_cert_path, tls.tls_ca_path) = (file("server"), file("authority"));

@@ -3,6 +3,7 @@
 use crate::sampling::survey::KeptTraces;
 use base::{ByteBudget, Result};
 use futures_util::StreamExt as _;
+use model::sample::METRIC_NAME;
 use model::span::TraceId;
 use model::{
     DETECTED_LEVEL, MatchOp, Matcher, OwnStream, PerSignal, Predicate, Reduction, RowRef, Select, Selection,
@@ -10,8 +11,6 @@ use model::{
 };
 use query_shared::join::trace_id;
 use std::sync::Arc;
-
-const METRIC_NAME: &str = "__name__";
 
 /// Levels of the lines whose traces are kept.
 const ERROR_LEVELS: &str = "error|fatal|critical";

@@ -1,4 +1,5 @@
 use crate::HiddenFields;
+use crate::PseudonymKey;
 use crate::masker::Masker;
 use model::{Labels, Signal, Stream, Tenant};
 use std::sync::Arc;
@@ -7,7 +8,7 @@ use std::sync::Arc;
 #[test]
 fn series_are_masked_as_if_each_were_the_first() {
     let hidden = HiddenFields::new("private", &["host".to_owned()], &["email".to_owned()], &[]).unwrap();
-    let masker = Masker::new(hidden.0, &Tenant::single(), Signal::Sample);
+    let masker = Masker::new(hidden.0, &PseudonymKey::default(), &Tenant::single(), Signal::Sample);
     let mut changed = 0;
     for at in 0..1500 {
         let (host, pod) = (format!("node-{}", at % 7), format!("pod-{at}"));

@@ -50,13 +50,13 @@ impl Generator {
     /// `value`, or in the masked variant `mask` with the pseudonym of `value`.
     fn stream_value(&self, name: &str, value: Value, mask: impl Fn(&str) -> Value) -> Value {
         let (label, text) = value.to_label(name);
-        let suffix = pseudonym::suffix(&Tenant::single(), &label, &text);
+        let suffix = pseudonym_key().suffix(&Tenant::single(), &label, &text);
         if self.variant == Variant::Masked { mask(&suffix) } else { value }
     }
 
     fn stream_text(&self, name: &str, form: &str) -> String {
         if self.variant == Variant::Masked && form.contains('«') {
-            expected(form) + &pseudonym::suffix(&Tenant::single(), name, &stored(form))
+            expected(form) + &pseudonym_key().suffix(&Tenant::single(), name, &stored(form))
         } else {
             stored(form)
         }
@@ -215,7 +215,13 @@ pub async fn real_store(batches: Vec<Batch>) -> (Arc<dyn Select>, tempfile::Temp
 /// A wrapped real store, and its twin into which the masked data were written.
 pub async fn view_and_twin(signal: Signal) -> ([Arc<dyn Select>; 2], tempfile::TempDir) {
     let (store, folder) = real_store(batches(signal, Variant::Stored)).await;
-    ([personal().wrap(store, pool()), memory_store(batches(signal, Variant::Masked)).await], folder)
+    (
+        [
+            personal().wrap(store, pool(), &pseudonym_key()),
+            memory_store(batches(signal, Variant::Masked)).await,
+        ],
+        folder,
+    )
 }
 
 pub fn pool() -> Pool {

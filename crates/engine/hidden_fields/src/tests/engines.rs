@@ -154,7 +154,7 @@ async fn sums_and_rates_equal_those_without_a_rule() {
         "sum(requests_total * on (app, peer) requests_total)",
     ] {
         assert_eq!(
-            metrics(&personal().wrap(store.clone(), pool()), query).await,
+            metrics(&personal().wrap(store.clone(), pool(), &pseudonym_key()), query).await,
             metrics(&store, query).await
         );
     }
@@ -167,7 +167,10 @@ async fn sums_and_rates_equal_those_without_a_rule() {
     });
     batch.add_rows(Labels::from_pairs([("app", "shop")]).as_ref(), rows);
     let (store, query) = (memory_store(vec![batch.build()]).await, r#"count_over_time(ALL |= "pass" [50s])"#);
-    assert_eq!(logs(&personal().wrap(store.clone(), pool()), query).await, logs(&store, query).await);
+    assert_eq!(
+        logs(&personal().wrap(store.clone(), pool(), &pseudonym_key()), query).await,
+        logs(&store, query).await
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -255,9 +258,11 @@ async fn projected_fields_are_masked_as_in_whole_lines() {
             [LineFormat::Json, LineFormat::Logfmt].map(|format| hidden.0[0].masks_fields_alone(&format)),
             projects
         );
-        let view = hidden.wrap(store.clone(), pool());
-        let twin =
-            memory_store(batches.iter().map(|batch| hidden.mask_batch(batch).unwrap()).collect()).await;
+        let view = hidden.wrap(store.clone(), pool(), &pseudonym_key());
+        let twin = memory_store(
+            batches.iter().map(|batch| hidden.mask_batch(batch, &pseudonym_key()).unwrap()).collect(),
+        )
+        .await;
         for query in [
             "sum by (b, c) (count_over_time(ALL | logfmt [50s]))",
             "sum by (a) (count_over_time(ALL | logfmt [50s]))",
@@ -312,9 +317,11 @@ async fn tests_in_the_store_and_clean_runs_give_the_answers_of_the_twin() {
     let rules = [Ok(personal()), rule(&["user.name"], &["email"], &[]), rule(&[], &[], &[":77", r"ORD-\d"])];
     // The reader without a rule comes first, and fills the caches of the pages.
     for hidden in [HiddenFields::default()].into_iter().chain(rules.map(Result::unwrap)) {
-        let view = hidden.wrap(store.clone(), pool());
-        let twin =
-            memory_store(batches.iter().map(|batch| hidden.mask_batch(batch).unwrap()).collect()).await;
+        let view = hidden.wrap(store.clone(), pool(), &pseudonym_key());
+        let twin = memory_store(
+            batches.iter().map(|batch| hidden.mask_batch(batch, &pseudonym_key()).unwrap()).collect(),
+        )
+        .await;
         for query in [
             r#"sum by (app) (count_over_time(ALL | json | to =~ "u.*[a-z0-9]" [50s]))"#,
             r#"sum by (zone) (count_over_time(ALL | json | n > 70 | __error__ = "" [50s]))"#,

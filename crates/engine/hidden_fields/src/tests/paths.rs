@@ -71,7 +71,7 @@ fn bookings(address: &str) -> Vec<Batch> {
 async fn no_query_finds_a_value_at_a_divided_path() {
     let hidden = rule(&["guests.to", "msg.recipient"], &[], &[]).unwrap();
     let (store, _folder) = real_store(bookings("secret")).await;
-    let (view, twin) = (hidden.wrap(store, pool()), memory_store(bookings(MASK)).await);
+    let (view, twin) = (hidden.wrap(store, pool(), &pseudonym_key()), memory_store(bookings(MASK)).await);
     for query in [
         "ALL",
         r#"ALL |= "secret""#,

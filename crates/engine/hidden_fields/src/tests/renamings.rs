@@ -30,7 +30,8 @@ fn documents(mask: Option<&str>) -> Vec<Batch> {
 async fn a_line_is_hidden_by_the_name_of_the_field_that_it_was() {
     let hidden = rule(&["body", "renamed"], &[], &[]).unwrap();
     let (store, _folder) = real_store(documents(None)).await;
-    let (view, twin) = (hidden.wrap(store, pool()), memory_store(documents(Some(MASK))).await);
+    let (view, twin) =
+        (hidden.wrap(store, pool(), &pseudonym_key()), memory_store(documents(Some(MASK))).await);
     for query in [
         "ALL",
         r#"ALL |= "2468""#,
@@ -43,7 +44,7 @@ async fn a_line_is_hidden_by_the_name_of_the_field_that_it_was() {
     ] {
         assert_eq!(logs(&view, query).await, logs(&twin, query).await, "{query}");
     }
-    let tailed = hidden.mask_batch(&documents(None)[0]).unwrap();
+    let tailed = hidden.mask_batch(&documents(None)[0], &pseudonym_key()).unwrap();
     assert_eq!(tailed.bytes(), documents(Some(MASK))[0].bytes());
 }
 
@@ -70,7 +71,7 @@ fn a_label_is_hidden_if_it_can_be_a_copy_of_a_hidden_field() {
     ] {
         let hidden = rule(&[field], &[], &[]).unwrap();
         assert_eq!(hidden.mask_value(label, value) == MASK, is_hidden, "{field} {label}");
-        let masker = Masker::new(hidden.0.clone(), &Tenant::single(), Signal::Line);
+        let masker = Masker::new(hidden.0.clone(), &pseudonym_key(), &Tenant::single(), Signal::Line);
         let masked = masker.stream_labels(Labels::from_pairs([(label, value)]).as_ref());
         assert_eq!(masked.is_some(), is_hidden, "{field} {label}");
     }

@@ -31,7 +31,8 @@ fn matcher(random: &mut StdRng, names: &[&str]) -> Matcher {
         pick(random, names),
         pick(random, &[MatchOp::Equal, MatchOp::NotEqual, MatchOp::Regex, MatchOp::NotRegex]),
     );
-    let pseudonym = format!("***:80{}", pseudonym::suffix(&model::Tenant::single(), name, "10.77.0.1:80"));
+    let pseudonym =
+        format!("***:80{}", pseudonym_key().suffix(&model::Tenant::single(), name, "10.77.0.1:80"));
     let value = match op {
         MatchOp::Equal | MatchOp::NotEqual => pick(
             random,
@@ -160,7 +161,8 @@ async fn selections_equal_those_of_the_twin() {
     let random = &mut StdRng::seed_from_u64(4);
     for signal in Signal::ALL {
         let ([real, twin], _folder) = view_and_twin(signal).await;
-        let shuffled = personal().wrap(memory_store(batches(signal, Variant::Stored)).await, pool());
+        let shuffled =
+            personal().wrap(memory_store(batches(signal, Variant::Stored)).await, pool(), &pseudonym_key());
         let mut answered = 0;
         for view in [&real, &real, &shuffled].repeat(40) {
             let (selection, name) = (selection(random, signal), pick(random, stream_labels(signal)));
@@ -181,7 +183,7 @@ async fn selections_equal_those_of_the_twin() {
 #[tokio::test(flavor = "multi_thread")]
 async fn columns_that_a_query_does_not_name_have_no_hidden_value() {
     let (store, _folder) = real_store(batches(Signal::Span, Variant::Stored)).await;
-    let view = personal().wrap(store.clone(), pool());
+    let view = personal().wrap(store.clone(), pool(), &pseudonym_key());
     for (names, trace_states) in [(&[][..], false), (&["zone", "to"], true)] {
         let (names, fields) = (names.iter().copied().map(str::to_owned).collect(), SpanFields::default());
         let spans = Some(SpanFields { trace_states, ..fields });
@@ -206,7 +208,10 @@ fn batches_of_tails_equal_those_of_the_twin() {
     for signal in Signal::ALL {
         for (stored, masked) in batches(signal, Variant::Stored).iter().zip(batches(signal, Variant::Masked))
         {
-            assert!(personal().mask_batch(stored).unwrap().bytes() == masked.bytes(), "{signal:?}");
+            assert!(
+                personal().mask_batch(stored, &pseudonym_key()).unwrap().bytes() == masked.bytes(),
+                "{signal:?}"
+            );
         }
     }
 }
@@ -217,7 +222,8 @@ async fn statistics_and_estimates_do_not_confirm_a_guess() {
         let mut counts = Vec::new();
         for variant in [Variant::Stored, Variant::OtherSecrets] {
             let (store, _folder) = real_store(batches(signal, variant)).await;
-            let (view, random) = (personal().wrap(store, pool()), &mut StdRng::seed_from_u64(5));
+            let (view, random) =
+                (personal().wrap(store, pool(), &pseudonym_key()), &mut StdRng::seed_from_u64(5));
             for _ in 0..50 {
                 let selection = selection(random, signal);
                 rows(&*view, &selection).await;
@@ -235,7 +241,8 @@ async fn statistics_and_estimates_do_not_confirm_a_guess() {
 
 #[tokio::test]
 async fn copies_count_on_the_memory_budget() {
-    let view = personal().wrap(memory_store(batches(Signal::Line, Variant::Stored)).await, pool());
+    let view =
+        personal().wrap(memory_store(batches(Signal::Line, Variant::Stored)).await, pool(), &pseudonym_key());
     for (limit_bytes, error) in [(1000, Some(ErrorKind::Limit)), (1 << 20, None)] {
         let budget = ByteBudget::new("query", limit_bytes);
         let runs = view.select(Selection { budget: budget.clone(), ..all_rows(Signal::Line) });
@@ -267,7 +274,7 @@ async fn safe_work_is_pushed_down_and_clean_runs_are_not_copied() {
         Run { stream, rows: rows.clone().into(), new_streams: 1, bound_ns: 0 },
         None.into(),
     ));
-    let view = personal().wrap(spy.clone(), pool());
+    let view = personal().wrap(spy.clone(), pool(), &pseudonym_key());
     let read = async |selection: Selection| {
         let runs: Vec<Run> = view.select(selection).try_collect().await.unwrap();
         (runs, spy.1.lock().unwrap().take().unwrap())

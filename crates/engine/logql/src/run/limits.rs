@@ -4,6 +4,7 @@
 use super::RangeQuery;
 use super::result_stages::ResultStages;
 use crate::plan::{Leaf, MetricPlan, Plan};
+use base::fnv32::fnv1;
 use base::unit::{Period, go_duration_text};
 use base::{Error, ErrorKind, ErrorReason, Result};
 use logql_syntax::ast::Stage;
@@ -170,7 +171,7 @@ pub fn check_blocked(limits: &Limits, query: &str, plan: &Plan) -> Result<()> {
 
 fn is_blocked(rule: &BlockedQuery, query: &str, query_type: &str) -> bool {
     let matches = if rule.hash != 0 {
-        rule.hash == fnv1(query)
+        rule.hash == fnv1(query.bytes())
     } else if rule.pattern.is_empty() || rule.pattern.trim() == query.trim() {
         true
     } else {
@@ -192,11 +193,6 @@ pub fn query_type(plan: &Plan) -> &'static str {
 
 fn can_filter(stage: &Stage) -> bool {
     stage.properties().can_drop_lines && !stage.is_result_stage()
-}
-
-/// 32-bit FNV-1 hash, by which Loki identifies a query in `blocked_queries.hash` and in its query log.
-pub fn fnv1(text: &str) -> u32 {
-    text.bytes().fold(0x811c_9dc5, |hash, byte| hash.wrapping_mul(0x0100_0193) ^ u32::from(byte))
 }
 
 /// Error of a metric query with more series than `max_query_series`.

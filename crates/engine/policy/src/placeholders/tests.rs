@@ -1,4 +1,5 @@
 use super::*;
+use crate::PseudonymKey;
 use crate::tests::{SHOP, matchers, policy, selection};
 use model::memory_store::MemoryStore;
 use model::{Append as _, BatchBuilder, FieldValue, Labels, RowColumns, Tenant};
@@ -37,7 +38,8 @@ async fn spans_of_others_are_placeholders_only_when_a_trace_is_read_by_its_id() 
         );
     }
     store.append(batch.build()).await.unwrap();
-    let view = policy(&[SHOP]).restrict_with_placeholders(Arc::new(store), Pool::inline());
+    let view =
+        policy(&[SHOP]).restrict_with_placeholders(Arc::new(store), Pool::inline(), &PseudonymKey::default());
     let with = |predicates| Selection { predicates, ..selection(Signal::Span) };
     let by_id = || with(vec![Predicate::Key(TRACE_ID)]);
     let card = Predicate::Metadata(matchers(r#"{card="4111"}"#).remove(0));

@@ -4,12 +4,12 @@ use super::evaluator::{Evaluator, Operand, SeriesSink};
 use super::label_functions::{absent_labels, absent_series};
 use super::sample::range;
 use super::sample::range::{FloatWindow, MovingWindows, map_floats};
-use super::sample::sparse::has_counter_name;
 use super::sample::{Annotation, AnnotationSink, Samples, Value, Window, trend};
 use super::unsupported;
 use base::pool::check_cancelled;
 use base::{Error, Result};
 use model::labels::GoQuoted;
+use model::sample::has_counter_suffix;
 use promql_syntax::ast::{Call, Expr, ExtendedRange, ValueType};
 use promql_syntax::functions::Function;
 use query_shared::eval::quantile::quantile;
@@ -164,7 +164,7 @@ impl Evaluator<'_> {
     fn check_counter_name(&self, function: Function, range: &Expr, name: Option<&str>) {
         let is_of_counters = matches!(function, Function::Rate | Function::Increase | Function::Irate);
         let Some(name) = name.filter(|_| is_of_counters) else { return };
-        if !has_counter_name(name) {
+        if !has_counter_suffix(name) {
             let message = "metric might not be a counter, name does not end in _total/_sum/_count/_bucket:";
             self.inform(range.span(), &format!("{message} {}", GoQuoted(name)));
         }

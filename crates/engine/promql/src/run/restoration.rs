@@ -5,12 +5,13 @@
 
 use super::pruning::Pruning;
 use super::sample::histogram::Histogram;
-use super::sample::sparse::{LegacyLine, has_counter_name};
+use super::sample::sparse::LegacyLine;
 use super::sample::{OmittedSamples, Samples};
 use crate::plan::{Need, SeriesScan};
 use base::pool::check_cancelled;
 use base::{Lease, Result};
 use model::day_border::is_on_grid;
+use model::sample::has_counter_suffix;
 use model::sample::{ResetHint, is_stale};
 use model::segment::{Segment, locate};
 use model::{Labels, SparseTime, TimeRange};
@@ -77,7 +78,7 @@ impl Restoration {
         lease: &mut Lease,
     ) -> Result<()> {
         check_cancelled()?;
-        let may_be_counter = self.reads_counters || labels.get(METRIC_NAME).is_some_and(has_counter_name);
+        let may_be_counter = self.reads_counters || labels.get(METRIC_NAME).is_some_and(has_counter_suffix);
         samples.is_sparse =
             self.legacy.zip(samples.floats.first()).is_some_and(|(line, first)| line.covers(first.0));
         // Histograms come first, because only stored floats interrupt them.

@@ -1,10 +1,8 @@
 //! Series with a value at some steps of a query: the intermediate result that operators pass on.
 
 use super::window::Steps;
+pub use model::sample::METRIC_NAME;
 use model::{Labels, Point, Series};
-
-/// Label that holds the name of a metric.
-pub const METRIC_NAME: &str = "__name__";
 
 /// Labels that describe a metric and not one of its series: name, type and unit. PromQL treats them alike: where the
 /// name is dropped, type and unit are dropped, too.

@@ -6,12 +6,10 @@
 
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
-use model::{LabelsRef, MatchOp, Matcher};
+use model::{LabelsRef, METRIC_NAME, MatchOp, Matcher};
 use std::borrow::Cow;
 use std::hash::BuildHasher as _;
 
-/// Label with the name of a metric.
-const METRIC_NAME: &str = "__name__";
 /// Once a metric has this many streams, they are also listed by label value. Fewer streams are quick to compare one by one.
 const LISTED_BY_VALUE: usize = 64;
 /// Maximum number of labels by whose values the streams of a metric are listed.

@@ -2,11 +2,8 @@
 
 use crate::samples::rejections::{SampleRejectReason, SampleRejection};
 use model::Limits;
-use model::sample::{Buckets, Histogram, is_stale};
+use model::sample::{Buckets, CUSTOM_SCHEMA, Histogram, is_stale};
 use wire::histogram::{SCHEMA_MAX, SCHEMA_MIN, bucket_count, reduce_resolution, reduce_to};
-
-/// Schema of histograms with custom buckets, as in Prometheus.
-const CUSTOM_SCHEMA: i32 = -53;
 
 /// Finest schema that clients may send. Schemas finer than [`SCHEMA_MAX`] are reduced to it.
 const INPUT_SCHEMA_MAX: i32 = 52;

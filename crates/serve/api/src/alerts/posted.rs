@@ -5,7 +5,7 @@ use ::alertmanager::silence::{Silence, SilenceMatcher};
 use ::alertmanager::tenant::PostedAlert;
 use base::{Error, Result};
 use model::Labels;
-use model::surrogates::replace_lone;
+use model::json::replace_lone;
 use model::time::parse_rfc3339;
 use policy::Policy;
 use serde::Deserialize;

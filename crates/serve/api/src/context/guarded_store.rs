@@ -5,7 +5,7 @@ use base::Pool;
 use futures_util::StreamExt as _;
 use futures_util::stream::BoxStream;
 use model::{Follow, FollowEvent, Operate, Select, Tenant};
-use policy::Policy;
+use policy::{Policy, PseudonymKey};
 use std::sync::Arc;
 
 /// The store of one signal, without a way to read it that bypasses a policy. Handlers write only through [`push_pipeline`].
@@ -14,28 +14,28 @@ pub struct GuardedStore {
     pub operate: Arc<dyn Operate>,
     select: Arc<dyn Select>,
     follow: Arc<dyn Follow>,
-}
-
-impl From<SignalStore> for GuardedStore {
-    fn from(SignalStore { select, follow, operate, .. }: SignalStore) -> Self {
-        Self { operate, select, follow }
-    }
+    pseudonym_key: PseudonymKey,
 }
 
 impl GuardedStore {
+    pub(super) fn new(store: SignalStore, pseudonym_key: PseudonymKey) -> Self {
+        let SignalStore { select, follow, operate, .. } = store;
+        Self { operate, select, follow, pseudonym_key }
+    }
+
     /// Returns the data that `policy` shows. Hidden values are masked on `pool`.
     pub fn select(&self, policy: &Policy, pool: &Pool) -> Arc<dyn Select> {
-        policy.restrict(self.select.clone(), pool.clone())
+        policy.restrict(self.select.clone(), pool.clone(), &self.pseudonym_key)
     }
 
     /// Returns the view of [`Policy::restrict_with_own_streams`].
     pub(crate) fn select_with_own_streams(&self, policy: &Policy, pool: &Pool) -> Arc<dyn Select> {
-        policy.restrict_with_own_streams(self.select.clone(), pool.clone())
+        policy.restrict_with_own_streams(self.select.clone(), pool.clone(), &self.pseudonym_key)
     }
 
     /// Returns the view of [`Policy::restrict_with_placeholders`].
     pub(crate) fn select_with_placeholders(&self, policy: &Policy, pool: &Pool) -> Arc<dyn Select> {
-        policy.restrict_with_placeholders(self.select.clone(), pool.clone())
+        policy.restrict_with_placeholders(self.select.clone(), pool.clone(), &self.pseudonym_key)
     }
 
     /// Returns the part of the new batches of `tenant` that `policy` shows.
@@ -45,18 +45,22 @@ impl GuardedStore {
         policy: &Policy,
         pool: &Pool,
     ) -> BoxStream<'static, FollowEvent> {
-        let (policy, pool) = (policy.clone(), pool.clone());
-        Box::pin(self.follow.follow(tenant).then(move |event| restrict(event, policy.clone(), pool.clone())))
+        let (policy, pool, key) = (policy.clone(), pool.clone(), self.pseudonym_key.clone());
+        Box::pin(
+            self.follow
+                .follow(tenant)
+                .then(move |event| restrict(event, policy.clone(), pool.clone(), key.clone())),
+        )
     }
 }
 
-async fn restrict(event: FollowEvent, policy: Policy, pool: Pool) -> FollowEvent {
+async fn restrict(event: FollowEvent, policy: Policy, pool: Pool, key: PseudonymKey) -> FollowEvent {
     let FollowEvent::Batch(batch) = event else { return event };
     let batch = policy.permitted_streams(batch);
     if batch.is_empty() || policy.hidden().is_empty() {
         return FollowEvent::Batch(batch);
     }
-    match pool.run(move || policy.hidden().mask_batch(&batch)).await {
+    match pool.run(move || policy.hidden().mask_batch(&batch, &key)).await {
         Ok(Ok(batch)) => FollowEvent::Batch(batch),
         Ok(Err(error)) | Err(error) => {
             tracing::error!(%error, "a tail skips a batch whose hidden fields cannot be masked");

@@ -34,7 +34,7 @@ struct Report {
 pub async fn report(State(context): State<Context>, tenants: Tenants, body: Bytes) -> HttpResult {
     let example = r#"{"service": "cart", "version": "1.9.0"}"#;
     let text = String::from_utf8_lossy(&body);
-    let report: Report = serde_json::from_str(&model::surrogates::replace_lone(&text)).map_err(|error| {
+    let report: Report = model::json::from_str(&text).map_err(|error| {
         HttpError::bad_request(format!("a deployment is JSON such as {example}: {error}"))
     })?;
     if report.service.is_empty() || report.version.is_empty() {

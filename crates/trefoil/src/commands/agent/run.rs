@@ -73,17 +73,7 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
         crate::allocator::keep_freed_memory_briefly();
     }
     let server = config.server.clone();
-    let registry = Registry::default();
-    task::count_panics_in(&registry);
-    // Later steps of the clock are measured against this reading.
-    Clock::System.confirmed_ns();
-    let agent_options = AgentOptions {
-        directory: options.data,
-        registry,
-        clock: Clock::System,
-        predicate_compiler: compile_predicate,
-    };
-    let agent = Agent::start(Configuration { config, programs }, agent_options).await?;
+    let agent = start_agent(Configuration { config, programs }, options.data).await?;
     record_dialect(&source, &outbox);
     let (reload, reloads) = mpsc::channel(1);
     let (stop_server, server_stopped) = oneshot::channel::<()>();
@@ -115,6 +105,16 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
     task::check()?;
     // A blocked read of standard input would keep the process alive.
     std::process::exit(0)
+}
+
+async fn start_agent(configuration: Configuration, directory: PathBuf) -> base::Result<Arc<Agent>> {
+    let registry = Registry::default();
+    task::count_panics_in(&registry);
+    // Later steps of the clock are measured against this reading.
+    Clock::System.confirmed_ns();
+    let options =
+        AgentOptions { directory, registry, clock: Clock::System, predicate_compiler: compile_predicate };
+    Agent::start(configuration, options).await
 }
 
 fn log_start(agent: &Agent) {

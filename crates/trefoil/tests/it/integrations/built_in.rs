@@ -1,4 +1,4 @@
-//! Each built-in integration passes its own tests, and works with what its exporter really sent (`tests/recorded_metrics/integrations`).
+//! Each built-in integration passes its own tests, and works with what its exporter really sent (`tests/fixtures/recorded_metrics/integrations`).
 
 use super::items;
 use crate::harness::{Server, http_client, now_ns};
@@ -6,7 +6,8 @@ use base::unit::{MS_NS, SECOND_NS};
 use integrations::{Catalog, Integration};
 use serde_json::{Value, json};
 
-const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/recorded_metrics/integrations");
+const FOLDER: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures/recorded_metrics/integrations");
 
 #[tokio::test]
 async fn each_alert_fires_in_a_test_of_its_file() {

@@ -1,4 +1,4 @@
-//! Downsampling and label aggregation of what a node exporter and an SDK really sent (`tests/recorded_metrics`).
+//! Downsampling and label aggregation of what a node exporter and an SDK really sent (`tests/fixtures/recorded_metrics`).
 
 use super::bounds::{self, Function, Points, Thinning};
 use super::deployment::{call, items};
@@ -9,7 +9,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/recorded_metrics");
+const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures/recorded_metrics");
 
 /// The labels that the aggregation removes.
 const REMOVED: [&str; 3] = ["cpu", "device", "instance"];

@@ -97,7 +97,7 @@ pub fn parse(body: &[u8], metadata: LabelsRef<'_>) -> Option<AccessLine> {
     }
     if SIGN.is_match(body) {
         if is_json {
-            let json = serde_json::from_str(&model::surrogates::replace_lone(&String::from_utf8_lossy(body)));
+            let json = model::json::from_str(&String::from_utf8_lossy(body));
             add_json(&mut fields, String::new(), json.unwrap_or_default(), 0);
         } else {
             add_pairs(&mut fields, &String::from_utf8_lossy(body));

@@ -3,7 +3,7 @@
 use super::{
     CUMULATIVE, HISTOGRAM, MetricOptions, NO_VALUE, SeriesRow, exemplars, fixed, own_labels, packed, point,
 };
-use model::sample::{Buckets, Histogram, STALE_BITS};
+use model::sample::{Buckets, CUSTOM_SCHEMA, Histogram, STALE_BITS};
 use model::varint::{self, zigzag};
 use processor::data::{FieldContent, METRIC, Record};
 use std::collections::BTreeMap;
@@ -11,8 +11,6 @@ use wire::protobuf::{put_bytes, put_varint};
 
 /// Field with the points of an exponential histogram.
 const EXPONENTIAL: u32 = 10;
-/// Schema of histograms whose bounds are listed.
-const CUSTOM_SCHEMA: i32 = -53;
 /// Buckets of one sign, with the empty ones between them, which Prometheus leaves out and OTLP has.
 const BUCKETS_MAX: i64 = 100_000;
 

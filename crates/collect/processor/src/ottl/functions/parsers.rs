@@ -13,7 +13,7 @@ use wire::otlp::value::{AnyValue, KeyValue};
 pub const FUNCTIONS: &[Function] = &[
     function("ParseJSON", "target", |call, ctx| {
         let text = call.text(0, ctx)?;
-        let value: serde_json::Value = serde_json::from_str(&model::surrogates::replace_lone(&text))
+        let value: serde_json::Value = model::json::from_str(&text)
             .map_err(|error| Error::invalid(format!("ParseJSON: the text is no JSON: {error}")))?;
         match of_json(value) {
             value @ (AnyValue::Map(_) | AnyValue::Array(_)) => Ok(Value::Any(value)),

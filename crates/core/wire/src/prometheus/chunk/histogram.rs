@@ -5,10 +5,7 @@ use super::start_time;
 use super::xor::XorState;
 use crate::error::WireError;
 use crate::histogram::{SCHEMA_MAX, SCHEMA_MIN, reduce_resolution};
-use model::sample::{Buckets, Histogram, ResetHint, STALE_BITS, is_stale};
-
-/// Schema of histograms with custom buckets.
-const CUSTOM_SCHEMA: i32 = -53;
+use model::sample::{Buckets, CUSTOM_SCHEMA, Histogram, ResetHint, STALE_BITS, is_stale};
 
 /// Maximum number of buckets and spans of a histogram.
 const PARTS_MAX: u64 = 1 << 16;

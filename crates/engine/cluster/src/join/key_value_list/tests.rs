@@ -75,7 +75,8 @@ async fn etcd_has_the_list() {
 #[tokio::test]
 #[ignore = "needs etcd"]
 async fn etcd_can_have_a_certificate_of_a_private_authority() {
-    let file = |name: &str| format!("{}/../../../tests/certificates/{name}", env!("CARGO_MANIFEST_DIR"));
+    let file =
+        |name: &str| format!("{}/../../../tests/fixtures/certificates/{name}", env!("CARGO_MANIFEST_DIR"));
     let options =
         [format!("--cert-file={}", file("server.pem")), format!("--key-file={}", file("server.key"))];
     let client =

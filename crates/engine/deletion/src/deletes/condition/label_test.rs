@@ -3,6 +3,7 @@
 use super::values::{DELETED, UNRELATED};
 use logql_syntax::ast::{CompareOp, LabelFilter};
 use model::go_regex::GoRegex;
+pub(super) use model::sample::METRIC_NAME;
 use model::{LabelsRef, MatchOp, Matcher};
 use traceql::parse::ast::{Comparison, Field, FieldExpr, FieldOp, Intrinsic, Literal};
 
@@ -33,9 +34,6 @@ const SOURCE_LABELS: [&str; 20] = [
 /// Prefixes that TraceQL metrics, rules and the service graph put before the name of an attribute.
 const ATTRIBUTE_PREFIXES: [&str; 7] =
     ["span_", "resource_", "event_", "link_", "instrumentation_", "client_", "server_"];
-
-/// Label with the name of a metric. Alerts lack it.
-pub(super) const METRIC_NAME: &str = "__name__";
 
 /// A condition of a query.
 #[derive(Clone, Debug)]

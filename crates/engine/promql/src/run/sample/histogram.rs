@@ -10,13 +10,11 @@ mod sum;
 mod trim;
 
 use super::{Annotation, AnnotationSink, HistogramOperation};
+pub use model::sample::CUSTOM_SCHEMA;
 use model::sample::{Buckets as StoredBuckets, Histogram as Stored, ResetHint};
 use std::sync::Arc;
 pub use sum::HistogramSum;
 pub use trim::TrimRange;
-
-/// Schema of histograms with custom buckets.
-pub const CUSTOM_SCHEMA: i32 = -53;
 
 /// Index and number of observations of each bucket, ascending by index.
 pub type Buckets = Vec<(i32, f64)>;

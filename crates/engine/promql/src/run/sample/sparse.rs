@@ -44,11 +44,6 @@ impl LegacyLine {
     }
 }
 
-/// Whether the name of a metric ends like that of a counter.
-pub fn has_counter_name(name: &str) -> bool {
-    ["_total", "_sum", "_count", "_bucket"].iter().any(|end| name.ends_with(end))
-}
-
 /// Average of the line through `samples`, which their irregular distances do not change.
 pub fn line_average(samples: &[(i64, f64)]) -> Option<f64> {
     let (first, last) = (samples.first()?, samples.last()?);

@@ -124,7 +124,7 @@ impl QueryLogRecord {
             latency = if elapsed > SLOW { "slow" } else { "fast" },
             user_agent = self.user_agent,
             query = query.query,
-            query_hash = fnv1(query.query.as_bytes()),
+            query_hash = base::fnv32::fnv1(query.query.bytes()),
             query_type,
             range_type = query.range_type,
             length = go_duration_text(query.range.length_ns()),
@@ -187,11 +187,6 @@ fn query_type(query: &str) -> &'static str {
 
 fn is_filter(stage: &Stage) -> bool {
     matches!(stage, Stage::LineFilter(_) | Stage::LabelFilter(_))
-}
-
-/// 32-bit FNV-1 hash. `blocked_queries` can name a query by it too.
-fn fnv1(bytes: &[u8]) -> u32 {
-    bytes.iter().fold(0x811c_9dc5, |hash: u32, byte| hash.wrapping_mul(0x0100_0193) ^ u32::from(*byte))
 }
 
 fn go_text(duration: Duration) -> String {

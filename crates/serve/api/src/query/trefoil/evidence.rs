@@ -124,6 +124,7 @@ pub(super) fn engines(request: &QueryRequest) -> Engines {
     let stores = PerSignal::new(|signal| request.store(signal));
     Engines::new(stores, context.limits().clone(), resources.pool.clone(), context.clock().clone())
         .with_memory(resources.memory.clone())
+        .with_pseudonym_key(context.pseudonym_key().clone())
 }
 
 fn message_json(Message { text, query, share, before }: Message) -> Value {

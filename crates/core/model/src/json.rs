@@ -1,6 +1,9 @@
-//! Lone surrogates in JSON. JavaScript writes one for a string that is cut inside an emoji, and Python for a file name that is not UTF-8.
-//! Go's parsers read it as U+FFFD, while `serde_json` rejects the whole document.
+//! The reader for JSON that other programs wrote, such as log lines. It differs from `serde_json` in accepting lone surrogates.
+//!
+//! JavaScript writes one for a string that is cut inside an emoji, and Python for a file name that is not UTF-8. Go's parsers read it
+//! as U+FFFD, while `serde_json` rejects the whole document.
 
+use serde::de::DeserializeOwned;
 use std::borrow::Cow;
 use std::ops::Range;
 
@@ -8,7 +11,16 @@ const HIGH: Range<u32> = 0xd800..0xdc00;
 const LOW: Range<u32> = 0xdc00..0xe000;
 const REPLACEMENT: &str = r"\ufffd";
 
-/// Replaces each escape of a lone surrogate in `json` by that of U+FFFD, which has the same length.
+/// Reads one JSON document.
+///
+/// # Errors
+/// The text is not JSON, or does not have the form of `T`.
+pub fn from_str<T: DeserializeOwned>(json: &str) -> serde_json::Result<T> {
+    serde_json::from_str(&replace_lone(json))
+}
+
+/// Replaces each escape of a lone surrogate in `json` by that of U+FFFD, which has the same length. This is for
+/// callers whose result borrows from the text.
 pub fn replace_lone(json: &str) -> Cow<'_, str> {
     let (mut replaced, mut at) = (Cow::Borrowed(json), 0);
     while let Some(distance) = json.as_bytes().get(at..).and_then(|rest| memchr::memchr(b'\\', rest)) {
