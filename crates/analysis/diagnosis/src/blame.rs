@@ -11,7 +11,7 @@ use crate::distinction::distinction;
 use crate::observations::PeerKind;
 use crate::report::Kind;
 use crate::symptom::{Subject, Symptom};
-use crate::system::{Edge, Load, System};
+use crate::system::{Edge, Load, Role, System};
 use crate::timeline::{largest, ratio};
 
 /// Share of an effect that a neighbour must account for to take the blame.
@@ -277,6 +277,19 @@ impl<'a> Walk<'a> {
         )
     }
 
+    /// Whether a client has begun to call something that has never answered it. Calls to a service that has disappeared look the
+    /// same, because they are counted under its address, so that case is excluded.
+    fn is_wrong_address(&self, edge: &Edge) -> bool {
+        let (system, episode) = (self.system, self.episode);
+        let is_gone = |(_, other): (usize, &Edge)| {
+            system.nodes[other.server].is_instrumented() && self.factor(&other.calls.count) < 0.75
+        };
+        system.is_new(edge, episode)
+            && system.nodes[edge.server].incoming.len() == 1
+            && episode.levels(&edge.calls.failed, &edge.calls.count).1 >= 0.9
+            && (system.nodes[edge.client].role == Role::Proxy || !system.outgoing(edge.client).any(is_gone))
+    }
+
     /// Blames a database or an outside host, unless only this client or some of its instances have the problem.
     fn peer(&mut self, id: usize, sign: Kind) -> Verdict {
         let (edge, episode, subject) = (&self.system.edges[id], self.episode, Subject::Calls(id));
@@ -290,6 +303,10 @@ impl<'a> Walk<'a> {
         };
         if sign == Kind::Latency && self.system.incoming(edge.client).any(is_delayed) {
             return verdict(edge.client, Kind::Network, subject, sign);
+        }
+        if sign == Kind::Errors && self.is_wrong_address(edge) {
+            self.candidates.push(edge.server);
+            return verdict(edge.client, sign, subject, sign);
         }
         let is_used =
             |(other, edge): &(usize, &Edge)| *other != id && episode.during(&edge.calls.count) >= 10.0;
@@ -334,8 +351,14 @@ impl<'a> Walk<'a> {
         let (system, episode, subject) = (self.system, self.episode, Subject::Requests(node, None));
         let Some((id, factor)) = self.source_of_change(node) else {
             let (usual, rate) = episode.rates(&system.nodes[node].requests.count);
-            let kind = if rate <= 0.02 * usual { Kind::Silence } else { Kind::TrafficDrop };
-            return verdict(node, kind, subject, Kind::TrafficDrop);
+            let lost = largest(system.incoming(node).map(|(id, edge)| (id, episode.rates(&edge.lost).1)));
+            return match lost {
+                Some((id, lost)) if lost >= 0.1 * (usual - rate) => {
+                    verdict(node, Kind::Unreachable, Subject::Calls(id), Kind::Unreachable)
+                }
+                _ if rate <= 0.02 * usual => verdict(node, Kind::Silence, subject, Kind::TrafficDrop),
+                _ => verdict(node, Kind::TrafficDrop, subject, Kind::TrafficDrop),
+            };
         };
         let edge = &system.edges[id];
         let is_caller_down = self.factor(&system.nodes[edge.client].requests.count) <= (1.0 + factor) / 2.0;

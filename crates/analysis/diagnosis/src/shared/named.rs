@@ -1,10 +1,10 @@
 //! Follows error messages to the dependency that they name.
 
-use super::{Inquiry, Suspect};
+use super::Inquiry;
 use crate::report::Kind;
 use crate::signs::is_connection_failure;
 use crate::symptom::{Standing, Symptom};
-use crate::system::{Accusation, Role};
+use crate::system::{Accusation, Role, is_anonymous};
 use crate::timeline::largest;
 use crate::wording::names;
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,8 +39,7 @@ pub fn blame(inquiry: &mut Inquiry<'_>) {
         if inquiry.suspects[complaint.suspect].cause == target {
             continue;
         }
-        let dependency = known.map(|index| &inquiry.suspects[index]);
-        if is_alone && is_own_fault(&inquiry.suspects[complaint.suspect], dependency) {
+        if is_alone && is_own_fault(inquiry, complaint, target, known) {
             inquiry.suspects[complaint.suspect].rivals.push(target);
             continue;
         }
@@ -105,10 +104,28 @@ fn target_of(inquiry: &Inquiry<'_>, complaint: &Complaint<'_>, all: &[Complaint<
 
 /// Whether the only client that reports errors about the dependency is itself the better explanation, while the dependency shows
 /// no problem.
-fn is_own_fault(client: &Suspect, dependency: Option<&Suspect>) -> bool {
+fn is_own_fault(
+    inquiry: &Inquiry<'_>,
+    complaint: &Complaint<'_>,
+    target: usize,
+    known: Option<usize>,
+) -> bool {
+    let (system, suspect) = (inquiry.system, &inquiry.suspects[complaint.suspect]);
+    let known = known.map(|index| &inquiry.suspects[index]);
+    let standing = known.map_or(Standing::Unclear, |known| known.standing);
+    let episode = &inquiry.symptoms[complaint.symptom].episode;
+    let is_new_address = is_anonymous(system.name(target))
+        && system
+            .outgoing(suspect.cause)
+            .any(|(_, edge)| edge.server == target && system.is_new(edge, episode));
+    let is_failing = known.is_some_and(|known| known.shows(&[Kind::Errors]));
+    let is_trouble = |one: &Symptom| {
+        one.is_incident() && matches!(one.kind, Kind::OomKills | Kind::Retries | Kind::Network)
+    };
     // A process that ends because it cannot reach its database is no cause.
-    matches!(client.standing, Standing::Deployed | Standing::Exhausted | Standing::Surge)
-        && dependency.is_none_or(|one| one.standing < Standing::OwnError && !one.shows(&[Kind::Errors]))
+    let is_troubled = matches!(suspect.standing, Standing::Deployed | Standing::Exhausted | Standing::Surge)
+        || suspect.symptoms.iter().any(|index| is_trouble(&inquiry.symptoms[*index]));
+    is_new_address || is_troubled && standing < Standing::OwnError && !is_failing
 }
 
 /// Raises the standing of a dependency that clients name, and quotes their errors if the dependency provides little evidence
