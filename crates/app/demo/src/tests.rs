@@ -65,6 +65,17 @@ async fn webhook() -> (String, mpsc::UnboundedReceiver<Value>) {
     (url, bodies)
 }
 
+/// Runs `work` while no deadline can pass, so that the evidence of an alert does not depend on the speed of the host.
+async fn with_stopped_timers<T>(work: impl Future<Output = T>) -> T {
+    let (_running, ended) = std::sync::mpsc::channel::<()>();
+    // Paused time jumps to the next timer when the runtime is idle, unless a blocking task runs.
+    tokio::task::spawn_blocking(move || ended.recv());
+    tokio::time::pause();
+    let output = work.await;
+    tokio::time::resume();
+    output
+}
+
 /// The notifications about new alerts while the payments of the shop fail once.
 async fn first_messages(rules: &str) -> Vec<Value> {
     let (store, pool) = (Arc::new(MemoryStore::new()), Pool::new(2).unwrap());
@@ -131,7 +142,7 @@ async fn first_messages(rules: &str) -> Vec<Value> {
         clock.advance(STEP_S * SECOND_NS);
         sender.send(&activity, &shop_samples(&shop, second + STEP_S)).await;
         span_metrics.flush().await;
-        evaluator.evaluate(clock.now_ns()).await;
+        with_stopped_timers(evaluator.evaluate(clock.now_ns())).await;
         let errors: Vec<_> = group.status().rules.into_iter().filter_map(|rule| rule.error).collect();
         assert!(errors.is_empty(), "{errors:?}");
         // Wakes the Alertmanager, which does not know of the simulated time.
