@@ -46,9 +46,9 @@ const WEB_CHECK: Step = Step { needs: &["install-web"], paths: &["ui/", ".ci/web
 const SUITE: Step = Step { kind: Kind::Suite { slots: 1 }, ..CHECK };
 const BUSY_SUITE: Step =
     Step { kind: Kind::Suite { slots: SUITE_SLOTS }, timeout_seconds: 30 * MINUTE, ..CHECK };
-/// A compiler in the background may get little CPU until the last suite has ended.
+/// A compiler in the background may get little CPU until the last suite has ended, so it has the time of a whole run.
 const BACKGROUND: Step =
-    Step { kind: Kind::Compile { niceness: 19 }, timeout_seconds: 75 * MINUTE, ..INSTALL };
+    Step { kind: Kind::Compile { niceness: 19 }, timeout_seconds: 89 * MINUTE, ..INSTALL };
 
 /// Steps start in this order, as soon as their needs have passed and their slots are free.
 pub const STEPS: &[Step] = &[
