@@ -221,6 +221,9 @@ impl Origin {
 /// Key indexes list the spans that last longer than this by the times at which they run. It is a part of their format.
 pub const LONG_SPAN_NS: i64 = 5 * base::unit::MINUTE_NS;
 
+/// Greatest distance between the starts of two versions of a span. It is a part of the format of blocks.
+pub const VERSION_DISTANCE_NS: i64 = 10 * base::unit::SECOND_NS;
+
 /// Decodes only the duration of a body.
 #[inline]
 pub fn duration_ns_of(body: &[u8]) -> Option<i64> {

@@ -32,6 +32,8 @@ pub struct SpanFields {
     pub distinct_values: bool,
     /// Span ids may be left out, unless parents are needed. They are the largest column.
     pub ignores_span_ids: bool,
+    /// Spans with another `StatusCode` of OTLP than this one may be left out.
+    pub status: Option<u8>,
 }
 
 /// Fields that spans of the same operation mostly have in common.
@@ -159,12 +161,21 @@ pub struct SpanRows {
     pub arrival: u64,
     /// First and last time for which other runs may have versions of the same spans; `None` if there are none.
     pub shared_ns: Option<(i64, i64)>,
+    /// Whether the store knows that none of these spans has another version within [`crate::span::VERSION_DISTANCE_NS`].
+    pub has_no_versions: bool,
 }
 
 impl SpanRows {
     /// All spans of `columns`.
     pub fn new(columns: SpanColumns) -> Self {
-        Self { range: 0..columns.len(), columns: Arc::new(columns), arrival: 0, shared_ns: None }
+        let range = 0..columns.len();
+        Self::within(Arc::new(columns), range)
+    }
+
+    /// The spans in `range` of `columns`.
+    #[inline]
+    pub fn within(columns: Arc<SpanColumns>, range: Range<usize>) -> Self {
+        Self { columns, range, arrival: 0, shared_ns: None, has_no_versions: false }
     }
 
     /// Start of each span, ascending.

@@ -72,6 +72,7 @@ fn keep_to_own_rows(selection: &mut Selection) {
         attribute_names,
         distinct_values: _,
         ignores_span_ids: _,
+        status: _,
         durations: _,
         parents: _,
         details: _,

@@ -36,7 +36,7 @@ pub fn filter_spans(columns: &Arc<SpanColumns>, request: &ScanRequest, stats: &S
     let range = first..last.max(first);
     stats.head_rows.fetch_add(range.len() as u64, Ordering::Relaxed);
     stats.head_bytes.fetch_add(columns.row_bytes() * range.len() as u64, Ordering::Relaxed);
-    let all = |range| SpanRows { columns: columns.clone(), range, arrival: 0, shared_ns: None };
+    let all = |range| SpanRows::within(columns.clone(), range);
     let found = match request.conditions() {
         [] => all(range),
         conditions => {

@@ -86,7 +86,7 @@ fn runs_of(
     let Some(matching) = matching else {
         let columns = Arc::new(columns.all()?);
         results.extend(page.candidates.into_iter().map(|run| {
-            let spans = SpanRows { columns: columns.clone(), range: run.rows, arrival: 0, shared_ns: None };
+            let spans = SpanRows::within(columns.clone(), run.rows);
             (run.position, RunRows::Spans(spans))
         }));
         return Ok(results);
@@ -103,7 +103,7 @@ fn runs_of(
     }
     let columns = Arc::new(columns.gather(&rows, whole_traces)?);
     results.extend(ranges.into_iter().map(|(position, range)| {
-        let spans = SpanRows { columns: columns.clone(), range, arrival: 0, shared_ns: None };
+        let spans = SpanRows::within(columns.clone(), range);
         (position, RunRows::Spans(spans))
     }));
     Ok(results)
