@@ -50,6 +50,7 @@ impl Select for PlaceholderSelect {
         let is_by_id = selection.signal == Signal::Span
             && selection.matchers.is_empty()
             && selection.fields.is_empty()
+            && selection.reduction.as_ref().and_then(|reduction| reduction.spans?.status).is_none()
             && matches!(selection.predicates.as_slice(), [Predicate::Key(_) | Predicate::Keys(_)]);
         if !is_by_id {
             return self.permitted.select(selection);
