@@ -431,12 +431,17 @@ async fn an_aggregated_day_between_a_pinned_and_a_recent_one_counts_once() {
         _ => f64::from_bits(STALE_BITS),
     };
     write_days(&metrics, "paused_total", |at| Sample::Float(paused(at))).await;
+    // It goes on counting while it is absent for three hours on both sides of both midnights.
+    let is_absent = |at: f64| (126.0..162.0).contains(&at) || (270.0..306.0).contains(&at);
+    let unreachable = |at: f64| Sample::Float(if is_absent(at) { f64::from_bits(STALE_BITS) } else { at });
+    write_days(&metrics, "unreachable_total", unreachable).await;
     metrics.store.flush(None).await.unwrap();
     let queries = [
         "sum(increase(steady_total[2d] offset -36h))",
         "sum(increase(steady_total[2d] anchored offset -36h))",
         "sum(increase(restarted_total[2d] smoothed offset -36h))",
         "sum(increase(paused_total[2d] offset -36h))",
+        "sum(increase(unreachable_total[2d] offset -36h))",
         "sum(rate(restarted_total[2d] offset -36h))",
         "histogram_count(sum(increase(sizes[2d] offset -36h)))",
     ];
