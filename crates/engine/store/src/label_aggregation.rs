@@ -8,7 +8,10 @@
 
 mod plan;
 mod read;
+mod repeats;
 mod write;
+
+pub use repeats::SummedSamples;
 
 use crate::block::BlockMeta;
 use crate::compact::CompactionMode;
