@@ -12,9 +12,10 @@ use forward::MetricDescription;
 use model::select::BoxFuture;
 use model::tenant::SINGLE_TENANT;
 use model::{Ack, Append, Batch, Tenant};
+use parking_lot::Mutex;
 use push_admission::AdmissionState;
 use push_admission::samples::CachedMetadata;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
@@ -23,6 +24,9 @@ const DIRECTORY: &str = "remote-write";
 
 /// The same for the results of rules.
 const RULES_DIRECTORY: &str = "ruler-remote-write";
+
+/// File in the directory of a queue with the tenant whose samples it gets.
+const TENANT_FILE: &str = "tenant";
 
 const TENANT_HEADER: &str = "X-Scope-OrgID";
 
@@ -41,6 +45,8 @@ struct ForwardingAppend {
     /// Key of the servers in the configuration.
     setting: &'static str,
     tenancy: Tenancy,
+    /// Path of [`TENANT_FILE`], until this process writes it.
+    tenant_file: Mutex<Option<PathBuf>>,
     clock: Clock,
     warnings: Warnings,
     /// Monotonic time from which withheld samples are logged again.
@@ -58,7 +64,24 @@ impl ForwardingAppend {
     ) -> Arc<Self> {
         let (tenancy, clock, next_log_ns) = (tenancy.clone(), clock.clone(), AtomicI64::new(i64::MIN));
         let warnings = registry.warnings().clone();
-        Arc::new(Self { inner, forwarder, setting, tenancy, clock, warnings, next_log_ns })
+        let path = forwarder.directory().join(TENANT_FILE);
+        // Without a readable file, `may_forward` reports the samples that are withheld.
+        let former = std::fs::read_to_string(&path).ok().and_then(|text| Tenant::new(text.trim()).ok());
+        if let Some(former) = former.filter(|_| forwarder.has_servers()) {
+            tenancy.set_former_tenant(former);
+        }
+        let tenant_file = Mutex::new(Some(path));
+        Arc::new(Self { inner, forwarder, setting, tenancy, tenant_file, clock, warnings, next_log_ns })
+    }
+
+    /// Stores the main tenant once, because a process that starts with several cannot tell it from the others.
+    async fn record_tenant(&self) {
+        let Some(tenant) = self.tenancy.first_tenant() else { return };
+        let Some(path) = self.tenant_file.lock().take() else { return };
+        let write = move || base::replace_file(&path, tenant.as_str().as_bytes());
+        if let Err(error) = task::run_blocking(write).await {
+            tracing::warn!(%error, "cannot record the tenant of {}; a restart with several tenants will not send its samples", self.setting);
+        }
     }
 
     /// The start and the API reject a second tenant, but a token file or another node can still add one.
@@ -67,7 +90,7 @@ impl ForwardingAppend {
             return true;
         }
         let now_ns = self.clock.monotonic_ns();
-        if now_ns >= self.next_log_ns.load(Ordering::Relaxed) && self.forwarder.has_servers() {
+        if now_ns >= self.next_log_ns.load(Ordering::Relaxed) {
             self.next_log_ns.store(now_ns + LOG_INTERVAL_NS, Ordering::Relaxed);
             self.warnings.set(&WITHHELD, self.setting, true);
             tracing::error!(
@@ -87,10 +110,11 @@ impl Append for ForwardingAppend {
             let copy = batch.clone();
             let ack = self.inner.append(batch).await?;
             // Other servers mostly reject old samples. They have an import of their own.
-            if !copy.is_backfill()
-                && self.may_forward(copy.tenant())
-                && let Err(error) = self.forwarder.append(&copy).await
-            {
+            if copy.is_backfill() || !self.forwarder.has_servers() || !self.may_forward(copy.tenant()) {
+                return Ok(ack);
+            }
+            self.record_tenant().await;
+            if let Err(error) = self.forwarder.append(&copy).await {
                 tracing::error!(%error, "samples are stored, but not queued for remote_write");
             }
             Ok(ack)

@@ -19,7 +19,7 @@ use parking_lot::Mutex;
 use queue::BatchQueue;
 use remote::Remote;
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tokio::task::JoinHandle;
 pub use wire::series::MetricDescription;
@@ -125,6 +125,11 @@ impl Forwarder {
         }
         state.queue = Some(queue);
         Ok(())
+    }
+
+    /// Directory of the queue. It exists while there are servers.
+    pub fn directory(&self) -> &Path {
+        &self.directory
     }
 
     /// Whether there is any server to send to.

@@ -98,3 +98,22 @@ async fn remote_write_never_gets_the_samples_of_a_second_tenant() {
     let refusal = server.refusal().await;
     assert!(refusal.contains(reason), "{refusal}");
 }
+
+#[tokio::test]
+async fn remote_write_keeps_its_tenant_after_a_restart_with_a_second_one() {
+    let _clock = TestClock::start();
+    let (url, received) = remote_server().await;
+    let mut server = Server::with_tokens("", &format!("remote_write: [{{url: '{url}'}}]\n"));
+    server.start().await;
+    let shop = server.member_of("shop").await;
+    push_sample(&shop, "income").await;
+    server.terminate().await;
+
+    let mut create = trefoil(&["token", "create", "--tenant", "billing", "--push", "--data"]);
+    let billing = run(create.arg(server.data())).out.trim().to_owned();
+    server.start().await;
+    push_sample(&Client::new(server.url(), billing), "payroll").await;
+    push_sample(&Client::new(server.url(), shop.token), "baskets").await;
+    wait_for("the sample of the shop", async || received.lock().unwrap().contains("baskets")).await;
+    assert!(!received.lock().unwrap().contains("payroll"));
+}

@@ -57,6 +57,8 @@ struct State {
     named: BTreeSet<Tenant>,
     /// The first tenant that this process has served as the only one.
     first: Option<Tenant>,
+    /// The main tenant of an earlier process. It counts while `first` is unknown.
+    former: Option<Tenant>,
     /// Whether the server has read all tokens once. Only later changes are logged.
     has_started: bool,
 }
@@ -98,11 +100,23 @@ impl Tenancy {
     }
 
     /// Whether the data of `tenant` may be sent to a destination that cannot tell tenants apart. Of the tenants that clients
-    /// write to, only the one that the process first served alone qualifies, and none does if the process starts with several.
+    /// write to, only the one that the process first served alone qualifies, or the former one if it starts with several.
     /// `fake` also qualifies as long as only the server itself writes to it.
     pub fn is_main_tenant(&self, tenant: &Tenant) -> bool {
         let (state, fake) = (self.0.read(), Tenant::single());
-        state.first.as_ref() == Some(tenant) || (*tenant == fake && !state.named.contains(&fake))
+        state.first.as_ref().or(state.former.as_ref()) == Some(tenant)
+            || (*tenant == fake && !state.named.contains(&fake))
+    }
+
+    /// The tenant that this process first served alone, once it has read all tokens.
+    pub fn first_tenant(&self) -> Option<Tenant> {
+        let state = self.0.read();
+        state.first.clone().filter(|_| state.has_started)
+    }
+
+    /// Notes the [`Tenancy::first_tenant`] of an earlier process. Only the first call counts.
+    pub fn set_former_tenant(&self, tenant: Tenant) {
+        self.0.write().former.get_or_insert(tenant);
     }
 
     /// Checks that `config` has no setting that needs a single tenant, if the server has several.
