@@ -105,10 +105,7 @@ pub async fn usage(options: UsageOptions) -> Result<()> {
     ];
     let Some(answer) = fetch(&options.list, "/trefoil/api/v1/usage", &params).await? else { return Ok(()) };
     let row = |row: &Value| {
-        let bounds = match items(&row["rowsBetween"]) {
-            [least, most] => format!(" ({} to {})", grouped(number(least)), grouped(number(most))),
-            _ => String::new(),
-        };
+        let [bytes, count] = volume_cells(row);
         let reads = ["queryMs", "dashboardMs", "ruleMs"].map(|reader| &row["lastRead"][reader]);
         let last_read = match reads.into_iter().filter(|ms| !ms.is_null()).max_by_key(|ms| number(ms)) {
             Some(ms) => time(ms),
@@ -117,8 +114,8 @@ pub async fn usage(options: UsageOptions) -> Result<()> {
         };
         vec![
             if row["name"] == "" { "(none)".to_owned() } else { text(&row["name"]) },
-            bytes_text(number(&row["bytes"])),
-            grouped(number(&row["rows"])) + &bounds,
+            bytes,
+            count,
             grouped(number(&row["series"])),
             last_read,
         ]
@@ -134,7 +131,23 @@ pub async fn usage(options: UsageOptions) -> Result<()> {
     if shown < count {
         hint(&format!("these are the first {shown} of {count} rows; raise --limit to see more"));
     }
+    if items(&answer["rows"]).iter().any(|row| !row["rowsBetween"].is_null()) {
+        hint(
+            "some stored data lies partly outside the time range, so its volume is uncertain; widen the range",
+        );
+    }
     Ok(())
+}
+
+/// The bytes and the number of lines, samples or spans in a row of the usage report.
+fn volume_cells(row: &Value) -> [String; 2] {
+    let bytes = number(&row["bytes"]);
+    let [least, most] = items(&row["rowsBetween"]) else {
+        return [bytes_text(bytes), grouped(number(&row["rows"]))];
+    };
+    let from = if number(least) == 0 { "up".to_owned() } else { grouped(number(least)) };
+    let bytes = if bytes == 0 { "unknown".to_owned() } else { format!("about {}", bytes_text(bytes)) };
+    [bytes, format!("{from} to {}", grouped(number(most)))]
 }
 
 /// Requests a list and prints its notes. Returns `None` if the list was printed as JSON.
