@@ -40,7 +40,10 @@ pub use service::SpanMetrics;
 pub const COUNTERS: [(&str, &str); 6] = [
     (slo::REQUESTS, "Requests to a service with an SLO."),
     (slo::BAD_REQUESTS, "Requests that failed, or took more seconds than the label latency says."),
-    (spans::CALLS, "Spans, by service, operation, kind and status."),
+    (
+        spans::CALLS,
+        "Spans, by service, operation, kind and status. A push that is retried on another node or after a restart can count twice.",
+    ),
     (spans::SIZE, "Bytes of spans."),
     (graph::REQUESTS, "Requests from one service to another."),
     (graph::FAILED, "Requests from one service to another that failed."),
