@@ -10,6 +10,7 @@ mod descriptors;
 mod folders;
 mod history;
 mod known;
+mod links;
 mod listings;
 mod missing;
 mod names;
@@ -24,6 +25,7 @@ mod spacing;
 mod start;
 mod take_over;
 mod targets;
+mod unseen;
 
 pub use configuration::is_configuration;
 pub use containers::FileLabels;
@@ -145,6 +147,8 @@ impl Log {
 /// A file that is read.
 struct OpenFile {
     path: PathBuf,
+    /// See [`FilePosition::target`].
+    target: Option<String>,
     id: FileId,
     source: SourceId,
     reader: FileReader,
@@ -241,6 +245,7 @@ impl FileFollower {
                 // A log that is removed after the first search is open, and is read to its end.
                 if last_search.is_none() {
                     missing::warn_of_removed(&self.job.name, &removed);
+                    self.note_unseen().await;
                 }
                 // Only the logs that were found tell which archives are their predecessors.
                 if last_search.is_none() && self.missing_logs().keys().any(|log| !self.logs.contains_key(log))
@@ -449,7 +454,8 @@ impl FileFollower {
             self.job.pipeline.lock().learn(file.source, &lines, true);
         }
         (log.current, log.is_followed) = (Some(file), false);
-        if self.open_unread(path, log).await.lacks_known_text && offset == 0 {
+        let lacks_known_text = self.open_unread(path, log).await.lacks_known_text;
+        if !self.open_former_target(path, log) && lacks_known_text && offset == 0 {
             history::warn_of_lost_file(path);
         }
         if (self.skipped_until_ns.is_some() || (offset > 0 && self.known.get(id, path).is_none()))
@@ -489,6 +495,7 @@ impl FileFollower {
             .update(&self.job.name, &path.to_string_lossy(), |status| status.lag_bytes = lag_bytes);
         let (path, changed, is_new) = (path.to_owned(), Instant::now(), reader.offset() == 0);
         OpenFile {
+            target: links::target_of(&path, id),
             path,
             id,
             source,
@@ -624,6 +631,7 @@ impl FileFollower {
         let mut position = file.reader.position(&file.path, offset, self.job.clock.now_ns());
         self.last_order += 1;
         position.order = self.last_order;
+        position.target.clone_from(&file.target);
         position.spacing = self.spacers.get(&file.path).and_then(LogSpacer::mark);
         self.note_position(file.id, position)
     }

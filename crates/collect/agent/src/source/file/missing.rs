@@ -59,7 +59,8 @@ impl FileFollower {
     /// Opens the unread files of a log that the last search has found missing, or stores that there are none.
     pub(super) async fn check_missing(&mut self, path: &Path, log: &mut Log) {
         let Some(hash) = log.unchecked.take() else { return };
-        if self.open_unread(path, log).await.lacks_known_text && !log.is_followed {
+        let lacks_known_text = self.open_unread(path, log).await.lacks_known_text;
+        if !self.open_former_target(path, log) && lacks_known_text && !log.is_followed {
             warn_of_lost_file(path);
         }
         if log.rotated.is_empty()

@@ -49,6 +49,9 @@ pub struct FilePosition {
     /// Mark from which equal lines with one timestamp are moved apart after a restart.
     #[serde(default, skip_serializing_if = "Option::is_none", with = "super::spacing::stored_mark")]
     pub spacing: Option<SpacingMark>,
+    /// The file that `path` led to, if `path` or one of its folders is a symbolic link.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub target: Option<String>,
 }
 
 impl FileId {
@@ -104,6 +107,7 @@ impl FilePosition {
             order: 0,
             is_complete: false,
             spacing: None,
+            target: None,
         }
     }
 

@@ -28,9 +28,9 @@ pub const LABELS_PENDING: &str = "__labels_pending__";
 /// Label with a pattern of files that are left out.
 const PATH_EXCLUDE: &str = "__path_exclude__";
 /// Files in deeper folders are not found.
-const DEPTH_MAX: usize = 8;
+pub(super) const DEPTH_MAX: usize = 8;
 /// More files are a mistake, such as a whole disk.
-const FILES_MAX: usize = 100_000;
+pub(super) const FILES_MAX: usize = 100_000;
 /// Maximum number of pairs of braces in a pattern.
 const BRACES_MAX: usize = 64;
 /// Files in log folders that are no text logs. They may be empty, so their content does not tell.
@@ -173,6 +173,16 @@ impl Targets {
     /// The values of `__path__` in `static_configs`.
     pub(super) fn static_patterns(&self) -> impl Iterator<Item = &str> {
         self.config.static_configs.iter().filter_map(|group| Some(group.labels.0.get(PATH)?.as_str()))
+    }
+
+    /// The values of `__path__` after relabelling, except those of pods and containers, whose runtimes replace a rotated file at once.
+    pub(super) fn file_patterns(&self) -> BTreeSet<String> {
+        let groups = self.config.static_configs.iter().cloned().chain(self.listed_groups());
+        let pattern = |mut labels: LabelsBuilder| {
+            Relabeling::apply_to(&self.relabelings, &mut labels)
+                .then(|| labels.get(PATH).map(str::to_owned))?
+        };
+        groups.map(labels_of_group).filter_map(pattern).collect()
     }
 
     pub(super) fn has_pattern_for(&self, path: &Path) -> bool {
@@ -451,7 +461,7 @@ fn patterns(key: &str, text: &str) -> Result<Vec<glob::Pattern>> {
 }
 
 /// Patterns without braces: `/a/{b,c}/*.log` is `/a/b/*.log` and `/a/c/*.log`. There are none beyond the limits.
-fn alternatives(pattern: &str) -> Vec<String> {
+pub(super) fn alternatives(pattern: &str) -> Vec<String> {
     let (mut pending, mut found) = (vec![pattern.to_owned()], Vec::new());
     while let Some(pattern) = pending.pop() {
         if found.len() == FILES_MAX || pattern.matches('{').count() > BRACES_MAX {
@@ -552,7 +562,7 @@ fn rests_for(path: &Path, time: Duration) -> bool {
     time.is_zero() || modified.is_ok_and(|modified| modified.elapsed().is_ok_and(|age| age >= time))
 }
 
-fn content_of(path: &Path) -> io::Result<Content> {
+pub(super) fn content_of(path: &Path) -> io::Result<Content> {
     let mut start = Vec::new();
     File::open(path)?.take(512).read_to_end(&mut start)?;
     Ok(detect(&start))

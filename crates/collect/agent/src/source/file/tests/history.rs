@@ -115,3 +115,59 @@ async fn a_log_that_was_removed_with_its_target_is_reported_once() {
         logs.context.intake.store(Delivery::default()).await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_log_that_was_created_and_rotated_meanwhile_is_read_once() {
+    for pattern in ["", "*/*.log", "**/{a,b}.log"] {
+        let mut logs = Logs::new();
+        fs::create_dir(logs.path("x")).unwrap();
+        logs.append("x/a.log", "1\n");
+        logs.expect_run(pattern, &["1"]).await;
+        fs::create_dir(logs.path("y")).unwrap();
+        logs.append("y/b.log.3", "older than the job\n");
+        logs.set_modified("y/b.log.3", SystemTime::now() - HOUR);
+        logs.append("y/b.log.2.zst", zstd::encode_all(&b"2\n"[..], 1).unwrap());
+        logs.append("y/b.log.1", "3\n");
+        logs.expect_run(pattern, &["2", "3"]).await;
+        logs.append("y/b.log", "4\n");
+        logs.expect_run(pattern, &["4"]).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn archives_and_files_of_other_logs_are_no_unseen_logs() {
+    let mut logs = Logs::new();
+    for folder in ["archive", "live", "z"] {
+        fs::create_dir(logs.path(folder)).unwrap();
+    }
+    logs.append("live/a.log", "1\n");
+    logs.expect_run("", &["1"]).await;
+    logs.rename("live/a.log", "archive/a.log.1");
+    logs.append("archive/dump-20260101.sql.zst", zstd::encode_all(&b"no log\n"[..], 1).unwrap());
+    logs.append("archive/lib.so.1", b"\x7fELF\0\0\0\0\n");
+    logs.append("z/last.log.1", "2\n");
+    logs.expect_run("", &["2"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_former_target_of_a_link_is_read_to_its_end() {
+    for (pattern, file) in [("current", "/a.log"), ("current/a.log", "")] {
+        let mut logs = Logs::new();
+        let link = |logs: &Logs, folder: &str, text: &str| {
+            fs::create_dir(logs.path(folder)).unwrap();
+            logs.append(&format!("{folder}/a.log"), text);
+            std::os::unix::fs::symlink(format!("{folder}{file}"), logs.path("next")).unwrap();
+            logs.rename("next", "current");
+        };
+        link(&logs, "red", "1\n");
+        logs.expect_run(pattern, &["1"]).await;
+        logs.append("red/a.log", "2\n");
+        link(&logs, "blue", "3\n");
+        logs.expect_run(pattern, &["2", "3"]).await;
+        logs.append("blue/a.log", "4\n");
+        fs::remove_file(logs.path("current")).unwrap();
+        logs.expect_run(pattern, &["4"]).await;
+        link(&logs, "green", "5\n");
+        logs.expect_run(pattern, &["5"]).await;
+    }
+}

@@ -1,0 +1,90 @@
+//! Finds the logs that were created and rotated while the job was not running, and that have no file at their path.
+
+use super::FileFollower;
+use super::names::{doubtful_scheme, has_rotated_ending, is_packed, logs_around, logs_before};
+use super::position::unix_ns;
+use super::targets::{DEPTH_MAX, FILES_MAX, PathPattern, alternatives, content_of};
+use crate::outbox::Delivery;
+use logfile::content::Content;
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+impl FileFollower {
+    /// Stores a horizon for each such log, so that the next search treats it like any other log without a file.
+    pub(super) async fn note_unseen(&mut self) {
+        let mut positions = Vec::new();
+        for log in self.unseen_logs() {
+            let horizon = self.horizon_of(&log, true);
+            positions.extend(self.note_horizon(&log, horizon));
+        }
+        if !positions.is_empty() {
+            self.job.deliver(Delivery { positions, ..Delivery::default() }).await;
+        }
+    }
+
+    fn unseen_logs(&self) -> BTreeSet<PathBuf> {
+        let followed: HashSet<&PathBuf> =
+            self.known.logs().chain(self.horizons.keys()).chain(self.logs.keys()).collect();
+        let mut read_ns_by_name = HashMap::new();
+        for log in &followed {
+            let read_ns = self.known.last_of_log(log).map_or(self.since_ns, |(_, last)| last.read_ns);
+            let last_ns = read_ns_by_name.entry(log.file_name()).or_insert(read_ns);
+            *last_ns = read_ns.max(*last_ns);
+        }
+        let mut unseen = BTreeSet::new();
+        for (log, file) in self.targets.file_patterns().iter().flat_map(|pattern| rotations_of(pattern)) {
+            let modified_ns = fs::metadata(&file).and_then(|file| file.modified()).map_or(0, unix_ns);
+            if modified_ns < self.horizon_of(&log, true).since_ns
+                || followed.contains(&file)
+                || logs_around(&file).iter().any(|other| followed.contains(other) || other.is_file())
+                || !(is_packed(&file) || matches!(content_of(&file), Ok(Content::Text)))
+            {
+                continue;
+            }
+            // An older folder may be the `olddir` of a log of this name, all of whose lines would then be sent twice from now on.
+            let folder = fs::metadata(file.with_file_name("."));
+            let folder_ns = folder.and_then(|folder| folder.created()).map_or(0, unix_ns);
+            match read_ns_by_name.get(&log.file_name()).filter(|read_ns| folder_ns <= **read_ns) {
+                None => _ = unseen.insert(log),
+                Some(read_ns) if modified_ns > *read_ns => tracing::warn!(
+                    file = %file.display(),
+                    "a rotated log file is not read, because it may belong to a log of the same name in another folder; send it with \
+                     `trefoil load` if its lines are missing"
+                ),
+                Some(_) => {}
+            }
+        }
+        unseen
+    }
+}
+
+/// Pairs of a path that `pattern` matches, and a file that is clearly named like its rotation.
+fn rotations_of(pattern: &str) -> Vec<(PathBuf, PathBuf)> {
+    let (is_folder, paths) = (Path::new(pattern).is_dir(), PathPattern::new(pattern));
+    let is_log = |path: &Path| paths.matches(path) && !(is_folder && has_rotated_ending(path));
+    let with_log = |file: PathBuf| {
+        let log = logs_before(&file)
+            .into_iter()
+            .find(|log| is_log(log) && doubtful_scheme(log, &file).is_none())?;
+        // With `*.log`, `a-20260101.log` and its archive are a log of their own, which the job may exclude.
+        let original = if is_packed(&file) { file.with_extension("") } else { file.clone() };
+        (!is_log(&original) && file.is_file()).then_some((log, file))
+    };
+    let globs: BTreeSet<_> =
+        alternatives(pattern).iter().map(|one| Path::new(one).with_file_name("*")).collect();
+    let beside = globs.iter().flat_map(|one| glob::glob(&one.to_string_lossy())).flatten().flatten();
+    let files: Box<dyn Iterator<Item = PathBuf>> =
+        if is_folder { files_below(pattern.into(), 0) } else { Box::new(beside) };
+    files.filter_map(with_log).take(FILES_MAX).collect()
+}
+
+/// The files at or below `path` that are not hidden.
+fn files_below(path: PathBuf, depth: usize) -> Box<dyn Iterator<Item = PathBuf>> {
+    if depth > DEPTH_MAX || !path.is_dir() {
+        return Box::new(std::iter::once(path));
+    }
+    let entries = fs::read_dir(path).into_iter().flatten().flatten();
+    let visible = entries.filter(|entry| !entry.file_name().to_string_lossy().starts_with('.'));
+    Box::new(visible.flat_map(move |entry| files_below(entry.path(), depth + 1)))
+}
