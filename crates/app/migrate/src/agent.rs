@@ -415,13 +415,6 @@ fn translate_keys(file: &Value) -> Translation {
         Walk { table: OWN_KEYS, schema: &schema, others: promtail::OTHER_KEYS, unknown: promtail::UNKNOWN };
     let (file, of_aliases) = aliases::resolve(aliases::AGENT, file);
     let mut translation = walk.translate_with(&file, &promtail::review);
-    for (key, key_effect) in &mut translation.effects {
-        if key.as_str() == "scrape_configs.docker_sd_configs.host" {
-            *key_effect = effect::ignored(
-                "logs are read from the files in /var/lib/docker/containers, not from the daemon; in a container, mount that folder",
-            );
-        }
-    }
     translation.effects.splice(..0, of_aliases);
     translation.effects.extend(promtail::unknown_keys_of_stages(&file));
     translation

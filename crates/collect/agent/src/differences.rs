@@ -37,6 +37,10 @@ fn of_job(job: &LogSourceConfig) -> impl Iterator<Item = &'static str> {
             "docker_sd_configs also reads stopped containers; the filter {name: status, values: [running]} leaves them out",
         ),
         (
+            job.docker_sd_configs.iter().any(|docker| !docker.host.is_empty()),
+            "docker_sd_configs finds the containers of this host in /var/lib/docker/containers, not at the daemon; in a container, mount that folder",
+        ),
+        (
             serde_json::to_string(&source).is_ok_and(|text| text.contains("\"__tenant_id__\"")),
             "__tenant_id__ chooses no tenant in the labels or rules of a source; set another label, and name it in a tenant stage",
         ),
@@ -138,6 +142,7 @@ mod tests {
             ),
             ("pipeline_stages: [{%: {}}, {labelallow: [a]}]", "tenant", "output"),
             ("docker_sd_configs: [{filters: [{name: %}]}]", "label", "status"),
+            ("docker_sd_configs: [{%: a, filters: [{name: status}]}]", "host", "directory"),
             ("%: [{labels: {__tenant_id__: a}}]", "static_configs", "pipeline_stages"),
         ] {
             let counts = [differing, equal].map(|text| {

@@ -51,6 +51,7 @@ const KINDS: &[Kind] = &[
     Kind::Job("events_source", events::source),
     Kind::Job("pod_logs_source", pod_logs::source),
     Kind::Job("docker_source", docker::source),
+    Kind::Job("docker_driver_source", docker::driver_source),
     Kind::Job("kafka_source", kafka::source),
     Kind::Job("push_source", push::lines::source),
     Kind::Job("command_source", command::source),

@@ -153,9 +153,9 @@ client_settings! {
 }
 
 settings! {
-    /// Docker containers of this host, whose logging driver is `json-file`.
+    /// Docker containers of this host.
     pub struct DockerLogsConfig {
-        /// Ignored; containers are always those of this host.
+        /// Address of this host's daemon, from which containers with another log driver than `json-file` are read.
         host: String = String::new(),
         /// Folder with the files of containers.
         directory: String = "/var/lib/docker/containers".to_owned(),

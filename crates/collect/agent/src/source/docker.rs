@@ -4,11 +4,14 @@ mod api;
 pub mod frames;
 mod reader;
 
+use super::file::Targets;
 use super::job::Job;
 use super::labels::MessageLabels;
 use super::stop::Stop;
 use super::{JobSource, Source};
-use agent_config::{AgentConfig, ContainerGroupConfig, DockerSourceConfig, LogSourceConfig, TextMap};
+use agent_config::{
+    AgentConfig, ContainerGroupConfig, DockerLogsConfig, DockerSourceConfig, LogSourceConfig, TextMap,
+};
 use api::Daemon;
 use base::{Error, Result};
 use config::discovery::DiscoveryOptions;
@@ -32,6 +35,7 @@ const STREAM: &str = "__meta_docker_container_log_stream";
 const CONTAINERS_MAX: usize = 5_000;
 /// Time between two searches for the positions of removed containers.
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(600);
+const SEARCH_INTERVAL_MIN: Duration = Duration::from_secs(1);
 
 /// The source of a job with `docker_source`.
 ///
@@ -49,7 +53,33 @@ pub fn source(job: &LogSourceConfig, _: &AgentConfig) -> Result<JobSource> {
         config: config.clone(),
         rules,
         stream_rules: MessageLabels::new(&job.relabel_configs)?,
+        folders: None,
     })))
+}
+
+/// The source for those containers of `docker_sd_configs` whose log driver writes no JSON file.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] for a filter or rule that cannot be used.
+pub fn driver_source(job: &LogSourceConfig, agent: &AgentConfig) -> Result<JobSource> {
+    // A `docker_source` in the same job reads these containers itself, and has their positions.
+    let docker =
+        job.docker_sd_configs.iter().find(|docker| names_daemon(docker) && job.docker_source.is_none());
+    let Some(docker) = docker else { return Ok(None) };
+    let config = DockerSourceConfig { host: docker.host.clone(), ..DockerSourceConfig::default() };
+    let interval = docker.refresh_interval.duration().min(agent.target_config.sync_period.duration());
+    Ok(Some(Box::new(DockerSource {
+        daemon: Arc::new(Daemon::new(&config)?),
+        config,
+        rules: Vec::new(),
+        stream_rules: MessageLabels::new(&[])?,
+        folders: Some((Arc::new(Targets::new(job)?), interval.max(SEARCH_INTERVAL_MIN))),
+    })))
+}
+
+/// Whether `config` has the address of a daemon.
+pub(super) fn names_daemon(config: &DockerLogsConfig) -> bool {
+    matches!(config.host.split_once("://"), Some(("unix" | "tcp" | "http" | "https", _)))
 }
 
 fn discovery_options(group: &ContainerGroupConfig) -> DiscoveryOptions {
@@ -66,16 +96,21 @@ struct DockerSource {
     /// The rules of each group of targets.
     rules: Vec<Vec<Relabeling>>,
     stream_rules: MessageLabels,
+    /// Finds the containers by their folders at this interval, instead of asking the daemon.
+    folders: Option<(Arc<Targets>, Duration)>,
 }
 
 impl Source for DockerSource {
     fn run(&self, job: Arc<Job>, mut stop: Stop) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
-            tokio::select! {
-                reached = self.daemon.ping() => reached?,
-                () = stop.wait() => return Ok(()),
+            // While all containers have JSON files, `docker_sd_configs` works without a daemon.
+            if self.folders.is_none() {
+                tokio::select! {
+                    reached = self.daemon.ping() => reached?,
+                    () = stop.wait() => return Ok(()),
+                }
+                job.note_start(KIND);
             }
-            job.note_start(KIND);
             let groups = self.config.container_groups.iter();
             let mut discoveries: Vec<_> =
                 groups.map(|group| Discovery::start(&discovery_options(group))).collect::<Result<_>>()?;
@@ -86,8 +121,17 @@ impl Source for DockerSource {
             let mut active: HashMap<String, watch::Sender<Option<StreamLabels>>> = HashMap::new();
             let (mut readers, mut cleanup) = (task::Group::new(), tokio::time::interval(CLEANUP_INTERVAL));
             while !stop.is_set() {
-                let mut wanted = self.containers(&discoveries);
-                active.iter().for_each(|(id, labels)| _ = labels.send_replace(wanted.remove(id)));
+                let mut wanted = match self.folders.clone() {
+                    Some((targets, _)) => task::run_blocking(move || targets.find_in_daemon()).await,
+                    None => self.containers(&discoveries),
+                };
+                for (id, target) in &active {
+                    // Each notification restarts the reader's timer for a silent connection.
+                    let labels = wanted.remove(id);
+                    if *target.borrow() != labels {
+                        target.send_replace(labels);
+                    }
+                }
                 for (id, labels) in wanted {
                     if active.len() >= CONTAINERS_MAX {
                         job.note_error(
@@ -102,12 +146,13 @@ impl Source for DockerSource {
                     // The number is the same after a restart, so that held lines are joined only with those of their container.
                     let input = model::stream::fingerprint(id.as_bytes());
                     let (daemon, job) = (self.daemon.clone(), job.clone());
-                    let reader = Reader { daemon, job, id, input, labels, target, cursor };
+                    let writes_json = self.folders.is_some();
+                    let reader = Reader { daemon, job, id, input, labels, target, cursor, writes_json };
                     readers.spawn_job("docker_reader", reader.run(stop.clone()));
                 }
                 tokio::select! {
                     () = stop.wait() => {}
-                    () = changed(&mut discoveries) => {}
+                    () = self.changed(&mut discoveries) => {}
                     _ = cleanup.tick() => self.forget_removed(&mut idle, &job, &mut stop).await,
                     Some(ended) = readers.join_next() => {
                         let (id, cursor) = ended.map_err(|_| Error::unavailable("the reader of a container has failed"))?;
@@ -170,14 +215,17 @@ impl DockerSource {
             }
         }
     }
-}
 
-async fn changed(discoveries: &mut [Discovery]) {
-    if discoveries.is_empty() {
-        return std::future::pending().await;
+    async fn changed(&self, discoveries: &mut [Discovery]) {
+        if let Some((_, interval)) = &self.folders {
+            return tokio::time::sleep(*interval).await;
+        }
+        if discoveries.is_empty() {
+            return std::future::pending().await;
+        }
+        let changes: Vec<_> = discoveries.iter_mut().map(|discovery| Box::pin(discovery.changed())).collect();
+        select_all(changes).await;
     }
-    let changes: Vec<_> = discoveries.iter_mut().map(|discovery| Box::pin(discovery.changed())).collect();
-    select_all(changes).await;
 }
 
 fn with_labels(mut target: LabelsBuilder, labels: &TextMap) -> Labels {

@@ -2,7 +2,7 @@
 
 use super::KIND;
 use super::api::{ContainerState, Daemon};
-use super::frames::Decoder;
+use super::frames::{Decoder, STREAMS};
 use crate::entry::{Entry, SourceId, start_of};
 use crate::source::job::Job;
 use crate::source::pod_logs::position::{Line, Position, Resumption};
@@ -10,7 +10,7 @@ use crate::source::stop::Stop;
 use base::unit::SECOND_NS;
 use base::{Error, Result};
 use model::Labels;
-use model::time::parse_rfc3339;
+use model::time::{parse_rfc3339, rfc3339};
 use reqwest::Response;
 use std::sync::Arc;
 use std::time::Duration;
@@ -66,6 +66,8 @@ pub struct Reader {
     /// `None` while the container is no target.
     pub target: watch::Receiver<Option<StreamLabels>>,
     pub cursor: Cursor,
+    /// Whether lines get the form of the driver `json-file`, which the stages of `docker_sd_configs` expect.
+    pub writes_json: bool,
 }
 
 impl Reader {
@@ -159,6 +161,7 @@ impl Reader {
                 for Line { ts_ns, text } in new.drain(..) {
                     self.cursor.0[stream].advance(ts_ns);
                     if let Some(labels) = &self.labels[stream] {
+                        let text = if self.writes_json { json_line(stream, ts_ns, text) } else { text };
                         entries.push(Entry { source: self.input, ..Entry::new(ts_ns, text, labels) });
                     }
                 }
@@ -179,6 +182,10 @@ impl Reader {
             }
         }
     }
+}
+
+fn json_line(stream: usize, ts_ns: i64, text: String) -> String {
+    serde_json::json!({"log": text + "\n", "stream": STREAMS[stream], "time": rfc3339(ts_ns)}).to_string()
 }
 
 async fn unless_stopped<T>(

@@ -47,8 +47,11 @@ async fn start(directory: &Path) -> Arc<Agent> {
     let host = format!("unix://{}", directory.join("socket").display());
     let groups = json!([{"docker_discovery": [{"host": host, "refresh_interval": "100ms"}]}]);
     let source = json!({"host": host, "labels": {"job": "a"}, "container_groups": groups});
-    let config =
-        json!({"clients": [{"url": "http://127.0.0.1:9"}], "scrape_configs": [{"docker_source": source}]});
+    start_job(directory, json!({"docker_source": source})).await
+}
+
+async fn start_job(directory: &Path, job: serde_json::Value) -> Arc<Agent> {
+    let config = json!({"clients": [{"url": "http://127.0.0.1:9"}], "scrape_configs": [job]});
     let options = AgentOptions {
         directory: directory.to_owned(),
         registry: Default::default(),
@@ -148,4 +151,35 @@ async fn the_cursor_of_alloy_is_taken_over() {
     let cursor = |id| format!("{:?}", super::Cursor::imported(&job, id));
     assert!(cursor("c1").contains("100000000000"), "{}", cursor("c1"));
     assert!(!cursor("c2").contains("100000000000"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn docker_sd_configs_reads_other_log_drivers_from_the_daemon() {
+    let directory = tempfile::tempdir().unwrap();
+    let (folders, socket) = (directory.path().join("containers"), directory.path().join("socket"));
+    for (id, driver) in [("c1", "journald"), ("c2", "json-file"), ("c3", "none")] {
+        let container = json!({"ID": id, "Name": format!("/{driver}"), "State": {"Running": true}});
+        std::fs::create_dir_all(folders.join(id)).unwrap();
+        for (name, content) in
+            [("config.v2.json", container), ("hostconfig.json", json!({"LogConfig": {"Type": driver}}))]
+        {
+            std::fs::write(folders.join(id).join(name), content.to_string()).unwrap();
+        }
+    }
+    let job = json!({"docker_sd_configs": [{"host": format!("unix://{}", socket.display()), "directory": folders}]});
+    let targets = super::Targets::new(&serde_json::from_value(job.clone()).unwrap()).unwrap();
+    let labels = Some(model::Labels::from_pairs([("container", "journald")]));
+    assert_eq!(Vec::from_iter(targets.find_in_daemon()), [("c1".to_owned(), [labels.clone(), labels])]);
+
+    let daemon = Arc::new(Mutex::new(StandIn::default()));
+    let (listener, shared) = (tokio::net::UnixListener::bind(socket).unwrap(), daemon.clone());
+    let router =
+        axum::Router::new().fallback(move |uri: Uri| std::future::ready((JSON, shared.lock().answer(&uri))));
+    task::spawn_job("daemon", axum::serve(listener, router).into_future());
+    for lines in [&[(1, 100), (2, 100)][..], &[(1, 101)]] {
+        daemon.lock().lines.extend(lines);
+        let agent = start_job(directory.path(), job.clone()).await;
+        wait_for(&agent, Some(lines.len() as u64)).await;
+        agent.stop(Duration::ZERO).await;
+    }
 }

@@ -2,6 +2,7 @@
 
 use super::folders::NamedFolder;
 use super::targets::PATH;
+use crate::source::docker::names_daemon;
 use crate::stage::label_name;
 use agent_config::{DockerLogsConfig, TextMap};
 use base::{Error, Result};
@@ -16,7 +17,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// Labels by which rules recognise containers and their streams.
-const ID: &str = "__meta_docker_container_id";
+pub(super) const ID: &str = "__meta_docker_container_id";
 const STREAM: &str = "__meta_docker_container_log_stream";
 
 /// Labels of a container's network by which rules can keep or drop it.
@@ -34,6 +35,8 @@ const STREAMS: [&str; 2] = ["stdout", "stderr"];
 pub struct Containers {
     directory: NamedFolder,
     filters: Vec<Filter>,
+    /// Whether containers without a JSON file are read over the Docker API.
+    has_daemon: bool,
     /// Network labels that are set.
     network_labels: Vec<&'static str>,
     /// Folders of the containers that were reported for having no log file.
@@ -172,9 +175,7 @@ impl ContainerFile {
     /// Returns the value of the network label `name`. As in Promtail, the first network by name counts.
     fn network_label(&self, name: &str, folder: &Path) -> Option<String> {
         if name == NETWORK_MODE {
-            let text = fs::read(folder.join("hostconfig.json")).ok()?;
-            let host: serde_json::Value = serde_json::from_slice(&text).ok()?;
-            return host["NetworkMode"].as_str().map(str::to_owned);
+            return host_setting(folder, "/NetworkMode");
         }
         let mut networks = self.network_settings.networks.iter().flatten();
         let (network_name, network) = networks.find_map(|(name, network)| Some((name, network.as_ref()?)))?;
@@ -184,6 +185,13 @@ impl ContainerFile {
             _ => network.ip_address.clone(),
         }
     }
+}
+
+/// The text at the JSON `pointer` in the host settings of the container in `folder`.
+fn host_setting(folder: &Path, pointer: &str) -> Option<String> {
+    let text = fs::read(folder.join("hostconfig.json")).ok()?;
+    let host: serde_json::Value = serde_json::from_slice(&text).ok()?;
+    host.pointer(pointer)?.as_str().map(str::to_owned)
 }
 
 /// Returns the network labels by which `rules` keep or drop containers, and warns of the other labels of networks and ports that
@@ -222,6 +230,7 @@ impl Containers {
         Ok(Self {
             directory: NamedFolder::new(&config.directory),
             filters: filters.collect::<Result<_>>()?,
+            has_daemon: names_daemon(config),
             network_labels: selecting_labels(rules),
             reported: Mutex::default(),
         })
@@ -230,39 +239,63 @@ impl Containers {
     /// Labels of all containers, with the paths of their logs.
     pub fn find(&self) -> Vec<LabelsBuilder> {
         self.reported.lock().retain(|folder| folder.exists());
-        self.directory.entries().iter().filter_map(|folder| self.read(folder)).collect()
+        let with_path = |(folder, container): (PathBuf, ContainerFile)| {
+            let file = folder.join(format!("{}-json.log", container.id));
+            // The path in the file is that of the daemon, which may be another one in a container.
+            let path = if file.exists() { file } else { PathBuf::from(&container.log_path) };
+            if container.state.running
+                && !path.is_file()
+                && !self.is_in_daemon(&folder)
+                && self.reported.lock().insert(folder.clone())
+            {
+                tracing::warn!(
+                    container = %container.name,
+                    "the logs of a container are not collected, because it has no JSON log file; unless its log driver is none, set \
+                     docker_sd_configs.host, such as unix:///var/run/docker.sock"
+                );
+            }
+            let mut labels = self.labels(&folder, container);
+            labels.set(PATH, &path.to_string_lossy());
+            labels
+        };
+        self.selected().map(with_path).collect()
     }
 
-    fn read(&self, folder: &fs::DirEntry) -> Option<LabelsBuilder> {
-        let text = fs::read(folder.path().join("config.v2.json")).ok()?;
-        let container: ContainerFile = serde_json::from_slice(&text).ok()?;
-        if !self.filters.iter().all(|filter| filter.matches(&container)) {
-            return None;
-        }
+    /// Labels of the running containers whose logs only the daemon can read.
+    pub fn find_in_daemon(&self) -> Vec<LabelsBuilder> {
+        let own = self
+            .selected()
+            .filter(|(folder, container)| container.state.running && self.is_in_daemon(folder));
+        own.map(|(folder, container)| self.labels(&folder, container)).collect()
+    }
+
+    fn is_in_daemon(&self, folder: &Path) -> bool {
+        let is_other = |driver: String| !["", "json-file", "none"].contains(&driver.as_str());
+        self.has_daemon && host_setting(folder, "/LogConfig/Type").is_some_and(is_other)
+    }
+
+    /// The containers that pass the filters, with their folders.
+    fn selected(&self) -> impl Iterator<Item = (PathBuf, ContainerFile)> {
+        self.directory.entries().into_iter().filter_map(|folder| {
+            let text = fs::read(folder.path().join("config.v2.json")).ok()?;
+            let container: ContainerFile = serde_json::from_slice(&text).ok()?;
+            self.filters.iter().all(|filter| filter.matches(&container)).then(|| (folder.path(), container))
+        })
+    }
+
+    fn labels(&self, folder: &Path, container: ContainerFile) -> LabelsBuilder {
         let mut labels = LabelsBuilder::default();
-        let file = folder.path().join(format!("{}-json.log", container.id));
         for name in &self.network_labels {
-            if let Some(value) = container.network_label(name, &folder.path()) {
+            if let Some(value) = container.network_label(name, folder) {
                 labels.set(name, &value);
             }
         }
-        let has_file = file.exists() || Path::new(&container.log_path).is_file();
-        if container.state.running && !has_file && self.reported.lock().insert(folder.path()) {
-            tracing::warn!(
-                container = %container.name,
-                "the logs of a container are not collected, because it has no JSON log file; use the log driver json-file, or \
-                 docker_source, which reads the Docker API"
-            );
-        }
-        // The path in the file is that of the daemon, which may be another one in a container.
-        let path = if file.exists() { file.to_string_lossy().into_owned() } else { container.log_path };
-        labels.set(PATH, &path);
         labels.set(ID, &container.id);
         labels.set("__meta_docker_container_name", &container.name);
         for (name, value) in container.config.labels.unwrap_or_default().iter() {
             labels.set(&format!("__meta_docker_container_label_{}", label_name(name)), value);
         }
-        Some(labels)
+        labels
     }
 }
 

@@ -1,6 +1,6 @@
 //! Files of a job: those that its settings name, and those of pods and containers on this host.
 
-use super::containers::{Containers, FileLabels, streams_of};
+use super::containers::{Containers, FileLabels, ID, streams_of};
 use super::folders::folder_of;
 use super::missing::MissingLogs;
 use super::names::{has_rotated_ending, is_packed};
@@ -187,6 +187,26 @@ impl Targets {
 
     pub(super) fn has_pattern_for(&self, path: &Path) -> bool {
         self.static_patterns().any(|pattern| PathPattern::new(pattern).matches(path))
+    }
+
+    /// The containers whose logs only the daemon can read, by their ids, with the labels of stdout and stderr unless a rule drops them.
+    pub(crate) fn find_in_daemon(&self) -> BTreeMap<String, [Option<Labels>; 2]> {
+        let mut found = BTreeMap::<String, [Option<Labels>; 2]>::new();
+        for mut container in self.containers.iter().flat_map(Containers::find_in_daemon) {
+            let id = container.get(ID).unwrap_or_default().to_owned();
+            if self.relabelings.is_empty() && self.file_relabelings.is_empty() {
+                set_usual_labels(&mut container);
+            }
+            for (stream, (_, mut labels)) in streams_of(container).into_iter().enumerate() {
+                if Relabeling::apply_to(&self.relabelings, &mut labels)
+                    && Relabeling::apply_to(&self.file_relabelings, &mut labels)
+                {
+                    labels.retain(|name| !name.starts_with("__"));
+                    found.entry(id.clone()).or_default()[stream] = Some(labels.build());
+                }
+            }
+        }
+        found
     }
 
     /// The files that are there now.
