@@ -94,13 +94,5 @@ fn tenant_limits(tenant: &str, limits: &Value, defaults: &Limits) -> Result<(Lim
     let (mut warnings, inherited) = (effect::warnings(&translation.effects), policies::warnings(defaults));
     let unmapped = policies::warnings(&limits).into_iter().filter(|warning| !inherited.contains(warning));
     warnings.extend(unmapped.map(|warning| format!("overrides.{tenant}.{warning}")));
-    let mut patterns =
-        limits.blocked_queries.iter().filter(|rule| rule.types.is_empty()).map(|rule| &rule.pattern);
-    let may_be_promql = patterns.any(|pattern| !pattern.is_empty() && logql_syntax::parse(pattern).is_err());
-    if may_be_promql && limits.blocked_queries != defaults.blocked_queries {
-        warnings.push(format!(
-            "overrides.{tenant}.blocked_queries for PromQL: its rules block only LogQL queries"
-        ));
-    }
     Ok((limits, warnings))
 }

@@ -20,14 +20,6 @@ const NO_EXPORTER: &str =
 const MAX_QUERY_LENGTH: (&str, KeyEffect) =
     ("limits_config.max_query_length", ignored("it limits only LogQL; max_total_query_length limits PromQL"));
 
-/// Loki's limit of this name, which is read from Mimir's files too, and its effect there.
-const BLOCKED_QUERIES: (&str, KeyEffect) = (
-    "limits_config.blocked_queries",
-    ignored(
-        "it blocks only LogQL queries; max_fetched_series_per_query, max_query_memory and query_timeout limit PromQL",
-    ),
-);
-
 /// Effect of each key. Sections that occur twice in Mimir's files are in both places.
 pub const KEYS: &Table<'_> = &[
     ("target", used_as("target")),
@@ -192,7 +184,6 @@ pub fn complete(original: &Value, translation: &mut Translation) {
     let Translation { file, effects } = translation;
     let text = |path: &str| tree::text(original, path);
     warn_for_mimir(original, effects);
-    replace_effect(effects, BLOCKED_QUERIES);
     replace_effect(effects, MAX_QUERY_LENGTH);
     if text("target").is_some_and(has_exporter) {
         effects.push((EXPORTER_TARGET.to_owned(), ignored(NO_EXPORTER)));

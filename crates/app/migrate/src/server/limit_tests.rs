@@ -130,7 +130,7 @@ fn limits_without_effect_are_named_with_the_setting_that_protects() {
         assert_named(&load_on_host(&file.to_string(), &[]).warnings, key, setting);
     }
     let blocked = load_on_host("limits: {blocked_queries: [{pattern: up}]}", &[]);
-    assert_named(&blocked.warnings, "limits.blocked_queries", "only LogQL");
+    assert!(!blocked.warnings.concat().contains("blocked_queries"), "{:?}", blocked.warnings);
     let flag = load_on_host("{}", &["--storage.remote.read-sample-limit=5"]);
     assert_named(&flag.warnings, "--storage.remote.read-sample-limit", "max_query_memory");
     let (_, warnings) =

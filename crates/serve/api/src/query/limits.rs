@@ -4,6 +4,7 @@
 use crate::error::{HttpError, HttpResult};
 use crate::tenant::Tenants;
 use base::unit::go_duration_text;
+use model::go_regex::GoRegex;
 use model::{Limits, TenantLimits, TimeRange};
 use std::sync::Arc;
 
@@ -45,6 +46,34 @@ pub fn check_expression_size(text: &str, limits: &Limits) -> HttpResult<()> {
         "the query has {} bytes, more than max_query_expression_size_bytes ({limit_bytes}); shorten it, or raise the limit",
         text.len()
     )))
+}
+
+/// Checks a PromQL query against the rules of `blocked_queries` that Mimir knows: those with only a pattern. `formatted` is the
+/// parsed query, so that other spaces or quotes do not get around a rule.
+///
+/// # Errors
+/// 400 if a pattern matches the whole query.
+pub fn check_blocked_promql(
+    given: &str,
+    formatted: &dyn std::fmt::Display,
+    limits: &Limits,
+) -> HttpResult<()> {
+    let texts = std::cell::LazyCell::new(|| [given.trim().to_owned(), formatted.to_string()]);
+    for rule in limits.blocked_queries.iter().filter(|rule| rule.types.is_empty() && rule.hash == 0) {
+        let pattern = rule.pattern.trim();
+        let matches = if rule.regex {
+            GoRegex::anchored(pattern)
+                .is_ok_and(|regex| texts.iter().any(|text| regex.is_match(text.as_bytes())))
+        } else {
+            query::promql::parse(pattern).is_ok_and(|expr| texts.contains(&expr.to_string()))
+        };
+        if matches || texts.iter().any(|text| text == pattern) {
+            return Err(HttpError::bad_request(
+                "query blocked by policy: it matches a pattern in blocked_queries",
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// Limits of a query of `tenants`: of each limit the strictest, as the crate `limits` declares it.

@@ -183,3 +183,21 @@ async fn exemplars_are_limited() {
         assert_eq!(length(&chart["series"][0]["exemplars"]), count);
     }
 }
+
+#[tokio::test]
+async fn rules_with_only_a_pattern_block_promql() {
+    let rules = json!([
+        {"pattern": "sum( up )"}, {"pattern": ".*pod=\"1\".*", "regex": true}, {"pattern": "count", "regex": true},
+        {"pattern": ".*", "regex": true, "types": "metric"}, {"hash": 1}, {},
+    ]);
+    let app =
+        server(Limits { blocked_queries: serde_json::from_value(rules).unwrap(), ..Limits::default() }).await;
+    for path in
+        [format!("{METRICS}/query?"), format!("{METRICS}/query_range?start={START}&end={START}&step=1&")]
+    {
+        for query in ["sum(up)", "sum%20(up)", "max(up%7Bpod%20%3D%20'1'%7D)"] {
+            assert_rejected(&app, &format!("{path}query={query}"), "blocked_queries").await;
+        }
+        answer(&app, &format!("{path}query=count(up)")).await;
+    }
+}

@@ -2,7 +2,7 @@
 
 use crate::error::{HttpError, HttpResult, status_of};
 use crate::params::Params;
-use crate::query::limits::check_expression_size;
+use crate::query::limits::{check_blocked_promql, check_expression_size};
 use crate::query::prometheus::windows::Windows;
 use crate::query::prometheus::{TRUNCATED_WARNING, engine, params};
 use crate::query::tempo::params::check_length;
@@ -88,7 +88,9 @@ async fn parse_within_limit(
     check_expression_size(given, &request.limits())?;
     let windows = Windows::choose(request, steps, step_ns).await?;
     let text = windows.map_or_else(|| given.to_owned(), |windows| windows.expand(given));
-    Ok(ParsedQuery { expr: parse(&text)?, text, windows: windows.map(|windows| windows.to_json(given)) })
+    let expr = parse(&text)?;
+    check_blocked_promql(given, &expr, &request.limits())?;
+    Ok(ParsedQuery { expr, text, windows: windows.map(|windows| windows.to_json(given)) })
 }
 
 fn is_dry_run(request: &QueryRequest) -> bool {

@@ -2,6 +2,7 @@
 
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
+use crate::query::limits::check_blocked_promql;
 use crate::query::prometheus::stored_series::{SeriesByLabels, StoredSeries, select};
 use crate::query::reader;
 use crate::query::resources::QueryResources;
@@ -57,6 +58,9 @@ pub async fn read(
     let mut results = Vec::new();
     for mut query in request.queries {
         remove_external(&mut query, external);
+        let selector =
+            format!("{{{}}}", Vec::from_iter(query.matchers.iter().map(ToString::to_string)).join(","));
+        check_blocked_promql(&selector, &selector, &context.limits()(tenant))?;
         let series = select(&*store, tenant, query, &resources.memory, &mut lease).await?;
         results.push(sorted(series, external));
     }
