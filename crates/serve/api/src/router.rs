@@ -72,9 +72,15 @@ const POST_OR_PUT: &[Method] = &[Method::POST, Method::PUT];
 /// The effect of requests that concern the whole server.
 const ADMINISTERS: Effect = Operates(Permission::Admin);
 
+/// Paths at which the gateway of the chart `tempo-distributed` takes spans. A Service can put the main port in its place.
+const TEMPO_GATEWAY: paths::Paths = &[
+    ("/jaeger/api/traces", wire::port::Protocol::Jaeger),
+    ("/zipkin/spans", wire::port::Protocol::ZipkinV2),
+];
+
 /// Pushes of rows on the main port. [`paths`] has their tables, and admission their limits.
 fn push_endpoints() -> Router<Context> {
-    paths::HTTP.iter().copied().map(push::endpoints).fold(Router::new(), Router::merge)
+    paths::HTTP.iter().copied().chain([TEMPO_GATEWAY]).map(push::endpoints).fold(Router::new(), Router::merge)
 }
 
 /// Events that are stored as log lines.

@@ -45,10 +45,6 @@ pub fn add(file: &Value, translated: &mut TranslatedValues) {
         "Clients keep their addresses if you set serviceAliases.enabled after you have uninstalled the original release.{}",
         assumption.unwrap_or_default()
     ));
-    if translated.chart == Chart::TempoDistributed && tree::is_true(file, "gateway.enabled") {
-        let note = "At the gateway's address, Jaeger's clients must send to /api/traces, and Zipkin's to /api/v2/spans.";
-        translated.notes.push(note.to_owned());
-    }
 }
 
 /// The name of the chart, the full name of the release, and its own name if that had to be assumed. Values do not contain it.

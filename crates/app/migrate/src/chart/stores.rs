@@ -61,7 +61,7 @@ pub fn translate(chart: Chart, file: &Value) -> TranslatedValues {
     }
     remainder::remove_unset(&mut translated.values);
     if chart == Chart::Mimir && tree::is_true(&translated.values, "multiTenant") {
-        let note = "Every client must send X-Scope-OrgID. Mimir's gateway uses the tenant `anonymous` for requests without it.";
+        let note = "Every client must send X-Scope-OrgID. Mimir's gateway uses the tenant `anonymous` for requests without it; if that is your only tenant, set multiTenant to false.";
         translated.notes.push(note.to_owned());
     }
     translated

@@ -28,7 +28,9 @@ impl Guards {
         for row in rows {
             by_path.entry(row.path.clone()).or_default().push((row.method.clone(), row.guard));
         }
-        for (path, protocol) in [paths::OTLP_HTTP, paths::ZIPKIN, paths::JAEGER_HTTP].into_iter().flatten() {
+        for (path, protocol) in
+            [paths::OTLP_HTTP, paths::ZIPKIN, paths::JAEGER_HTTP, super::TEMPO_GATEWAY].into_iter().flatten()
+        {
             let guard = Guard { dialect: Dialect::Telemetry(*protocol), ..Guard::default() };
             // A browser asks with OPTIONS before it posts.
             by_path

@@ -78,7 +78,8 @@ fn paths() -> Vec<&'static str> {
     let rows =
         table.split(".route(").flat_map(|part| part.split(".route_with_slash(")).skip(1).map(str::trim_start);
     let queries = rows.filter_map(|row| row.strip_prefix('"')?.split('"').next());
-    let pushes = paths::HTTP.iter().chain([&paths::GRPC]).copied().flatten().map(|(path, _)| *path);
+    let pushes =
+        paths::HTTP.iter().chain([&paths::GRPC, &TEMPO_GATEWAY]).copied().flatten().map(|(path, _)| *path);
     queries.chain(pushes).collect()
 }
 

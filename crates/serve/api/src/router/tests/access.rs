@@ -12,7 +12,7 @@ pub fn expand(pattern: &str) -> Vec<String> {
 }
 
 fn push_paths() -> Vec<&'static str> {
-    paths::HTTP.iter().copied().flatten().map(|(path, _)| *path).collect()
+    paths::HTTP.iter().copied().chain([TEMPO_GATEWAY]).flatten().map(|(path, _)| *path).collect()
 }
 
 /// The admitted callers by call.
