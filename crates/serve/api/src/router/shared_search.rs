@@ -5,6 +5,7 @@ use axum::Router;
 use axum::extract::{Request, State};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
+use http::HeaderValue;
 use tower::ServiceExt as _;
 
 /// Parameters that only one of the searches has. Both have `limit`.
@@ -22,13 +23,20 @@ const OF_GRAFANA: &[&str] = &[
     "page",
 ];
 
+/// Grafana's answer is a bare list, so only a header can tell a client of Tempo what has happened.
+const AMBIGUOUS: &str =
+    r#"299 - "this lists dashboards; to search traces, add q={} or use /tempo/api/search""#;
+
 /// Lets `tempo` answer a search for traces; passes all other requests on.
 pub async fn divert_traces(State(tempo): State<Router>, request: Request, next: Next) -> Response {
-    if request.uri().path() == "/api/search" && has_any(&request, OF_TEMPO) && !has_any(&request, OF_GRAFANA)
-    {
+    if request.uri().path() != "/api/search" || has_any(&request, OF_GRAFANA) {
+        next.run(request).await
+    } else if has_any(&request, OF_TEMPO) {
         tempo.oneshot(request).await.into_response()
     } else {
-        next.run(request).await
+        let mut response = next.run(request).await;
+        response.headers_mut().append(http::header::WARNING, HeaderValue::from_static(AMBIGUOUS));
+        response
     }
 }
 

@@ -441,6 +441,9 @@ async fn every_path_answers_without_the_tempo_prefix_as_with_it() {
         let dashboards = answer("/api/search".to_owned()).await;
         for query in ["limit=5", "query=q", "tag=start", "type=dash-db&tags=a", "start=0&query="] {
             assert_eq!(answer(format!("/api/search?{query}")).await, dashboards, "{query}");
+            let request = Request::get(format!("{prefix}/api/search?{query}")).body(Body::empty()).unwrap();
+            let response = router.clone().oneshot(request).await.unwrap();
+            assert_eq!(response.headers().contains_key("warning"), query == "limit=5", "{query}");
         }
     }
 }
