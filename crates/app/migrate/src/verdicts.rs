@@ -9,17 +9,20 @@ use crate::{differences, prerequisites};
 use config::Config;
 use config::storage::{AzureConfig, GcsConfig, LegacyStorageConfig, S3Config};
 use serde_json::Value;
+use std::collections::BTreeMap;
 
 const REASON: &str =
     "other keys override it or leave it off, so neither changing nor removing it changes a setting";
 
 /// Keys that choose among fixed names. An invented name acts like their default, which would then seem to be without effect.
-const CHOICES: [&str; 6] = [
+const CHOICES: [&str; 8] = [
     ".backend",
     ".bucket_lookup_type",
     ".discoveryMethod",
     ".environment",
     ".gatherMethod",
+    ".object_store",
+    ".pathType",
     ".translation_strategy",
 ];
 
@@ -69,25 +72,64 @@ fn mark_unmet(settings: &Value, runtime: &Value, section: &str, effects: &mut Ef
 
 fn mark_idle<T: PartialEq>(file: &Value, effects: &mut Effects, settings: &dyn Fn(&Value) -> Option<T>) {
     let Some(original) = settings(file) else { return };
-    for path in tree::paths(file).into_iter().filter(|path| !CHOICES.iter().any(|end| path.ends_with(end))) {
-        let Some(value) = tree::at(file, &path).filter(|_| counts_as_used(effects, &path)) else { continue };
-        // Sign-in requires tokens too, but a protection that holds must not be called ignored.
-        if path == "trefoil.require_token" && !tree::is_off(value) {
+    let mut places = BTreeMap::new();
+    collect_places(file, "", "", &mut places);
+    for (path, pointers) in places {
+        let values: Vec<_> = pointers.iter().filter_map(|pointer| file.pointer(pointer)).collect();
+        let is_off = values.iter().all(|value| tree::is_off(value) || **value == "0s");
+        if CHOICES.iter().any(|end| path.ends_with(end))
+            || !counts_as_used(effects, &path)
+            || values.iter().all(|value| another(value).is_none())
+        {
             continue;
         }
-        let Some(other) = another(value) else { continue };
+        // Sign-in requires tokens too, but a protection that holds must not be called ignored.
+        if path == "trefoil.require_token" && !is_off {
+            continue;
+        }
         let (mut changed, mut removed) = (file.clone(), file.clone());
-        tree::set(&mut changed, &path, other);
-        tree::take(&mut removed, &path);
-        // A value that is rejected was read, so an error counts as a change.
-        if [changed, removed].iter().all(|file| settings(file).is_some_and(|result| result == original)) {
-            let effect =
-                if tree::is_off(value) || *value == "0s" { not_needed(REASON) } else { ignored(REASON) };
-            match effects.iter_mut().find(|(key, _)| *key == path) {
-                Some((_, verdict)) => *verdict = effect,
-                None => effects.push((path, effect)),
+        for pointer in &pointers {
+            if let Some(value) = changed.pointer_mut(pointer)
+                && let Some(other) = another(value)
+            {
+                *value = other;
+            }
+            if let Some((section, _)) = pointer.rsplit_once('/')
+                && let Some(section) = removed.pointer_mut(section)
+            {
+                tree::take(section, path.rsplit('.').next().unwrap_or_default());
             }
         }
+        // A value that is rejected was read, so an error counts as a change.
+        if [changed, removed].iter().all(|file| settings(file).is_some_and(|result| result == original)) {
+            let effect = if path.contains("schema_config.") {
+                not_needed("blocks have one format, so a schema can only choose their store")
+            } else if is_off {
+                not_needed(REASON)
+            } else {
+                ignored(REASON)
+            };
+            // The key of a list can have a verdict for each item.
+            let at = effects.iter().position(|(key, _)| *key == path).unwrap_or(effects.len());
+            effects.retain(|(key, verdict)| *key != path || verdict.target(&path).is_none());
+            effects.insert(at, (path, effect));
+        }
+    }
+}
+
+/// Adds the JSON pointers of all keys below `value`, by their dotted paths. The items of a list share their paths as they share their
+/// verdicts, so the number of tests does not grow with the length of a list.
+fn collect_places(value: &Value, path: &str, pointer: &str, places: &mut BTreeMap<String, Vec<String>>) {
+    for (at, item) in value.as_array().into_iter().flatten().enumerate() {
+        collect_places(item, path, &format!("{pointer}/{at}"), places);
+    }
+    for (key, below) in
+        value.as_object().into_iter().flatten().filter(|(key, _)| !key.is_empty() && !key.contains('.'))
+    {
+        let (path, pointer) =
+            (tree::joined(path, key), format!("{pointer}/{}", key.replace('~', "~0").replace('/', "~1")));
+        collect_places(below, &path, &pointer, places);
+        places.entry(path).or_default().push(pointer);
     }
 }
 
@@ -103,8 +145,21 @@ fn another(value: &Value) -> Option<Value> {
         Value::Bool(flag) => Some((!flag).into()),
         Value::Number(number) => Some(number.as_i64().unwrap_or(0).wrapping_add(1).into()),
         Value::String(text) if !text.is_empty() => Some(format!("1{text}").into()),
+        // A list that repeats its default acts like an empty one, so its keys are changed instead.
+        Value::Array(items) if items.iter().any(tree::is_section) => {
+            Some(items.iter().map(with_other_values).collect())
+        }
         Value::Array(items) if !items.is_empty() => Some(Value::Array(Vec::new())),
         _ => None,
+    }
+}
+
+fn with_other_values(value: &Value) -> Value {
+    match value {
+        Value::Object(keys) => {
+            keys.iter().map(|(key, value)| (key.clone(), with_other_values(value))).collect()
+        }
+        _ => another(value).unwrap_or_else(|| value.clone()),
     }
 }
 
@@ -130,6 +185,18 @@ mod tests {
     use super::*;
 
     #[test]
+    fn each_key_in_the_items_of_a_list_is_tested() {
+        let claims =
+            "ingester: {persistence: {enabled: true, claims: [{name: data, size: 5Gi, volumeMode: Block}]}}";
+        let file = config::yaml::parse(claims).unwrap();
+        let mut translated = chart::translate(chart::Chart::LokiDistributed, &file);
+        verify_values(&file, &mut translated);
+        let is_used =
+            |key| counts_as_used(&translated.effects, &format!("ingester.persistence.claims.{key}"));
+        assert_eq!(["size", "volumeMode"].map(is_used), [true, false]);
+    }
+
+    #[test]
     fn exactly_the_overridden_keys_lose_their_verdict() {
         for (text, expected) in [
             (
@@ -143,6 +210,10 @@ mod tests {
             (
                 "{table_manager: {retention_deletes_enabled: false, retention_period: 7d}}",
                 &["table_manager.retention_period"],
+            ),
+            (
+                "{schema_config: {configs: [{from: '2024-01-01', store: tsdb, object_store: gcs, schema: v13}]}, storage_config: {gcs: {bucket_name: a}}}",
+                &[],
             ),
             ("{storage: {trace: {backend: local, s3: {bucket: a}}}}", &["storage.trace.s3.bucket"]),
         ] {

@@ -184,6 +184,11 @@ fn a_value_that_changes_nothing_is_not_used() {
             "tempo.storage.trace.s3.bucket",
         ),
         (
+            Chart::Loki,
+            "gateway: {ingress: {enabled: true, hosts: [{host: a, paths: [{path: /, pathType: Prefix}]}]}}",
+            "",
+        ),
+        (
             Chart::PrometheusStack,
             "prometheus: {enabled: true, prometheusSpec: {replicas: 1, retention: 10d}}",
             "",
