@@ -36,7 +36,7 @@ pub struct TimeSettings {
 }
 
 /// Unix nanoseconds of the time that `text` consists of, for example one that was copied from a log line.
-pub fn parse_single(text: &str, settings: &TimeSettings) -> Option<i64> {
+pub fn parse_unix_ns(text: &str, settings: &TimeSettings) -> Option<i64> {
     let (time, length) = parse(text.as_bytes())?;
     let mut survey = Survey::default();
     survey.add(&time);

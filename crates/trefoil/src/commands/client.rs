@@ -138,7 +138,7 @@ impl Client {
         let status = response.status();
         let text = response.text().await?;
         if !status.is_success() {
-            bail!("{}", refusal(status.as_u16(), &text, path));
+            return Err(Rejection { status, text: refusal(status.as_u16(), &text, path) }.into());
         }
         let json: serde_json::Value = serde_json::from_str(&text).with_context(|| {
             format!(
@@ -160,7 +160,13 @@ impl Client {
         let body = response.bytes().await?;
         match (status.is_success(), String::from_utf8_lossy(&body).trim()) {
             (true, _) => Ok(body.to_vec()),
-            (false, "trace not found") => bail!("trace not found"),
+            // A wrong address answers 404 too, but has no echo.
+            (false, _)
+                if status == StatusCode::NOT_FOUND
+                    && matches!(self.send(Method::GET, "/tempo/api/echo", None).await, Ok((200, _))) =>
+            {
+                bail!("trace not found")
+            }
             (false, text) => bail!("{}", refusal(status.as_u16(), text, path)),
         }
     }
@@ -272,6 +278,21 @@ impl Client {
         anyhow!("no response from {}; {advice} ({cause})", self.base_url)
     }
 }
+
+/// The error of [`Client::get`] for a response that is no success.
+#[derive(Debug)]
+pub struct Rejection {
+    pub status: StatusCode,
+    pub text: String,
+}
+
+impl std::fmt::Display for Rejection {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+impl std::error::Error for Rejection {}
 
 impl importer::Server for Client {
     fn address(&self) -> String {

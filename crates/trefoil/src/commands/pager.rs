@@ -2,7 +2,6 @@
 
 use super::lines::Line;
 use super::time::REQUEST_RANGE_NS;
-use super::whole_result::allowed_rows;
 use crate::args::QueryOptions;
 use crate::terminal::count_text;
 use anyhow::{Result, bail};
@@ -97,9 +96,8 @@ impl Pager {
         self.page_lines.min(self.remaining.saturating_add(self.overlap.len()))
     }
 
-    /// Takes the server's limit from the `error` of a request for too many lines. Returns whether the request can be repeated.
-    pub fn lower_limit(&mut self, error: &str) -> bool {
-        let limit = allowed_rows(error);
+    /// Takes the server's `limit` on lines after a request has failed. Returns whether the request can be repeated.
+    pub fn lower_limit(&mut self, limit: Option<usize>) -> bool {
         // The size of the first page is the user's choice.
         let Some(limit) = limit.filter(|limit| self.line_count > 0 && (1..self.limit()).contains(limit))
         else {

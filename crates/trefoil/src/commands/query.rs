@@ -95,7 +95,7 @@ async fn lines(client: &Client, options: &QueryOptions, (start_ns, end_ns): (i64
     let mut printer = LinePrinter::new(options.output, options.no_labels);
     while !pager.is_finished() {
         let response = match client.get("/loki/api/v1/query_range", &pager.params(options)).await {
-            Err(error) if pager.lower_limit(&error.to_string()) => continue,
+            Err(error) if pager.lower_limit(whole_result::allowed_rows(client, &error).await) => continue,
             response => response?,
         };
         progress.clear();

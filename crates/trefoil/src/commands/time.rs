@@ -5,7 +5,7 @@ use anyhow::{Context, Result, bail};
 use base::unit::{DAY_NS, HOUR_NS, Period, SECOND_NS};
 use jiff::tz::TimeZone;
 use logfile::TimeSettings;
-use logfile::time::parse_single;
+use logfile::time::parse_unix_ns;
 
 /// Words for units of time, with the letters of [`Period`].
 const UNITS: &[(&str, &[&str])] = &[
@@ -115,7 +115,7 @@ impl TimeContext {
         // The parser of log times requires seconds, so also try the text with the missing parts added.
         let forms =
             [text.to_owned(), format!("{text}:00"), format!("{text} 00:00"), text.replacen(' ', ":00 ", 1)];
-        forms.iter().find_map(|form| parse_single(form, &settings))
+        forms.iter().find_map(|form| parse_unix_ns(form, &settings))
     }
 
     /// `now`, `now-1h`, `-1h`, `1 hour ago`, `1h`.
@@ -162,7 +162,7 @@ impl TimeContext {
         let latest_ns = midnight_ns.saturating_add(DAY_NS - 2 * HOUR_NS);
         let settings = TimeSettings { zone: self.zone.clone(), order: None, first_year: None, latest_ns };
         let clock = clock.trim_start_matches("at ");
-        let ts_ns = ["", ":00"].iter().find_map(|end| parse_single(&format!("{clock}{end}"), &settings))?;
+        let ts_ns = ["", ":00"].iter().find_map(|end| parse_unix_ns(&format!("{clock}{end}"), &settings))?;
         // The newest such time may have been taken from the day before.
         Some(if ts_ns < midnight_ns { ts_ns.saturating_add(DAY_NS) } else { ts_ns })
     }

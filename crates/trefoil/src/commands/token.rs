@@ -195,7 +195,8 @@ async fn revoke_at_server(client: &Client, names: &[String]) -> Result<Vec<Strin
         let (status, text) = client.send(Method::DELETE, &format!("{PATH}{}", url.path()), None).await?;
         match status {
             204 => {}
-            404 if text.contains("there is no token") => unknown.push(name.clone()),
+            // A wrong address answers 404 too, but has no list of tokens.
+            404 if client.get(PATH, &[]).await.is_ok() => unknown.push(name.clone()),
             _ => bail!("{}", refusal(status, &text, PATH)),
         }
     }

@@ -1,12 +1,12 @@
 //! Results of LogQL that cannot be read in pages: tables, and lines after `sort by` or `distinct`.
 
-use super::client::Client;
+use super::client::{Client, Rejection};
 use crate::args::QueryOptions;
 use anyhow::Result;
 use query::logql::parse::ast::{Expr, Stage};
 use serde_json::Value;
 
-/// Limit of a request for all rows, because the API has no value that means all. A server that allows fewer names its limit.
+/// Limit of a request for all rows, because the API has no value that means all.
 const ALL_ROWS: usize = i32::MAX as usize;
 
 /// Whether `text` is a log query with a stage that works on the whole result, such as a sort.
@@ -28,8 +28,11 @@ pub async fn fetch(
         Err(error) => error,
     };
     // A `| limit` of the query that is too high fails again, with the same error.
-    let Some(allowed) = allowed_rows(&error.to_string()) else { return Err(error) };
-    let data = request(client, options, range_ns, allowed.min(wanted)).await?;
+    let Some(allowed) = allowed_rows(client, &error).await.filter(|allowed| (1..wanted).contains(allowed))
+    else {
+        return Err(error);
+    };
+    let data = request(client, options, range_ns, allowed).await?;
     if count_rows(&data) >= allowed {
         client.report_missing(&format!(
             "the result may be cut off: the server returns at most {allowed} rows for sort by, distinct and stats; narrow the \
@@ -58,8 +61,14 @@ async fn request(
     Ok(response.get_mut("data").map(Value::take).unwrap_or_default())
 }
 
-/// Reads the server's `max_entries_limit_per_query` from the `error` of a request for more rows.
-pub fn allowed_rows(error: &str) -> Option<usize> {
-    let (_, rest) = error.split_once("max entries limit")?;
+/// The server's `max_entries_limit_per_query`, if `error` may be that of a request for more rows.
+pub async fn allowed_rows(client: &Client, error: &anyhow::Error) -> Option<usize> {
+    let rejection = error.downcast_ref::<Rejection>().filter(|rejection| rejection.status == 400)?;
+    let answer = client.get("/loki/api/v1/drilldown-limits", &[]).await.unwrap_or_default();
+    if let Some(limit) = answer["limits"]["max_entries_limit_per_query"].as_u64() {
+        return usize::try_from(limit).ok();
+    }
+    // Older versions of Loki name the limit only in the error.
+    let (_, rest) = rejection.text.split_once("max entries limit")?;
     rest.rsplit_once(" > ")?.1.split(')').next()?.parse().ok()
 }

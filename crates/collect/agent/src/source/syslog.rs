@@ -16,7 +16,7 @@ use config::tls::TlsConfig;
 use connect::PortTls;
 pub use framing::Framing;
 use logfile::TimeSettings;
-use logfile::time::{is_ahead_of_clock, parse_single};
+use logfile::time::{is_ahead_of_clock, parse_unix_ns};
 pub use message::{Message, parse};
 use model::BoxFuture;
 use std::net::SocketAddr;
@@ -222,7 +222,7 @@ impl Receiver {
     fn written_ns(&self, message: &Message<'_>, peer: SocketAddr, read_ns: i64) -> Option<i64> {
         let zone = jiff::tz::TimeZone::system();
         let settings = TimeSettings { zone, order: None, first_year: None, latest_ns: read_ns };
-        let ts_ns = parse_single(message.time, &settings)?;
+        let ts_ns = parse_unix_ns(message.time, &settings)?;
         if !is_ahead_of_clock(ts_ns, read_ns) {
             return Some(ts_ns);
         }

@@ -134,9 +134,8 @@ async fn newest(call: &Call<'_>, query: &str, range: TimeRange) -> ToolResult<(V
         call.get_in("/loki/api/v1/query_range", range, &params).await.map(|answer| (answer, lines_max))
     };
     match get(LINES_MAX[0]).await {
-        Err(error) if error.status == ToolError::TOO_LARGE || error.text.contains("max entries limit") => {
-            get(LINES_MAX[1]).await
-        }
+        // A limit above `max_entries_limit_per_query` gives 400. An invalid query fails again.
+        Err(error) if matches!(error.status, 400 | ToolError::TOO_LARGE) => get(LINES_MAX[1]).await,
         answer => answer,
     }
 }

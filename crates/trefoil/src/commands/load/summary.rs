@@ -26,9 +26,9 @@ pub fn print(options: &LoadOptions, read: &ReadSummary, sent: &UploadSummary, ti
     for error in read.errors.iter().chain(&sent.refusals) {
         eprintln!("{}", colors.error(error));
     }
-    if sent.refusals.iter().any(|refusal| refusal.contains("timestamp too old")) {
+    if !sent.refusals.is_empty() {
         eprintln!(
-            "The server rejects old lines of this tenant. Set limits_config.backfill: always in Trefoil, or \
+            "If lines are rejected as too old, set limits_config.backfill: always in Trefoil, or \
              reject_old_samples: false in Loki."
         );
     }

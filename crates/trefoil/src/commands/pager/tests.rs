@@ -89,9 +89,7 @@ fn pages_grow_only_up_to_the_limit_of_the_server() {
             let mut pager = Pager::new(&options(&flags), 0, 1000);
             for _ in 0..20 {
                 if pager.limit() > 10 {
-                    assert!(pager.lower_limit(
-                        "max entries limit per query exceeded, limit > max_entries_limit_per_query (16 > 10)"
-                    ));
+                    assert!(pager.lower_limit(Some(10)));
                 } else if !pager.is_finished() {
                     pager.add_page(response(&lines, &pager));
                 }

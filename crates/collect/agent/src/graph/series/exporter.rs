@@ -59,11 +59,15 @@ impl SeriesExporter {
                     let sends_metadata = self.sends_metadata;
                     let mut renamer =
                         Renamer { name: &name, labels, sends_metadata, description: None, rows };
-                    let request = naming::alone(Metric { name: PLACEHOLDER.into(), ..metric });
+                    let mut request = naming::alone(Metric { name: PLACEHOLDER.into(), ..metric });
                     let own = to_series(&request, &TranslationOptions::default(), &mut renamer)?;
                     rejected.count += own.count;
-                    if let Some((_, reason)) = own.reasons.first().and_then(|reason| reason.split_once(':')) {
-                        rejected.reasons = vec![format!("metric {name:?}:{reason}")];
+                    if own.count > 0 {
+                        // The reasons must have the real name. Without labels, this second pass adds no series.
+                        request.resources[0].scopes[0].metrics[0].name = name.as_bytes().to_vec().into();
+                        renamer.labels.clear();
+                        rejected.reasons =
+                            to_series(&request, &TranslationOptions::default(), &mut renamer)?.reasons;
                     }
                 }
             }

@@ -3,13 +3,14 @@
 use crate::context::Context;
 use crate::error::HttpResult;
 use crate::query::json_response;
+use crate::query::limits::strictest;
 use crate::tenant::Tenants;
 use axum::extract::State;
 use serde_json::json;
 
-/// Returns the limits of the tenant that apply to queries.
+/// Returns the strictest limits of the tenants that apply to queries.
 pub async fn limits(State(context): State<Context>, tenants: Tenants) -> HttpResult {
-    let limits = context.limits()(tenants.single()?);
+    let limits = strictest(context.limits(), &tenants);
     let period = |period: base::unit::Period| period.prometheus_text();
     let body = json!({
         "limits": {
