@@ -366,6 +366,7 @@ async fn agents_report_and_load_their_configuration() {
     let list: serde_json::Value = serde_json::from_str(&get(&app, AGENTS).await.body).unwrap();
     let agent = &list["agents"][0];
     assert_eq!((agent["name"].as_str(), agent["isSilent"].as_bool()), (Some("web-1"), Some(false)), "{list}");
+    assert!(list["infos"][0].as_str().unwrap().contains("are not listed"), "{list}");
     assert_eq!(agent["reportedMs"], 1_741_640_460_000_i64);
     let loaded = get(&app, &format!("{AGENTS}/configurations/web")).await;
     assert_eq!((loaded.status, loaded.body.as_str()), (StatusCode::OK, "clients: []\n"));

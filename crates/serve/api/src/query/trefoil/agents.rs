@@ -29,6 +29,10 @@ const LISTED_BYTES: u64 = 16;
 /// An agent has no labels, and its errors quote the files and data of any team.
 const RESTRICTED_WARNING: &str = "agents are listed only for readers without selectors or hidden fields";
 
+/// Without this, a short list would pass for a healthy fleet.
+const SCOPE_INFO: &str = "agents that write only to Kafka or by OTLP, or that have been silent since before this server started, are not \
+    listed; the alert HostStoppedReporting finds silent hosts";
+
 /// Takes the report of an agent, and answers with the requests for its detail.
 pub async fn report(State(context): State<Context>, tenants: Tenants, body: Bytes) -> HttpResult {
     let mut report: AgentReport = serde_json::from_slice(&body)
@@ -78,8 +82,8 @@ pub async fn list(State(context): State<Context>, tenants: Tenants) -> HttpResul
     let tenant = tenants.all().first().ok_or_else(|| Error::bug("a request has no tenant"))?;
     let reply = ListReply::new(&context, tenant, list.reports.len() as u64 * LISTED_BYTES)?;
     let close = match list.warnings.as_slice() {
-        [] => "]}".to_owned(),
-        warnings => format!(r#"],"warnings":{}}}"#, json!(warnings)),
+        [] => format!(r#"],"infos":["{SCOPE_INFO}"]}}"#),
+        warnings => format!(r#"],"infos":["{SCOPE_INFO}"],"warnings":{}}}"#, json!(warnings)),
     };
     reply.json(r#"{"agents":["#, list.reports.into_iter().map(move |one| one.listed(now_ms)), close).await
 }
