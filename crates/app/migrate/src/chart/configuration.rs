@@ -24,7 +24,8 @@ const LISTEN_ADDRESSES: [&str; 2] = ["server.http_listen_address", "server.grpc_
 const TEMPO_RETENTION: &str = "limits_config.block_retention";
 
 /// Pods that a release may lack, each with a key of the configuration that only these pods act on.
-const OPTIONAL_PODS: [(&str, &str); 4] = [
+const OPTIONAL_PODS: [(&str, &str); 5] = [
+    ("alertmanager", "alertmanager.enable_api"),
     ("compactor", "compactor.retention_enabled"),
     ("tableManager", "table_manager.retention_deletes_enabled"),
     ("metricsGenerator", "overrides.defaults.metrics_generator.processors"),

@@ -23,7 +23,12 @@ loki-distributed:
   volume: {enabled: false, size: 10Gi}
   unread: [loki.auth_enabled, loki.compactor, loki.limits_config, loki.rulerConfig, loki.storage, loki.storage_config]
 mimir-distributed:
-  configuration: {blocks_storage: {backend: s3}, ruler_storage: {backend: s3}, alertmanager_storage: {backend: s3}}
+  configuration:
+    blocks_storage: {backend: s3}
+    ruler_storage: {backend: s3}
+    alertmanager_storage: {backend: s3}
+    alertmanager: {enable_api: true}
+    limits: {max_total_query_length: 12000h}
   volume: {size: 2Gi}
 tempo:
   values:

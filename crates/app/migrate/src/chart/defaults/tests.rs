@@ -94,6 +94,12 @@ fn a_default_holds_until_it_is_replaced_or_removed() {
         path,
         "[span-metrics]",
     );
+    let path = "config.limits_config.max_total_query_length";
+    assert_value(Chart::Mimir, "{}", path, "12000h");
+    assert_value(Chart::Mimir, "mimir: {config: 'server: {}'}", path, "null");
+    let path = "config.alertmanager.enable_api";
+    assert_value(Chart::Mimir, "{}", path, "true");
+    assert_value(Chart::Mimir, "alertmanager: {enabled: false}", path, "false");
     let path = "config.distributor.receivers.jaeger.protocols.grpc.endpoint";
     assert_value(Chart::Tempo, "{}", path, "':14250'");
     assert_value(Chart::Tempo, "tempo: {receivers: {jaeger: {protocols: {grpc: null}}}}", path, "null");
