@@ -8,7 +8,7 @@ use crate::catalogue::{Day, ListedBlock, NameHash, TenantBlocks};
 use base::ErrorKind;
 use base::unit::HOUR_NS;
 use hashbrown::{HashMap, HashTable};
-use index::keys::{Coverage, Manifest, PartMeta};
+use index::keys::{Coverage, IndexedBlock, Manifest, PartMeta};
 use model::{Signal, Tenant, TimeRange};
 use parking_lot::Mutex;
 use std::sync::atomic::Ordering::Relaxed;
@@ -20,6 +20,10 @@ use xxhash_rust::xxh3::xxh3_128;
 /// A manifest with more blocks than this leaves the memory when it was not used for [`UNUSED_MANIFEST_NS`].
 const KEPT_BLOCKS_MAX: usize = 4096;
 const UNUSED_MANIFEST_NS: i64 = 2 * HOUR_NS;
+
+/// Bits of the classes 2 and 7 in [`IndexedBlock::missing_classes`].
+const VALUE_KEYS: u8 = 1 << 2;
+pub const PERIOD_KEYS: u8 = 1 << 7;
 
 /// Key indexes of one store.
 #[derive(Default)]
@@ -124,6 +128,8 @@ pub struct KeyIndex {
     numbers: HashTable<u32>,
     /// The numbers of the blocks whose keys the index lacks, for each class of keys.
     pub incomplete: [Vec<u32>; 7],
+    /// Whether [`lacks_periods`] holds for one of its blocks.
+    pub lacks_periods: bool,
     /// Time of the oldest and of the newest row.
     pub times_ns: (i64, i64),
     /// Size of all parts.
@@ -151,6 +157,7 @@ impl KeyIndex {
         let size_bytes = manifest.parts.iter().fold(0u64, |sum, part| sum.saturating_add(part.size_bytes));
         Self {
             name,
+            lacks_periods: manifest.blocks.iter().any(lacks_periods),
             manifest,
             numbers,
             incomplete,
@@ -195,6 +202,12 @@ impl KeyIndex {
         let (folder, file) = self.name.rsplit_once("/manifests/").unwrap_or_default();
         format!("{folder}/labels/{}.labels", file.trim_end_matches(".manifest"))
     }
+}
+
+/// Whether a lookup of the rows that run at a time rules out `block` although the index has no such keys of it. Release 0.1.0 wrote
+/// none, and signals whose rows have no duration need none.
+pub fn lacks_periods(block: &IndexedBlock) -> bool {
+    block.missing_classes & (VALUE_KEYS | PERIOD_KEYS) == PERIOD_KEYS
 }
 
 /// Times of the oldest and of the newest row, if the name of a manifest has them.

@@ -6,10 +6,10 @@
 use super::merge::{LARGE, SMALL, Workspace};
 use super::{BLOCKS_MIN, IndexSet, KeyIndex, QUIET_NS, REFRESH_NS, part_name, prefix};
 use crate::block::BlockMeta;
-use crate::catalogue::{ListedBlock, State};
+use crate::catalogue::{ListedBlock, State, TenantBlocks};
 use crate::compact::CompactionMode;
 use crate::engine::Engine;
-use crate::loaded_indexes::{HOLD_NS, Inventory, Maintenance, UnusedObjects};
+use crate::loaded_indexes::{HOLD_NS, Inventory, Maintenance, UnusedObjects, lacks_periods};
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS};
 use base::{ErrorKind, Result};
 use bucket::{Object, OtherServers};
@@ -304,16 +304,19 @@ impl Engine {
         Ok(())
     }
 
-    /// Own blocks that are in no index. The background work waits for several, and leaves out those that will soon be compacted or whose
-    /// writer may still store their keys.
+    /// Own blocks that are in no index, followed by the [`outdated_blocks`]. Of the former, the background work waits for several, and
+    /// leaves out those that will soon be compacted or whose writer may still store their keys.
     async fn blocks_to_index(&self, work: &Workspace<'_>) -> Result<Vec<Arc<BlockMeta>>> {
         let blocks = self.catalogue.state().blocks_of(work.tenant).cloned();
         let Some(blocks) = blocks.filter(|blocks| blocks.len() >= BLOCKS_MIN) else { return Ok(Vec::new()) };
         let (slot, indexes) = (self.key_indexes.of(work.tenant), work.indexes.clone());
-        let unindexed = move || -> Vec<Arc<BlockMeta>> {
-            ListedBlock::in_order(slot.unindexed(&blocks, TimeRange::ALL, &indexes).iter()).cloned().collect()
+        let has_periods = page::is_read_by_key(self.signal);
+        let find = move || {
+            let unindexed = slot.unindexed(&blocks, TimeRange::ALL, &indexes);
+            let outdated = if has_periods { outdated_blocks(&blocks, &indexes) } else { Vec::new() };
+            (Vec::from_iter(ListedBlock::in_order(unindexed.iter()).cloned()), outdated)
         };
-        let mut metas = self.pool.run(unindexed).await?;
+        let (mut metas, outdated) = self.pool.run(find).await?;
         if work.mode == CompactionMode::Background {
             let now_ns = self.clock.now_ns();
             metas.retain(|meta| {
@@ -323,10 +326,27 @@ impl Engine {
             if metas.len() < NEW_BLOCKS_MIN {
                 metas.clear();
             }
-            metas.retain(|meta| self.owns_block(meta, work.mode.scope()));
         }
+        metas.extend(outdated);
+        metas.retain(|meta| {
+            work.mode != CompactionMode::Background || self.owns_block(meta, work.mode.scope())
+        });
         Ok(metas)
     }
+}
+
+/// The blocks that are indexed only without their periods. Their old entries serve all other lookups until a merge replaces them.
+fn outdated_blocks(blocks: &TenantBlocks, indexes: &[Arc<KeyIndex>]) -> Vec<Arc<BlockMeta>> {
+    let is_outdated = |block: &&ListedBlock| {
+        indexes
+            .iter()
+            .filter_map(|index| index.manifest.blocks.get(index.number_of_listed(block)? as usize))
+            .all(lacks_periods)
+    };
+    let entries = indexes.iter().filter(|index| index.lacks_periods).flat_map(|index| &index.manifest.blocks);
+    let listed =
+        entries.filter(|entry| lacks_periods(entry)).filter_map(|entry| blocks.get(&entry.name.text()));
+    ListedBlock::in_order(listed.filter(is_outdated)).cloned().collect()
 }
 
 /// Whether `tenant` has enough blocks for an index.

@@ -53,7 +53,8 @@ fn next_inputs(candidates: &[Arc<KeyIndex>], policy: MergePolicy, now_ns: i64) -
     let mut inputs: Vec<_> =
         plan_merge(&sizes, policy).into_iter().map(|at| candidates[at].clone()).collect();
     // Blocks of the same time have similar labels, which take less space in the summary as neighbours.
-    inputs.sort_by_key(|index| index.times_ns);
+    // A block that is in several inputs keeps the keys of the first, so complete indexes come first.
+    inputs.sort_by_key(|index| (index.lacks_periods, index.times_ns));
     inputs
 }
 

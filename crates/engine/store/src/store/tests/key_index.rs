@@ -307,3 +307,44 @@ async fn cached_blocks_are_searched_without_indexes_and_filters_during_an_outage
     let names = store.label_names(selection(Direction::Forward).stream_query()).await.unwrap();
     assert_eq!(names, ["app"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn spans_that_were_indexed_without_periods_are_indexed_once_more() {
+    let setup = setup();
+    let open = async || {
+        let store = Store::open(Signal::Span, setup.shared()).await.unwrap();
+        store.started().await.unwrap();
+        store
+    };
+    let store = open().await;
+    for day in 2..12u8 {
+        let (duration_ns, mut body) = (if day == 9 { 10 * DAY_NS } else { 1 }, Vec::new());
+        model::span::Span { trace_id: [day; 16], duration_ns, ..Default::default() }.encode_body(&mut body);
+        let row = RowRef { ts_ns: NOW_NS - i64::from(day) * DAY_NS, body: &body, metadata: LabelsRef::EMPTY };
+        let mut batch = BatchBuilder::new(Tenant::single(), Signal::Span, NOW_NS);
+        batch.add_rows(Labels::from_pairs([("app", "a")]).as_ref(), [row]);
+        assert_eq!(store.append(batch.build()).await.unwrap().rejected, []);
+        store.flush(None).await.unwrap();
+    }
+    store.compact_now().await.unwrap();
+    kill(store).await;
+    for name in objects(&setup, ".manifest").await {
+        let mut old = index::keys::Manifest::decode(&setup.bucket.get(&name).await.unwrap()).unwrap();
+        old.blocks.iter_mut().for_each(|block| block.missing_classes |= crate::loaded_indexes::PERIOD_KEYS);
+        old.parts.clear();
+        setup.bucket.delete(&name).await.unwrap();
+        setup.bucket.put(&name, old.encode_v1().into()).await.unwrap();
+    }
+    let store = open().await;
+    let running =
+        || Selection { signal: Signal::Span, running_at_ns: Some(NOW_NS), ..selection(Direction::Forward) };
+    assert_eq!(cost(&store, running()).await, (0, 0));
+    let mut manifests = Vec::new();
+    for mode in [CompactionMode::Background, CompactionMode::Forced, CompactionMode::Forced] {
+        setup.clock.advance(HOUR_NS);
+        store.engine.maintain_key_indexes(mode).await.unwrap();
+        assert_eq!(cost(&store, running()).await, (1, 1));
+        manifests.push(objects(&setup, ".manifest").await);
+    }
+    assert_eq!((manifests[1].len(), &manifests[1]), (1, &manifests[2]));
+}
