@@ -84,7 +84,7 @@ impl Stores {
         Self { stores, pool, clock, completeness: None }
     }
 
-    /// Makes joins report the traces that they could not follow. Rules do without that, because one long trace would freeze them.
+    /// Makes joins report the traces that they could not follow. Rules only log them, because one long trace would freeze a rule.
     #[must_use]
     pub fn reporting_to(self, completeness: Completeness) -> Self {
         Self { completeness: Some(completeness), ..self }
@@ -172,7 +172,11 @@ impl Stores {
                 add(self.evaluate_series(&query, part, scope).await?)?;
             }
         }
-        Ok(keys.build())
+        let keys = keys.build();
+        if let Some(tested) = tested {
+            Box::pin(self.report_distant_traces(join, outer, tested, scope, &keys)).await?;
+        }
+        Ok(keys)
     }
 
     /// Labels of the cells of a table, as series without points. Only `| limit` limits its rows.

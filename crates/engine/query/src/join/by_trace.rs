@@ -25,7 +25,7 @@ impl Stores {
         scope: &JoinScope<'_>,
     ) -> Result<Keys> {
         let (engine, mut sampled) = (self.traces_within(scope), Vec::new());
-        if let Some(tested) = tested.filter(|tested| self.follows(tested))
+        if let Some(tested) = tested
             && let Some(exact) = engine.matching_traces(spans.clone(), near, &tested.ids, scope).await?
         {
             if !tested.is_sample {
@@ -35,7 +35,7 @@ impl Stores {
         }
         let keys =
             engine.trace_keys(spans, (near, Side::both(range, join.query.range(range))), scope).await?;
-        self.report_missed(join, &keys, sampled)?;
+        self.report_missed(join, &keys, sampled, scope)?;
         Ok(keys)
     }
 
@@ -49,9 +49,6 @@ impl Stores {
         scope: &JoinScope<'_>,
         mut keys: Keys,
     ) -> Result<Keys> {
-        if !self.follows(tested) {
-            return Ok(keys);
-        }
         let (near, now_ns) = (join.query.range(range), self.clock.now_ns());
         let stored = TimeRange::new(
             clip_to_lookback(scope.limits, i64::MIN, now_ns, now_ns).unwrap_or(now_ns),
@@ -85,24 +82,48 @@ impl Stores {
         if !tested.is_sample {
             keys = keys.with_ids(found.iter().copied())?;
         }
-        self.report_missed(join, &keys, [found, unread].concat())?;
+        self.report_missed(join, &keys, [found, unread].concat(), scope)?;
         Ok(keys)
     }
 
-    /// A sample serves only the warning.
-    fn follows(&self, tested: &TestedTraces) -> bool {
-        !tested.is_sample || self.completeness.is_some()
+    /// Warns of `tested` traces that `keys` lacks and whose spans reach beyond the margin of `range`. A joined table or metric is not
+    /// evaluated there, because another range would change its values.
+    pub(super) async fn report_distant_traces(
+        &self,
+        join: &Join,
+        range: TimeRange,
+        tested: &TestedTraces,
+        scope: &JoinScope<'_>,
+        keys: &Keys,
+    ) -> Result<()> {
+        let undecided = tested.ids.iter().copied().filter(|id| !keys.contains_id(*id)).collect();
+        let (extents, _lease) = self.traces_within(scope).extents(undecided, scope).await?;
+        let near = join.query.range(range);
+        let distant = extents.into_iter().filter(|(_, extent)| near.hull(*extent) != near);
+        self.report_missed(join, keys, distant.map(|(id, _)| id).collect(), scope)
     }
 
     /// Warns if `keys` lacks one of the traces `ids`, which match or may match.
-    fn report_missed(&self, join: &Join, keys: &Keys, ids: Vec<TraceId>) -> Result<()> {
-        let missed = ids.into_iter().filter(|id| !keys.contains_id(*id)).min();
-        let (Some(id), Some(completeness)) = (missed, &self.completeness) else { return Ok(()) };
-        completeness.report_missing(format!(
+    fn report_missed(
+        &self,
+        join: &Join,
+        keys: &Keys,
+        ids: Vec<TraceId>,
+        scope: &JoinScope<'_>,
+    ) -> Result<()> {
+        let Some(id) = ids.into_iter().filter(|id| !keys.contains_id(*id)).min() else { return Ok(()) };
+        let reason = format!(
             "the joined query {} could not follow all traces that reach beyond the time range, such as {:032x}; choose a range \
              that contains the traces of interest, or filter the others out before the join",
             join.query,
             u128::from_be_bytes(id),
-        ))
+        );
+        if let Some(completeness) = &self.completeness {
+            return completeness.report_missing(reason);
+        }
+        for tenant in scope.tenants {
+            tracing::warn!(%tenant, reason, "the result of a rule may be incomplete");
+        }
+        Ok(())
     }
 }

@@ -449,6 +449,11 @@ fn joins_follow_delayed_messages_or_say_so() {
                 (r#"{service_name="web"} | trace.status = error"#, count <= 1000 || has_long_span),
                 (r#"{service_name="web"} | trace in logql({service_name="pay"})"#, count <= 1000),
                 (r#"{ trace:id in logql({service_name="pay"}) }"#, count <= 1000),
+                (
+                    r#"{service_name="web"} | trace in logql({service_name="pay"} | stats count() by (trace_id))"#,
+                    false,
+                ),
+                (r#"{ trace:id in logql(count_over_time({service_name="pay"} [1m])) }"#, false),
             ] {
                 let partial = model::PartialResponse::default();
                 let stores = stores.clone().reporting_to(partial.completeness());
@@ -464,6 +469,25 @@ fn joins_follow_delayed_messages_or_say_so() {
             }
         });
     }
+}
+
+#[test]
+fn a_join_of_two_searches_follows_a_delayed_span_and_keeps_the_traces_near_its_range() {
+    let mut all = slow_requests(3);
+    (all[0].has_failed, all[0].pay_delays_ns) = (true, (30 * MINUTE_NS, 0));
+    // Both spans start before the range, and one ends in it.
+    (all[1].has_failed, all[1].delay_ns) = (true, -2 * SECOND_NS);
+    block_on(async {
+        let stores = stores(&all, 0).await;
+        for (operator, expected) in [("in", &all[..2]), ("not in", &all[2..])] {
+            let query = format!("{{ trace:id {operator} traceql({{ status = error }}) }}");
+            assert_eq!(
+                trace_ids(&stores, &query).await,
+                expected.iter().map(Request::id).collect(),
+                "{query}"
+            );
+        }
+    });
 }
 
 #[test]

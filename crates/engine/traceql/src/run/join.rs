@@ -59,8 +59,13 @@ impl TraceEngine {
         for (_, join) in joins {
             let (budget, scan) = (fetcher.budget.clone(), fetcher.scan_stats.clone());
             let scope = JoinScope { tenants: fetcher.tenants, limits: fetcher.limits, budget, scan };
-            let tested = tested.as_ref().filter(|_| joins_lines_by_trace(join));
-            self.joins.evaluate(join, range, tested, scope).await?;
+            let (joiner, tested) = (self.joins.joiner()?, tested.as_ref().filter(|_| join.query.is_by_trace));
+            let mut keys = joiner.keys(join, range, tested, scope.clone()).await?;
+            // Joined spans are looked up for the tested traces alone, but a search also evaluates traces near its range.
+            if join.query.language == Language::TraceQl && tested.is_some_and(|tested| !tested.is_sample) {
+                keys = joiner.keys(join, range, None, scope).await?.with_ids(keys.ids().iter().copied())?;
+            }
+            join.keys = Some(Arc::new(keys));
             // Many ids take long to copy, and the planner runs on a thread that must not wait.
             let keys = join.keys.clone();
             self.pool.run(move || keys.map(|keys| keys.ids().len())).await?;
@@ -150,11 +155,7 @@ impl TraceEngine {
     }
 }
 
-fn joins_lines_by_trace(join: &Join) -> bool {
-    join.query.is_by_trace && join.query.language == Language::LogQl
-}
-
-/// The traces of `range` that pass the other conditions of `pipeline`, if it joins log lines by trace.
+/// The traces of `range` that pass the other conditions of `pipeline`, if it has a join by trace.
 async fn tested_traces(
     fetcher: &SpanFetcher<'_>,
     pipeline: &mut Pipeline,
@@ -162,7 +163,7 @@ async fn tested_traces(
 ) -> Result<Option<TestedTraces>> {
     let mut joins = Vec::new();
     pipeline_joins(pipeline, &mut joins);
-    if !joins.iter().any(|(_, join)| joins_lines_by_trace(join)) {
+    if !joins.iter().any(|(_, join)| join.query.is_by_trace) {
         return Ok(None);
     }
     let count = TestedTraces::LEN_MAX + 1;
