@@ -21,14 +21,10 @@ const ROUTINE_SHARE_MIN: f64 = 0.5;
 pub struct Baseline<'a>(pub Vec<System<'a>>);
 
 impl<'a> Baseline<'a> {
-    pub fn new(observations: &'a Observations) -> Self {
-        Self(
-            observations
-                .earlier
-                .iter()
-                .filter_map(|one| Some(System::new(one, Timeline::new(one)?)))
-                .collect(),
-        )
+    pub fn new(today: &System<'a>) -> Self {
+        let day =
+            |one: &'a Observations| Some(System::new(one, Timeline::new(one)?, today.schema_servers.clone()));
+        Self(today.observations.earlier.iter().filter_map(day).collect())
     }
 
     /// The requests or calls of a subject on each day that had it.

@@ -2,7 +2,7 @@
 
 use crate::report::{Basis, Cause, Kind};
 use crate::symptom::{Attribution, Standing, Symptom};
-use crate::system::System;
+use crate::system::{System, WHOLE};
 use crate::wording::names;
 
 /// The statement for the finding that `lead` names, and whether its basis leaves no other explanation open.
@@ -27,6 +27,13 @@ pub fn of(system: &System<'_>, lead: &Symptom, has_own_error: bool, affected: &[
         (Basis::Unknown, format!("An error that names no cause links {all}"))
     } else if has_own_error {
         (Basis::Named, format!("The messages of {name} name a problem of its own"))
+    } else if lead.kind == Kind::Silence && lead.cause != WHOLE {
+        (
+            Basis::Unknown,
+            format!(
+                "The data does not show the cause. If {name} was removed or renamed, mark this finding as expected"
+            ),
+        )
     } else {
         (Basis::Unknown, "The data does not show the cause".to_owned())
     };

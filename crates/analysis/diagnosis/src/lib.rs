@@ -39,7 +39,7 @@ pub use wording::{names, shorten};
 
 use report::Section;
 use symptom::Symptom;
-use system::System;
+use system::{SchemaServers, System};
 use timeline::Timeline;
 
 /// Symptoms that are followed to a cause. Relating them takes the square of their number.
@@ -53,7 +53,7 @@ const COARSE_STEP_SECONDS: f64 = 3_600.0;
 pub fn diagnose(observations: &Observations) -> Report {
     let mut notes = observations.notes.clone();
     let Some(timeline) = Timeline::new(observations) else { return Report { notes, ..Report::default() } };
-    let mut system = System::new(observations, timeline);
+    let mut system = System::new(observations, timeline, SchemaServers::default());
     if system.is_truncated {
         notes.push("There are too many services, so some were left out. Choose a namespace.".to_owned());
     }
@@ -64,7 +64,7 @@ pub fn diagnose(observations: &Observations) -> Report {
             wording::duration(known)
         ));
     }
-    let baseline = baseline::Baseline::new(observations);
+    let baseline = baseline::Baseline::new(&system);
     rejections::judge(&mut system, &baseline);
     let services = services::summaries(&system);
     let mut symptoms = detect::symptoms(&system, &baseline);

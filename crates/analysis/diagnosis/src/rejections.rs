@@ -4,7 +4,7 @@
 use crate::baseline::Baseline;
 use crate::change::{Noise, SIGNIFICANCE_STRONG, Test};
 use crate::symptom::Subject;
-use crate::system::{Load, System};
+use crate::system::{Load, REJECTIONS_FACTOR, System};
 use crate::timeline::{Timeline, first_step, quantile, ratio, total};
 use std::ops::Range;
 
@@ -48,7 +48,7 @@ fn rates(timeline: &Timeline, load: &Load, steps: &Range<usize>) -> [f64; 2] {
 }
 
 fn divide(timeline: &Timeline, unit: f64, load: &mut Load, earlier: Option<[f64; 2]>) {
-    let test = Test::new(Noise::Binomial, &load.rejected, &load.count, 3.0, timeline);
+    let test = Test::new(Noise::Binomial, &load.rejected, &load.count, REJECTIONS_FACTOR, timeline);
     let (first, mut failed) = (first_step(&load.count), timeline.zeros());
     let with_usual = |steps: Range<usize>| {
         let before = steps.start.saturating_sub(timeline.steps_in(USUAL_SECONDS)).max(first)..steps.start;

@@ -4,11 +4,13 @@ mod addresses;
 mod aggregates;
 mod places;
 mod roles;
+mod schemas;
 mod spans;
 
 pub use addresses::{Accusation, is_anonymous};
 pub use places::{Process, without_port};
 pub use roles::{Role, is_slow_statement};
+pub use schemas::SchemaServers;
 
 use crate::change::{BASELINE_SECONDS_MIN, Episode};
 use crate::observations::{Deployment, Measure, MeasureKind, Name, Observations, PeerKind, Series, Span};
@@ -21,6 +23,8 @@ use std::collections::{BTreeMap, VecDeque};
 pub const WHOLE: usize = 0;
 /// A deployment may have caused a change that begins at most this long after it.
 pub const RELEASE_SECONDS: f64 = 900.0;
+/// Least rise of the odds that a request is rejected.
+pub const REJECTIONS_FACTOR: f64 = 3.0;
 /// Services, databases and hosts beyond this number are left out.
 const NODES_MAX: usize = 3_000;
 /// Edges beyond this number are left out.
@@ -152,12 +156,18 @@ pub struct System<'a> {
     /// Whether nodes or edges were left out.
     pub is_truncated: bool,
     pub observations: &'a Observations,
+    pub schema_servers: SchemaServers,
     node_ids: BTreeMap<Name, usize>,
     edge_ids: BTreeMap<(usize, usize, bool), usize>,
 }
 
 impl<'a> System<'a> {
-    pub fn new(observations: &'a Observations, timeline: Timeline) -> Self {
+    /// An earlier day gets today's `schema_servers`, so that its edges have the same names.
+    pub fn new(
+        observations: &'a Observations,
+        timeline: Timeline,
+        mut schema_servers: SchemaServers,
+    ) -> Self {
         let mut system = Self {
             timeline,
             traces: Traces::new(&observations.spans, &timeline),
@@ -169,6 +179,7 @@ impl<'a> System<'a> {
             first_of_logs: 0,
             is_truncated: false,
             observations,
+            schema_servers: SchemaServers::default(),
             node_ids: BTreeMap::new(),
             edge_ids: BTreeMap::new(),
         };
@@ -176,6 +187,8 @@ impl<'a> System<'a> {
         aggregates::add_requests(&mut system, aggregates.map_or(&[], |all| &all.requests));
         system.add_logs_and_measures(observations);
         roles::assign(&mut system, observations);
+        schema_servers.add_calls(&system);
+        system.schema_servers = schema_servers;
         let directory = addresses::Directory::new(&system, observations);
         aggregates::add_calls(&mut system, &directory, aggregates.map_or(&[], |all| &all.calls));
         let is_counted = |span: &Span| {
@@ -237,7 +250,11 @@ impl<'a> System<'a> {
 
     /// Whether two nodes are known to run in different clusters or environments.
     pub fn are_apart(&self, a: usize, b: usize) -> bool {
-        let [a, b] = [a, b].map(|id| self.observations.environments.get(self.name(id)).into_iter().flatten());
+        self.are_names_apart(self.name(a), self.name(b))
+    }
+
+    fn are_names_apart(&self, a: &str, b: &str) -> bool {
+        let [a, b] = [a, b].map(|name| self.observations.environments.get(name).into_iter().flatten());
         a.zip(b).any(|(a, b)| a != b && !a.is_empty() && !b.is_empty())
     }
 

@@ -1,7 +1,7 @@
 //! Fills the system from the counts that metrics keep.
 
 use super::addresses::Directory;
-use super::{Load, Role, System, accumulate};
+use super::{Load, Role, System, accumulate, schemas};
 use crate::observations::{Calls, PeerKind, Requests};
 use crate::timeline::Timeline;
 
@@ -68,7 +68,9 @@ fn add_edge(system: &mut System<'_>, directory: &Directory<'_>, calls: &Calls) -
     let known = system
         .service_at(&calls.server)
         .or_else(|| directory.find(system, &calls.server).filter(|_| is_proxy));
-    let server = known.filter(|_| is_address).or_else(|| system.add_node(&calls.server))?;
+    let server = known
+        .filter(|_| is_address)
+        .or_else(|| schemas::add_peer(system, &calls.client, calls.kind, &calls.server))?;
     let id = system.add_edge(client, server, calls.kind)?;
     let is_answered = !calls.is_unanswered && system.nodes[server].is_instrumented();
     system.nodes[client].is_in_graph |= !is_proxy;

@@ -4,7 +4,9 @@ mod calls;
 mod ids;
 mod load;
 
-use super::{System, accumulate};
+use super::{Load, REJECTIONS_FACTOR, System, accumulate};
+use crate::change::{Noise, Test};
+use crate::timeline::{Timeline, ratio};
 use crate::traces::union_length;
 use calls::Call;
 use ids::{NodeId, OperationId, SpanId};
@@ -114,18 +116,50 @@ fn add_example_requests(system: &mut System<'_>, node: NodeId, requests: &[Event
     }
 }
 
-/// Span metrics have no HTTP status. If most of the latest sampled requests were rejected, their share applies to all.
+/// Span metrics have no HTTP status. If most of the latest sampled requests were rejected, their share applies to all, even without
+/// an onset. Other rejections count where the sample shows a significant rise.
 fn estimate_rejections(system: &mut System<'_>, node: NodeId) {
     let (traces, load) = (&system.traces, &mut system.nodes[node.0].requests);
+    if load.rejections_query.is_some() {
+        return;
+    }
     let mut sample =
         Vec::from_iter(load.spans.iter().map(|at| (traces.steps[*at], traces.spans[*at].is_rejected)));
     sample.sort_unstable();
     let share = |step: &[(usize, bool)]| step.iter().filter(|one| one.1).count() as f64 / step.len() as f64;
     let steps = sample.chunk_by(|a, b| a.0 == b.0).rev().take_while(|step| share(step) > 0.5);
     let latest = Vec::from_iter(steps.flatten().copied());
-    if latest.len() >= OPERATION_REQUESTS_MIN && load.rejections_query.is_none() {
+    if latest.len() >= OPERATION_REQUESTS_MIN {
         let (share, since) = (share(&latest), latest[latest.len() - 1].0);
         load.rejected.iter_mut().zip(&load.count).skip(since).for_each(|(own, all)| *own = share * all);
+    } else {
+        estimate_rises(&system.timeline, &sample, load);
+    }
+}
+
+/// Sets the rejections of `load` if their share rises in `sample`, which has the step of each request and whether it was rejected.
+fn estimate_rises(timeline: &Timeline, sample: &[(usize, bool)], load: &mut Load) {
+    let [mut rejected, mut seen] = [timeline.zeros(), timeline.zeros()];
+    for (step, is_rejected) in sample {
+        rejected[*step] += f64::from(*is_rejected);
+        seen[*step] += 1.0;
+    }
+    let episodes = Test::new(Noise::Binomial, &rejected, &seen, REJECTIONS_FACTOR, timeline).episodes();
+    let Some(first) = episodes.iter().min_by_key(|one| one.steps.start) else { return };
+    let usual = first.levels(&rejected, &seen).0;
+    let is_raised = |step: usize| episodes.iter().any(|one| one.steps.contains(&step));
+    let share = |step| if is_raised(step) { ratio(rejected[step], seen[step]) } else { usual };
+    let accepted = |step: usize| load.count.get(step).map_or(0.0, |count| count * (1.0 - share(step)));
+    for (step, (own, all)) in load.rejected.iter_mut().zip(&load.count).enumerate() {
+        let is_sampled = |at: &usize| seen[*at] > 0.0;
+        let nearest =
+            [(0..=step).rfind(is_sampled), (step..seen.len()).find(is_sampled)].into_iter().flatten();
+        // Between samples, the accepted requests stay level. A level share would make the pauses of a scanner look like losses.
+        *own = if nearest.clone().any(is_raised) {
+            (all - nearest.map(accepted).fold(0.0, f64::max)).max(0.0)
+        } else {
+            usual * all
+        };
     }
 }
 

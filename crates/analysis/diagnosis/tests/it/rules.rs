@@ -389,3 +389,58 @@ fn a_sample_shows_the_rejections_that_span_metrics_lack() {
     };
     assert_eq!([incidents(400.0), incidents(1600.0)], [1, 0]);
 }
+
+#[test]
+fn a_sparse_sample_shows_rejections_of_a_minority_and_those_that_have_ended() {
+    let sections = |steps: std::ops::Range<usize>, requests_during| {
+        let mut observations = nothing();
+        (0..10).for_each(|_| trace(&mut observations, "web", |_, _| Vec::new()));
+        let step_of = |span: &Span| (span.start_ns / STEP_NS) as usize;
+        observations.spans.retain(|span| step_of(span) % 5 == 4);
+        observations.spans.sort_by_key(step_of);
+        for (at, span) in observations.spans.iter_mut().enumerate() {
+            span.is_rejected = at % 20 < if steps.contains(&step_of(span)) { 9 } else { 1 };
+        }
+        let count = (0..STEPS).map(|step| if steps.contains(&step) { requests_during } else { 400.0 });
+        let requests = vec![requests("web", count.collect())];
+        observations.aggregates = Some(Aggregates { requests, calls: Vec::new() });
+        Vec::from_iter(diagnose(&observations).findings.iter().map(|it| (it.kind, it.section)))
+    };
+    assert_eq!(sections(80..STEPS, 400.0), [(Kind::Errors, Section::Now)]);
+    assert_eq!(sections(50..80, 400.0), [(Kind::Errors, Section::Earlier)]);
+    assert_eq!(sections(80..STEPS, 690.0), [], "a scanner");
+    assert_eq!(sections(0..STEPS, 400.0), [], "a steady share");
+}
+
+#[test]
+fn a_schema_in_the_service_graph_leads_to_its_server_also_on_the_day_before() {
+    let graph = |onset| {
+        let (count, seconds) = (vec![40.0; STEPS], jump(0.8, onset, 360.0));
+        let served = |name| Requests { seconds: seconds.clone(), ..requests(name, count.clone()) };
+        let calls = |name: &str| Calls {
+            client: name.into(),
+            server: "shop".into(),
+            kind: PeerKind::Database,
+            count: count.clone(),
+            client_seconds: seconds.clone(),
+            ..Calls::default()
+        };
+        let clients = ["web", "unsampled"];
+        Some(Aggregates { requests: clients.map(served).into(), calls: clients.map(calls).into() })
+    };
+    for onset in [80, 0] {
+        let mut today = Observations { aggregates: graph(onset), ..querying(onset, 9_000) };
+        for span in today.spans.iter_mut().filter(|span| span.peer.is_some()) {
+            span.peer = Some((PeerKind::Database, "shop".into()));
+            span.attributes =
+                [("db.name".into(), "shop".into()), ("db.system".into(), "postgresql".into())].into();
+        }
+        today.logs.push(LogVolume {
+            service: "postgres".into(),
+            lines: vec![1.0; STEPS],
+            errors: Vec::new(),
+        });
+        let findings = after(Observations { aggregates: graph(STEPS), ..nothing() }, today);
+        assert_eq!(heads(&findings), [("postgres", Kind::Latency, Section::Now)], "{onset}");
+    }
+}

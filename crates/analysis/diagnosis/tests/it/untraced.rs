@@ -526,3 +526,73 @@ fn the_id_under_which_a_mark_is_stored_stays_the_same() {
         "newerrors-apishop-12e949e0314b6e26"
     );
 }
+
+#[test]
+fn the_finding_of_a_silent_service_says_what_to_do_if_it_was_removed() {
+    let day = |logging: &[&str]| system(logging, Vec::new(), Vec::new());
+    let found = after(day(&["shop", "wiki"]), day(&["shop"]));
+    assert!(found[0].cause.text.contains("If wiki was removed or renamed, mark"), "{found:?}");
+}
+
+/// Half of the requests of `shop` fail from the onset, and so do its calls to `server`, which it makes from the step `since`.
+fn calling(server: &str, since: usize, messages: Vec<Message>) -> Observations {
+    let mut observations = system(&["shop"], Vec::new(), messages);
+    let requests = vec![Requests { failures_query: None, ..serving("shop", 20.0, 0.05) }];
+    let calls = vec![Calls {
+        client: "shop".into(),
+        server: server.into(),
+        is_unanswered: true,
+        count: jump(0.0, since, 20.0),
+        failed: from_onset(20.0),
+        ..Calls::default()
+    }];
+    observations.aggregates = Some(Aggregates { requests, calls });
+    observations
+}
+
+#[test]
+fn a_client_is_blamed_for_calling_a_peer_that_has_never_answered() {
+    let found = findings(&calling("orders", ONSET, Vec::new()));
+    assert_eq!(heads(&found), [("shop", Kind::Errors, Now)]);
+    assert_eq!(found[0].candidates, ["orders"]);
+    assert_eq!(heads(&findings(&calling("orders", 0, Vec::new()))), [("orders", Kind::Errors, Now)]);
+}
+
+#[test]
+fn errors_that_name_a_new_address_do_not_move_the_blame_from_its_client() {
+    let cause = |since| {
+        let refused = error("shop", "connection refused", peer("127.0.0.1", 81, ""));
+        findings(&calling("127.0.0.1:81", since, vec![refused])).remove(0).service
+    };
+    assert_eq!([cause(ONSET), cause(0)], ["shop", "127.0.0.1:81"]);
+}
+
+#[test]
+fn a_client_that_runs_out_of_memory_is_blamed_but_one_that_only_restarts_is_not() {
+    let cause = |kind| {
+        let refused = error("shop", "connection refused", peer("billing", 80, ""));
+        let mut observations = system(&["shop", "billing"], Vec::new(), vec![refused]);
+        let ends = (0..STEPS).map(|step| f64::from(step >= ONSET && step % 4 == 0)).collect();
+        observations.measures.push(measure(kind, "ends", "shop", ends));
+        findings(&observations).remove(0).service
+    };
+    assert_eq!([cause(MeasureKind::OomKills), cause(MeasureKind::Restarts)], ["shop", "billing"]);
+}
+
+#[test]
+fn a_service_without_requests_is_unreachable_if_calls_to_it_are_lost() {
+    let kind = |lost| {
+        let mut observations = calling("stock", 0, Vec::new());
+        let Aggregates { requests, calls } = observations.aggregates.as_mut().unwrap();
+        requests[0].failed.clear();
+        requests.push(Requests {
+            service: "stock".into(),
+            count: jump(20.0, ONSET, 0.0),
+            ..Requests::default()
+        });
+        // A steady share of failures is no symptom itself, so only the missing requests lead to the verdict.
+        calls[0].failed = vec![lost; STEPS];
+        findings(&observations).into_iter().find(|it| it.service == "stock").map(|it| it.kind)
+    };
+    assert_eq!([kind(3.0), kind(0.0)], [Some(Kind::Unreachable), Some(Kind::Silence)]);
+}

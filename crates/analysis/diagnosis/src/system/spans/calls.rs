@@ -3,8 +3,8 @@
 use super::Owners;
 use super::ids::{EdgeId, NodeId, OperationId, SpanId};
 use super::load::{self, Event};
-use crate::observations::{PeerKind, Span, SpanKind};
-use crate::system::System;
+use crate::observations::{PeerKind, SpanKind};
+use crate::system::{System, schemas};
 use crate::traces::Traces;
 use std::collections::HashMap;
 
@@ -69,17 +69,6 @@ fn ends_at_peer(traces: &Traces<'_>, span: SpanId) -> bool {
     span.is_call(traces) && (is_published || !span.children(traces).any(continues_call))
 }
 
-/// The only server of its product that logs, for a call that names just a schema. A name in the service graph stays.
-fn server_of_schema(system: &System<'_>, call: &Span, peer: &str) -> Option<usize> {
-    let has =
-        |start, value: &str| call.attributes.iter().any(|one| one.0.starts_with(start) && *one.1 == *value);
-    let caller = system.node_id(&call.source.service).filter(|id| !system.nodes[*id].is_in_graph)?;
-    let mut servers = system.services().filter(|(id, node)| {
-        has("db.system", &node.product) && !node.lines.is_empty() && !system.are_apart(*id, caller)
-    });
-    servers.next().filter(|_| has("db.name", peer) && servers.next().is_none()).map(|(id, _)| id)
-}
-
 impl<'a> Finder<'_, 'a> {
     /// The call that `span` answers, if it is a request with a parent.
     fn answered_call(&mut self, span: SpanId) -> Option<Call> {
@@ -109,8 +98,7 @@ impl<'a> Finder<'_, 'a> {
                 (PeerKind::Service, usual.or_else(named))
             }
             Some((kind, peer)) => {
-                let find =
-                    || server_of_schema(system, &spans[span.index()], peer).or_else(|| system.add_node(peer));
+                let find = || schemas::add_peer(system, &spans[span.index()].source.service, *kind, peer);
                 let caller = self.owners.of(span);
                 (*kind, self.peers.entry((caller, *kind, peer)).or_insert_with(find).map(NodeId))
             }
