@@ -147,7 +147,7 @@ test('a search, its chart and the API count the same lines over an hour and over
   expectNoErrors(page)
 })
 
-test('a chart says that it skips samples or follows UTC, and its editor offers the minimum of each step', async () => {
+test('a chart says that it skips samples, its editor offers the minimum of each step, and many steps follow the zone', async () => {
   const { url } = await startServer()
   const endMs = thisMinute()
   const page = await openPage(
@@ -164,7 +164,13 @@ test('a chart says that it skips samples or follows UTC, and its editor offers t
     .getByRole('dialog')
     .getByText(/min per /)
     .waitFor()
-  const spans = await openPage(`${url}/ui/traces?q={}|rate()&tz=Asia/Kathmandu&${rangeBefore(endMs, 24 * 60)}`)
-  await spans.getByText('The steps of this query follow UTC').waitFor()
+  const spans = await openPage('about:blank')
+  const response = spans.waitForResponse(/metrics\/query_range.*align=false/)
+  await spans.goto(`${url}/ui/traces?q={}|rate()&tz=Asia/Kathmandu&${rangeBefore(endMs, 24 * 60)}`)
+  const { series } = (await (await response).json()) as { series: { samples: { timestampMs: string }[] }[] }
+  const times = series.flatMap((one) => one.samples.map(({ timestampMs }) => Number(timestampMs)))
+  expect(times.length).toBeGreaterThan(100)
+  // Kathmandu is 5:45 ahead of UTC.
+  expect(new Set(times.map((ms) => ms % (10 * MINUTE_MS)))).toEqual(new Set([5 * MINUTE_MS]))
   expectNoErrors(page)
 })

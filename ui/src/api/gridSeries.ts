@@ -3,14 +3,11 @@
 import type { Language } from '../language/joins'
 import { withIntervals, withRange } from '../language/promql'
 import { isTotal, withFixedEnds, withStepWindows } from '../language/windows'
-import { gridOf, runsOf, type Grid, type Run } from '../state/grid'
+import { runsOf, type Grid, type Run } from '../state/grid'
 import { fetchLogSeries, fetchLogValues } from './loki'
 import { fetchSteps, POINTS_MAX, type MetricOptions } from './prometheus'
 import { numberOf, withCounts, type Frame, type Labels, type MatrixEntry } from './series'
 import { fetchSpanSeries, fetchSpanValues } from './tempo'
-
-/** Most steps of a TraceQL query that get a request each. */
-const SINGLE_STEPS_MAX = 100
 
 export interface GridOptions extends MetricOptions {
   /** Gives the last step a whole window, for readers of the last value alone. Sums over the steps would count some data twice. */
@@ -58,39 +55,23 @@ const readLogs: RunReader = async (query, run, windowMs, grid, options) => {
     .map(({ metric, values = [] }) => ({ metric, values: values.filter(([time]) => isWithin(run, time)) }))
 }
 
-/** Tempo's API moves steps in the same way, and has no window but the step. So steps in between are queried one by one. */
+/** Tempo's API has no window but the step. */
 const readSpans: RunReader = async (query, run, windowMs, grid, options) => {
   const { firstMs, lastMs, lengthMs } = run
   const text = withIntervals(query, windowMs / 1000, rangeSeconds(grid))
-  if (firstMs < lastMs && firstMs % lengthMs === 0) {
-    const { times, series } = await fetchSpanSeries(text, { startMs: firstMs, endMs: lastMs }, lengthMs / 1000, options)
-    return series.map(({ labels, values }) => ({
-      metric: labels,
-      values: times.flatMap((time, at): [number, string][] =>
-        values[at] !== null && isWithin(run, time) ? [[time, String(values[at])]] : [],
-      ),
-    }))
-  }
-  const ends = Array.from({ length: (lastMs - firstMs) / lengthMs + 1 }, (_, at) => firstMs + at * lengthMs)
-  const readStep = async (endMs: number) =>
-    entriesAt(endMs, await fetchSpanValues(text, { startMs: endMs - windowMs, endMs }, options))
-  return (await Promise.all(ends.map(readStep))).flat()
+  if (firstMs === lastMs)
+    return entriesAt(lastMs, await fetchSpanValues(text, { startMs: lastMs - windowMs, endMs: lastMs }, options))
+  const range = { startMs: firstMs, endMs: lastMs }
+  const { times, series } = await fetchSpanSeries(text, range, lengthMs / 1000, { ...options, align: false })
+  return series.map(({ labels, values }) => ({
+    metric: labels,
+    values: times.flatMap((time, at): [number, string][] =>
+      values[at] !== null && isWithin(run, time) ? [[time, String(values[at])]] : [],
+    ),
+  }))
 }
 
 const READERS: Record<Language, RunReader> = { promql: readMetrics, logql: readLogs, traceql: readSpans }
-
-/** The grid, or that of UTC if a TraceQL query would need too many requests. */
-function feasibleGrid(language: Language, grid: Grid): Grid {
-  const singles = grid.steps.filter(({ endMs }) => endMs % grid.stepMs !== 0)
-  return language === 'traceql' && singles.length > SINGLE_STEPS_MAX
-    ? gridOf(grid.range, grid.stepMs / 1000, 'UTC')
-    : grid
-}
-
-export const spanGridNote = (grid: Grid): string | undefined =>
-  feasibleGrid('traceql', grid) === grid
-    ? undefined
-    : 'The steps of this query follow UTC. With at most 100 steps, they follow the chosen time zone.'
 
 /** Joins the parts of each series, which come in the order of their times. */
 export function joined(parts: MatrixEntry[]): MatrixEntry[] {
@@ -109,10 +90,9 @@ export function joined(parts: MatrixEntry[]): MatrixEntry[] {
 export async function fetchOnGrid(
   language: Language,
   query: string | ((stepMs: number) => string),
-  wanted: Grid,
+  grid: Grid,
   { hasWholeEnd = false, isStepNamed = false, onwindows, ...options }: GridOptions = {},
 ): Promise<MatrixEntry[]> {
-  const grid = feasibleGrid(language, wanted)
   const runs = runsOf(grid)
   const main = runs.find(({ lengthMs }) => lengthMs === grid.stepMs) ?? runs[0]
   const read = (run: Run) => {
@@ -129,10 +109,9 @@ export async function fetchOnGrid(
 export async function fetchGridFrame(
   language: Language,
   query: string,
-  wanted: Grid,
+  grid: Grid,
   options: GridOptions = {},
 ): Promise<Frame> {
-  const grid = feasibleGrid(language, wanted)
   const entries = await fetchOnGrid(language, query, grid, options)
   const series = entries.map(withCounts).map(({ metric, values = [] }) => {
     const byTime = new Map(values.map(([time, text]) => [Math.round(time * 1000), numberOf(text)]))

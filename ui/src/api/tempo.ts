@@ -99,14 +99,15 @@ interface SpanSeries {
   value?: number
 }
 
-/** Metrics of spans over a range. */
+/** Metrics of spans over a range. With `align`, the steps are their multiples in UTC; otherwise they end with the range. */
 export async function fetchSpanSeries(
   query: string,
   range: TimeRange,
   stepS: number,
-  options: RequestOptions = {},
+  { align = true, ...options }: RequestOptions & { align?: boolean } = {},
 ): Promise<Frame> {
-  const params = { q: query, start: range.startMs / 1000, end: range.endMs / 1000, step: `${stepS}s`, exemplars: 0 }
+  const [start, end] = [range.startMs / 1000, range.endMs / 1000]
+  const params = { q: query, start, end, step: `${stepS}s`, exemplars: 0, align: String(align) }
   const { series = [] } = await getJson<{ series?: SpanSeries[] }>(`${API}metrics/query_range`, params, options)
   const times = [...new Set(series.flatMap((one) => one.samples?.map((sample) => Number(sample.timestampMs)) ?? []))]
   times.sort((a, b) => a - b)

@@ -1,6 +1,6 @@
 // Runs one query of a panel, and makes tables of its answer.
 
-import { fetchOnGrid, spanGridNote } from '../../api/gridSeries'
+import { fetchOnGrid } from '../../api/gridSeries'
 import { withIds } from '../../api/lineId'
 import { fetchLogTable, type LogTable } from '../../api/logTable'
 import { fetchLines, fetchLogValues, type Line } from '../../api/loki'
@@ -297,9 +297,7 @@ async function askSpans(question: Question, template: string, signal: AbortSigna
   if (isSpanMetric(query)) {
     if (target.metricsQueryType === 'instant' || target.instant)
       return answer(instantSeries(await fetchSpanValues(query, range, { signal }), range))
-    const grid = gridOf(range, question.stepS, question.zone)
-    const note = spanGridNote(grid)
-    return { ...answer(seriesOf(await fetchPoints(question, template, signal))), note }
+    return answer(seriesOf(await fetchPoints(question, template, signal)))
   }
   const limit = target.limit || TRACES
   const traces = await searchTraces(query || '{ }', range, limit, { signal })

@@ -1,6 +1,6 @@
 <!-- Answer of a TraceQL metrics query. -->
 <script lang="ts">
-  import { fetchGridFrame, spanGridNote } from '../../api/gridSeries'
+  import { fetchGridFrame } from '../../api/gridSeries'
   import { ParsedQuery } from '../../api/parsedQuery'
   import { query as ask } from '../../api/query.svelte'
   import { seriesNames } from '../../api/series'
@@ -20,7 +20,6 @@
   const POINTS = 240
 
   const grid = $derived(gridOf(route.range, niceStep(route.range, POINTS), route.zone))
-  const note = $derived(spanGridNote(grid))
   const answer = ask((signal) => fetchGridFrame('traceql', query, grid, { signal, urgent: true }))
   const parsed = new ParsedQuery(() => query, 'traceql')
   const { title, unit } = $derived(describeQuery(parsed.last))
@@ -37,7 +36,6 @@
     <AddToDashboard queries={[query]} language="traceql" />
     <AlertWhen {query} language="traceql" />
   </div>
-  {#if note}<p class="dim">{note}</p>{/if}
   <Waiting query={answer} />
   {#if answer.error}<ErrorBox error={answer.error} retry={() => answer.again()} />
   {:else if answer.data && series.length > 0}

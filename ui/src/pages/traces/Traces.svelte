@@ -288,6 +288,7 @@
             <h2>No traces</h2>
             <NoData kind="traces" />
             <p>Nothing matches <code>{query}</code> in this range.</p>
+            <p>For a trace that pauses for over an hour, the range must include the matching span.</p>
             <NewestData kind="traces" />
             {#if spansetOf(parsed.last) !== '{ }'}<button class="button" onclick={() => run('')}>
                 Show all traces

@@ -1,5 +1,6 @@
 //! `/api/metrics/query_range` and `/api/metrics/query`: TraceQL metrics. In a range query `start` and `end` are aligned to
-//! `step`, and the value at a step covers the time since the step before. An instant query has one value for the whole range.
+//! `step` unless `align=false`, and the value at a step covers the time since the step before.
+//! An instant query has one value for the whole range.
 
 use crate::error::{HttpError, HttpResult};
 use crate::params::{check_steps, duration_ns};
@@ -34,7 +35,13 @@ pub async fn range(request: QueryRequest) -> HttpResult {
         _ => request.params.step_ns(range)?,
     };
     check_steps(range, step_ns)?;
-    let steps = Steps { start_ns: range.start_ns, end_ns: range.end_ns, step_ns }.aligned();
+    let steps = Steps { start_ns: range.start_ns, end_ns: range.end_ns, step_ns };
+    let steps = match request.params.get("align") {
+        "" | "true" => steps.aligned(),
+        // Steps count back from the end, because `max_query_lookback` may have moved the start.
+        "false" => Steps { start_ns: range.start_ns + range.length_ns() % step_ns, ..steps },
+        other => return Err(HttpError::bad_request(format!("align is {other:?}; use true or false"))),
+    };
     let tenants = request.tenants.all().to_vec();
     let exemplars = exemplar_count(&request, &hints)?;
     let query = SpanMetricsRequest { tenants, expr, steps, range_ns: step_ns };

@@ -156,3 +156,17 @@ fn the_default_step_is_a_round_duration() {
         assert_eq!(default_step_ns(length_s * SECOND_NS), step_ms * 1_000_000, "{length_s} s");
     }
 }
+
+#[tokio::test]
+async fn unaligned_steps_have_the_values_of_instant_queries() {
+    let (router, query, start_s) = (router_with_spans().await, "{} | max_over_time(duration)", NOW_S - 1337);
+    let parameters = format!("start={}&end={}&step=600s&align=false", start_s - 7, start_s + 1200);
+    let (chart, _) = get_json(&router, &url("query_range", query, &parameters)).await;
+    let mut expected = Vec::new();
+    for end_s in [start_s, start_s + 600, start_s + 1200] {
+        let (one, _) =
+            get_json(&router, &url("query", query, &format!("start={}&end={end_s}", end_s - 600))).await;
+        expected.push(json!({"timestampMs": format!("{end_s}000"), "value": one["series"][0]["value"]}));
+    }
+    assert_eq!(chart["series"][0]["samples"], json!(expected));
+}
