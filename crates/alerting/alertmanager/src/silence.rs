@@ -13,7 +13,7 @@ use repetition::Repetition;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Silence as in Alertmanager's API and in storage. Times are RFC 3339.
+/// Silence as in Alertmanager's API and in storage. Times are Unix nanoseconds, and RFC 3339 in JSON.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Silence {
@@ -22,12 +22,12 @@ pub struct Silence {
     pub id: String,
     /// Conditions on labels; all must match.
     pub matchers: Vec<SilenceMatcher>,
-    #[serde(with = "rfc3339")]
-    pub starts_at: i64,
-    #[serde(with = "rfc3339")]
-    pub ends_at: i64,
-    #[serde(default, with = "rfc3339")]
-    pub updated_at: i64,
+    #[serde(rename = "startsAt", with = "rfc3339")]
+    pub starts_ns: i64,
+    #[serde(rename = "endsAt", with = "rfc3339")]
+    pub ends_ns: i64,
+    #[serde(default, rename = "updatedAt", with = "rfc3339")]
+    pub updated_ns: i64,
     /// Person or program that made it.
     #[serde(default)]
     pub created_by: String,
@@ -94,10 +94,10 @@ mod rfc3339 {
 
 impl Silence {
     pub fn state(&self, now_ns: i64) -> SilenceState {
-        let (starts_at, ends_at) = self.times(now_ns);
+        let (starts_ns, ends_ns) = self.times(now_ns);
         match now_ns {
-            now_ns if now_ns < starts_at => SilenceState::Pending,
-            now_ns if now_ns < ends_at => SilenceState::Active,
+            now_ns if now_ns < starts_ns => SilenceState::Pending,
+            now_ns if now_ns < ends_ns => SilenceState::Active,
             _ => SilenceState::Expired,
         }
     }
@@ -105,19 +105,19 @@ impl Silence {
     /// Returns the start and the end. For a repeating silence, these belong to the occurrence that contains `now_ns`, or else to
     /// the next one.
     pub fn times(&self, now_ns: i64) -> (i64, i64) {
-        let Some(repeats) = &self.repeats else { return (self.starts_at, self.ends_at) };
-        match repeats.next(now_ns.max(self.starts_at)) {
-            Some((starts_at, ends_at)) if starts_at < self.ends_at => {
-                (starts_at.max(self.starts_at), ends_at.min(self.ends_at))
+        let Some(repeats) = &self.repeats else { return (self.starts_ns, self.ends_ns) };
+        match repeats.next(now_ns.max(self.starts_ns)) {
+            Some((starts_ns, ends_ns)) if starts_ns < self.ends_ns => {
+                (starts_ns.max(self.starts_ns), ends_ns.min(self.ends_ns))
             }
-            _ => (self.ends_at, self.ends_at),
+            _ => (self.ends_ns, self.ends_ns),
         }
     }
 
     /// Size as JSON, which `alertmanager_max_silence_size_bytes` limits. The identity and the digits of times do not count, so that
     /// expiring or prolonging a silence never makes it larger.
     pub(crate) fn size_bytes(&self) -> u64 {
-        let texts = Self { id: String::new(), starts_at: 0, ends_at: 0, updated_at: 0, ..self.clone() };
+        let texts = Self { id: String::new(), starts_ns: 0, ends_ns: 0, updated_ns: 0, ..self.clone() };
         serde_json::to_vec(&texts).map_or(0, |json| json.len() as u64)
     }
 
@@ -133,31 +133,31 @@ impl Silence {
         let can_change = |known: &Self| match (&known.repeats, &self.repeats) {
             (Some(_), Some(_)) => true,
             (None, None) if known.matchers == self.matchers => match known.state(now_ns) {
-                SilenceState::Active => known.starts_at == self.starts_at && self.ends_at >= now_ns,
-                SilenceState::Pending => self.starts_at >= now_ns,
+                SilenceState::Active => known.starts_ns == self.starts_ns && self.ends_ns >= now_ns,
+                SilenceState::Pending => self.starts_ns >= now_ns,
                 SilenceState::Expired => false,
             },
             _ => false,
         };
         if !known.is_some_and(can_change) {
-            (self.id, self.starts_at) = (new_id.to_owned(), self.starts_at.max(now_ns));
+            (self.id, self.starts_ns) = (new_id.to_owned(), self.starts_ns.max(now_ns));
         }
-        if self.ends_at <= self.starts_at {
+        if self.ends_ns <= self.starts_ns {
             return Err(Error::invalid("failed to create silence: start time must be before end time"));
         }
-        if self.ends_at < now_ns {
+        if self.ends_ns < now_ns {
             return Err(Error::invalid("failed to create silence: end time can't be in the past"));
         }
-        Ok(Self { updated_at: now_ns, ..self })
+        Ok(Self { updated_ns: now_ns, ..self })
     }
 
     /// The silence after it is ended at `now_ns`; `None` if it has ended already.
     pub(crate) fn expired(&self, now_ns: i64) -> Option<Self> {
-        let starts_at = self.starts_at.min(now_ns);
+        let starts_ns = self.starts_ns.min(now_ns);
         (self.state(now_ns) != SilenceState::Expired).then(|| Self {
-            starts_at,
-            ends_at: now_ns,
-            updated_at: now_ns,
+            starts_ns,
+            ends_ns: now_ns,
+            updated_ns: now_ns,
             ..self.clone()
         })
     }

@@ -150,7 +150,7 @@ impl Silences {
         let is_indexed = compiled.silence.policy.hidden().is_empty();
         let keys = choices.min_by_key(crowd).filter(|_| is_indexed).unwrap_or_else(|| vec![ANY_LABELS]);
         self.by_key.extend(keys.iter().map(|key| ((*key, id.clone()), compiled.clone())));
-        self.by_end.insert((compiled.silence.ends_at, id.clone()));
+        self.by_end.insert((compiled.silence.ends_ns, id.clone()));
         self.memory_bytes += compiled.memory_bytes;
         self.silences.insert(id, (compiled, keys));
     }
@@ -160,7 +160,7 @@ impl Silences {
         for key in keys {
             self.by_key.remove(&(key, id.clone()));
         }
-        self.by_end.remove(&(compiled.silence.ends_at, id));
+        self.by_end.remove(&(compiled.silence.ends_ns, id));
         self.memory_bytes -= compiled.memory_bytes;
     }
 
@@ -181,7 +181,7 @@ impl Silences {
             }
         }
         let found = positions.into_iter().filter_map(|(key, positions)| {
-            let current = self.under(key).filter(|compiled| compiled.silence.ends_at > time_ns);
+            let current = self.under(key).filter(|compiled| compiled.silence.ends_ns > time_ns);
             let silences: Vec<_> = current.cloned().collect();
             (!silences.is_empty()).then_some((positions, silences))
         });

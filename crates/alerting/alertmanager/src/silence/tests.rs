@@ -11,9 +11,9 @@ fn silence(name: &str, value: &str, starts: i64, ends: i64) -> Silence {
     Silence {
         id: String::new(),
         matchers: vec![matcher],
-        starts_at: starts * S,
-        ends_at: ends * S,
-        updated_at: 0,
+        starts_ns: starts * S,
+        ends_ns: ends * S,
+        updated_ns: 0,
         created_by: "me".to_owned(),
         comment: "maintenance".to_owned(),
         annotations: BTreeMap::new(),
@@ -54,7 +54,7 @@ fn silences_match_while_they_are_active() {
     let id = silences.set(silence("host", "db.*", 10, 20), 0, "a").unwrap();
     let matching = |silences: &Silences, second: i64| silences.matching(&labels, second * S).len();
     assert_eq!((matching(&silences, 9), matching(&silences, 10), matching(&silences, 20)), (0, 1, 0));
-    let longer = Silence { id: id.clone(), ends_at: 30 * S, ..silences.silence(&id) };
+    let longer = Silence { id: id.clone(), ends_ns: 30 * S, ..silences.silence(&id) };
     assert_eq!(silences.set(longer, 15 * S, "unused").unwrap(), "a");
     let other = Silence { id: id.clone(), ..silence("host", "web.*", 10, 30) };
     assert_eq!(silences.set(other, 16 * S, "b").unwrap(), "b");

@@ -166,7 +166,7 @@ async fn a_tenant_at_the_limit_of_silences_can_edit_and_expire_them() {
     alertmanager.expire_silence(&ids[0], &UNRESTRICTED).await.unwrap();
     let refused = alertmanager.set_silence(silence("A")).await.unwrap_err();
     assert!(refused.message().contains("would be 151, but the limit is 150"), "{refused}");
-    let longer = Silence { id: ids[1].clone(), ends_at: START + 10 * DAY_NS, ..silence("1") };
+    let longer = Silence { id: ids[1].clone(), ends_ns: START + 10 * DAY_NS, ..silence("1") };
     assert_eq!(alertmanager.set_silence(longer).await.unwrap(), ids[1]);
     let id = alertmanager.set_silence(Silence { id: ids[2].clone(), ..silence("B") }).await.unwrap();
     assert_eq!(alertmanager.silence(&id, &UNRESTRICTED).unwrap().state(START), SilenceState::Active);
@@ -177,7 +177,7 @@ async fn a_tenant_at_the_limit_of_silences_can_edit_and_expire_them() {
     assert_eq!(stored::<Silence>(&alertmanager, "fake/silences").await.len(), 150);
 
     alertmanager.shared.environment.clock.advance(6 * DAY_NS);
-    alertmanager.set_silence(Silence { ends_at: START + 7 * DAY_NS, ..silence("A") }).await.unwrap();
+    alertmanager.set_silence(Silence { ends_ns: START + 7 * DAY_NS, ..silence("A") }).await.unwrap();
     assert_eq!(stored::<Silence>(&alertmanager, "fake/silences").await.len(), 2);
 }
 

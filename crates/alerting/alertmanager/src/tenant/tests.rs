@@ -86,9 +86,9 @@ pub(super) fn silence(name: &str) -> Silence {
     Silence {
         id: String::new(),
         matchers: vec![matcher],
-        starts_at: START,
-        ends_at: START + 3600 * S,
-        updated_at: 0,
+        starts_ns: START,
+        ends_ns: START + 3600 * S,
+        updated_ns: 0,
         created_by: "me".to_owned(),
         comment: String::new(),
         annotations: std::collections::BTreeMap::new(),

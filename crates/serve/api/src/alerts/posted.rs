@@ -39,9 +39,9 @@ pub(super) fn silence(body: &[u8]) -> Result<Silence> {
     Ok(Silence {
         id: fields.or_default("id")?,
         matchers: matchers.into_iter().map(matcher).collect::<Result<_>>()?,
-        starts_at: time_ns(&fields.required::<String>("startsAt")?)?.unwrap_or(0),
-        ends_at: time_ns(&fields.required::<String>("endsAt")?)?.unwrap_or(0),
-        updated_at: 0,
+        starts_ns: time_ns(&fields.required::<String>("startsAt")?)?.unwrap_or(0),
+        ends_ns: time_ns(&fields.required::<String>("endsAt")?)?.unwrap_or(0),
+        updated_ns: 0,
         created_by: fields.or_default("createdBy")?,
         comment: fields.or_default("comment")?,
         annotations: without_nulls(fields.or_default("annotations")?),

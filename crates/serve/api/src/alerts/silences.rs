@@ -45,7 +45,7 @@ pub async fn all(State(context): State<Context>, tenants: Tenants, params: Param
         silences.sort_by_cached_key(|silence| match silence.state(now_ns) {
             state @ SilenceState::Active => (state, silence.times(now_ns).1),
             state @ SilenceState::Pending => (state, silence.times(now_ns).0),
-            state @ SilenceState::Expired => (state, silence.ends_at.saturating_neg()),
+            state @ SilenceState::Expired => (state, silence.ends_ns.saturating_neg()),
         });
         silences.iter().map(|silence| silence.id.clone()).collect()
     })
@@ -124,8 +124,8 @@ impl SilenceJson {
         }
         let selectors = silence.policy.selectors().to_vec();
         let occurrence = silence.repeats.as_ref().map(|_| {
-            let (starts_at, ends_at) = silence.times(now_ns);
-            OccurrenceJson { ends_at: rfc3339(ends_at), starts_at: rfc3339(starts_at) }
+            let (starts_ns, ends_ns) = silence.times(now_ns);
+            OccurrenceJson { ends_at: rfc3339(ends_ns), starts_at: rfc3339(starts_ns) }
         });
         Self { status: StatusJson { state: silence.state(now_ns).name() }, selectors, occurrence, silence }
     }

@@ -190,7 +190,7 @@ async fn a_restart_does_not_count_the_time_of_a_silence() {
     let alertmanager = start(&environment, &config(&url, &url));
     alertmanager.put(vec![alert(200)]).unwrap();
     assert_eq!(until(1, &alertmanager, &mut requests).await, ["0 anna firing"]);
-    alertmanager.set_silence(Silence { ends_at: START + 20 * 60 * S, ..silence("A") }).await.unwrap();
+    alertmanager.set_silence(Silence { ends_ns: START + 20 * 60 * S, ..silence("A") }).await.unwrap();
     assert!(until(21, &alertmanager, &mut requests).await.is_empty());
     drop(alertmanager);
     let alertmanager = start(&environment, &config(&url, &url));

@@ -288,7 +288,7 @@ async fn the_end_arrives_a_week_after_a_handover_and_during_a_silence() {
     }
     assert!(pagers.has("anna", "A") && pagers.has("ben", "A"));
     alertmanager
-        .set_silence(crate::silence::Silence { ends_at: START + 8 * 1440 * MINUTE, ..silence("A") })
+        .set_silence(crate::silence::Silence { ends_ns: START + 8 * 1440 * MINUTE, ..silence("A") })
         .await
         .unwrap();
     pass_interval(&alertmanager);

@@ -53,9 +53,9 @@ fn a_silence_is_read_in_the_same_way() {
     let json =
         br#"{"id": null, "Matchers": [{"Name": "a", "value": "b", "isEqual": null}], "updatedAt": null,
         "startsAt": "2026-01-05T07:00Z", "endsAt": "2026-01-05T08:00:00", "repeats": null}"#;
-    let Silence { id, matchers, ends_at, .. } = silence(json).unwrap();
+    let Silence { id, matchers, ends_ns, .. } = silence(json).unwrap();
     let expected =
         SilenceMatcher { name: "a".to_owned(), value: "b".to_owned(), is_regex: false, is_equal: true };
-    assert_eq!((id, matchers, ends_at), (String::new(), vec![expected], EIGHT_NS));
+    assert_eq!((id, matchers, ends_ns), (String::new(), vec![expected], EIGHT_NS));
     assert!(silence(br#"{"matchers": [], "startsAt": "2026-01-05"}"#).is_err());
 }
