@@ -53,3 +53,15 @@ async fn urls_of_loki_and_mimir() {
         assert!(parse(url).is_err(), "{url}");
     }
 }
+
+#[tokio::test]
+async fn a_password_is_decoded_once_and_keeps_a_percent_sign_that_begins_no_escape() {
+    for (written, password) in
+        [("100%", "100%"), ("a%zz", "a%zz"), ("a%4", "a%4"), ("%ä", "%ä"), ("a%25b", "a%b"), ("%2540", "%40")]
+    {
+        let discovery =
+            from_url(&format!("http://me:{written}@127.0.0.1:9"), &RulerConfig::default()).unwrap();
+        let expected = format!("http://127.0.0.1:9/api/v2/alerts {:?}", Some(("me", password)));
+        assert_eq!(urls(&discovery).await, [expected]);
+    }
+}
