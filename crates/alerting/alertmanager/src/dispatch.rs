@@ -72,7 +72,7 @@ impl GroupId {
     }
 
     /// The group of an alert with `labels` on `route`.
-    fn of(route: &Route, labels: &Labels) -> Self {
+    pub(crate) fn of(route: &Route, labels: &Labels) -> Self {
         Self {
             receiver: route.receiver.clone(),
             route: route.key.clone(),
@@ -187,7 +187,21 @@ impl Dispatcher {
     /// # Errors
     /// The first limit that keeps it out of a group. The groups that have the alert already get its new version in any case.
     pub fn insert(&mut self, root: &Route, alert: &Arc<Alert>, now_ns: i64) -> Result<()> {
-        self.insert_until(root, alert, &|route| {
+        self.insert_except(root, alert, &[], now_ns)
+    }
+
+    /// Like [`Dispatcher::insert`], but leaves the `skipped` groups out.
+    ///
+    /// # Errors
+    /// The errors of [`Dispatcher::insert`].
+    pub fn insert_except(
+        &mut self,
+        root: &Route,
+        alert: &Arc<Alert>,
+        skipped: &[GroupId],
+        now_ns: i64,
+    ) -> Result<()> {
+        self.insert_until(root, alert, skipped, &|route| {
             let wait_ns = route.group_wait.ns();
             // An alert that is already older than `group_wait`, as after a restart, is due at once.
             if alert.starts_ns.saturating_add(wait_ns) < now_ns {
@@ -203,7 +217,7 @@ impl Dispatcher {
     /// # Errors
     /// The errors of [`Dispatcher::insert`].
     pub fn insert_unconfirmed(&mut self, root: &Route, alert: &Arc<Alert>, now_ns: i64) -> Result<()> {
-        self.insert_until(root, alert, &|_| now_ns.saturating_add(alert.valid_ns()))
+        self.insert_until(root, alert, &[], &|_| now_ns.saturating_add(alert.valid_ns()))
     }
 
     /// Adds an alert to its groups. A group that was not notified yet is due at `due_ns` at the latest.
@@ -211,11 +225,15 @@ impl Dispatcher {
         &mut self,
         root: &Route,
         alert: &Arc<Alert>,
+        skipped: &[GroupId],
         due_ns: &dyn Fn(&Route) -> i64,
     ) -> Result<()> {
         let mut result = Ok(());
         for route in root.matching(&alert.labels) {
             let id = GroupId::of(route, &alert.labels);
+            if skipped.contains(&id) {
+                continue;
+            }
             let made = match self.groups.get(&id) {
                 Some(group) if group.alerts.contains_key(&alert.labels) => Ok(()),
                 Some(_) => self.charge.grow(MEMBER_BYTES),
@@ -273,16 +291,11 @@ impl Dispatcher {
     }
 
     /// Adds an ended alert to those of its existing groups for which `is_owed` holds, as far as there is memory.
-    pub fn insert_ended(
-        &mut self,
-        root: &Route,
-        alert: &Arc<Alert>,
-        is_owed: impl Fn(&GroupId, &Route) -> bool,
-    ) {
+    pub fn insert_ended(&mut self, root: &Route, alert: &Arc<Alert>, is_owed: impl Fn(&GroupId) -> bool) {
         for id in root.matching(&alert.labels).into_iter().map(|route| GroupId::of(route, &alert.labels)) {
             if let Some(group) = self.groups.get_mut(&id)
                 && [&group.alerts, &group.departed].iter().all(|all| !all.contains_key(&alert.labels))
-                && is_owed(&id, &group.route)
+                && is_owed(&id)
                 && self.charge.grow(MEMBER_BYTES).is_ok()
             {
                 group.alerts.insert(alert.labels.clone(), alert.clone());

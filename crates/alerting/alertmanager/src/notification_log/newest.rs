@@ -47,6 +47,11 @@ fn ringing_key(group_hash: u64, receiver: &str, ordinal: u32) -> Key {
     [0, group_hash, hash(receiver).wrapping_add(ordinal.into())]
 }
 
+/// Key of the entry whose time tells when `group` last dropped ended alerts without a message. It is stored as empty timers.
+fn drop_key(group: &GroupId) -> Key {
+    ringing_key(hash(&format!("dropped {group}")), &group.receiver, group.ordinal)
+}
+
 fn number(fingerprint: &str) -> u64 {
     u64::from_str_radix(fingerprint, 16).unwrap_or_else(|_| hash(fingerprint))
 }
@@ -420,6 +425,18 @@ impl NotificationLog {
         self.set_ringing(key, hashes, now_ns);
         let since_ns = people.iter().map(|name| self.since_ns(&key, hash(name)).unwrap_or(0)).collect();
         (since_ns, self.timers_entry(&key, schedule, 0).filter(|_| has_changed))
+    }
+
+    /// Records that `group` has dropped the alerts that had ended at `time_ns`. Returns the entry, whose line must have that time.
+    pub fn note_drop(&mut self, group: &GroupId, time_ns: i64) -> Option<Notification> {
+        let key = drop_key(group);
+        self.set_ringing(key, Box::default(), time_ns);
+        self.timers_entry(&key, &group.receiver, group.ordinal)
+    }
+
+    /// The time of the newest [`NotificationLog::note_drop`] for `group`.
+    pub fn dropped_ns(&self, group: &GroupId) -> Option<i64> {
+        self.entries.get(&drop_key(group)).map(|entry| entry.sent_ns)
     }
 
     /// Makes the stored form of the entry with a [`ringing_key`]. It has no labels, so delete requests need not change it.

@@ -4,7 +4,7 @@ use super::holders::Knowledge;
 use super::inhibition::Inhibitors;
 use super::{Alertmanager, AlertmanagerState, PostedAlert, State, rule_alerts};
 use crate::alert::Alert;
-use crate::dispatch::{AlertGroup, Dispatcher};
+use crate::dispatch::{AlertGroup, Dispatcher, GroupId};
 use crate::notification_log::{self, Notification};
 use base::unit::{DAY_NS, MINUTE_NS};
 use base::{Error, ErrorKind, Result};
@@ -12,7 +12,7 @@ use futures_util::future::join_all;
 use model::{BoxFuture, Labels, Limits};
 use parking_lot::MutexGuard;
 use quota::{ObjectKind, limit};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Time for which a resolved alert is kept, so that a late message about it is recognised.
@@ -39,6 +39,8 @@ pub(super) struct Regrouping {
     earlier: Vec<AlertGroup>,
     /// Fingerprints of the ended alerts in those groups. The end of all others has been notified.
     ended: BTreeSet<u64>,
+    /// The same fingerprints for each of those groups.
+    ended_by_group: BTreeMap<Arc<GroupId>, BTreeSet<u64>>,
     began_ns: i64,
     problems: Problems,
 }
@@ -334,26 +336,47 @@ impl State {
         let setup = self.setup().clone();
         self.undelivered.retain(|receiver, _| setup.receivers.contains_key(receiver));
         self.inhibitors = Inhibitors::new(self.quotas.charge(&self.tenant, ObjectKind::Alert));
-        let alerts = earlier.iter().flat_map(|group| group.alerts_after(None));
-        let ended =
-            alerts.filter(|alert| alert.is_resolved(now_ns)).map(|alert| alert.fingerprint()).collect();
-        self.regrouping = Some(Regrouping { earlier, ended, began_ns: now_ns, ..Regrouping::default() });
+        let mut ended_by_group = BTreeMap::<_, BTreeSet<u64>>::new();
+        for group in &earlier {
+            let own = group.alerts_after(None).filter(|alert| alert.is_resolved(now_ns));
+            ended_by_group.entry(group.id.clone()).or_default().extend(own.map(|alert| alert.fingerprint()));
+        }
+        let ended = ended_by_group.values().flatten().copied().collect();
+        self.regrouping =
+            Some(Regrouping { earlier, ended, ended_by_group, began_ns: now_ns, ..Regrouping::default() });
         self.continue_regrouping(now_ns);
     }
 
     /// Puts the next alerts into the groups of a changed configuration.
     pub(super) fn continue_regrouping(&mut self, now_ns: i64) {
-        let Some(Regrouping { last, mut earlier, ended, began_ns, mut problems }) = self.regrouping.take()
+        let Some(Regrouping { last, mut earlier, ended, ended_by_group, began_ns, mut problems }) =
+            self.regrouping.take()
         else {
             return;
         };
         let setup = self.setup().clone();
         let alerts: Vec<_> = self.alerts.after(last.as_ref()).take(BATCH).cloned().collect();
+        let mut open = BTreeMap::new();
         for alert in
             alerts.iter().filter(|alert| !alert.is_resolved(began_ns) || ended.contains(&alert.fingerprint()))
         {
             let indexed = self.inhibitors.replace(&setup.config.inhibit_rules, Some(alert), alert);
-            if let Err(error) = self.dispatcher.insert(&setup.config.route, alert, now_ns).and(indexed) {
+            // An end that a slower group has yet to send must not return to the groups that are done with it.
+            let (root, mut done) = (&setup.config.route, Vec::new());
+            if alert.is_resolved(began_ns) {
+                let fingerprint = alert.fingerprint();
+                done.extend(
+                    root.matching(&alert.labels).into_iter().map(|route| GroupId::of(route, &alert.labels)),
+                );
+                done.retain(|id| {
+                    ended_by_group.get(id).is_some_and(|own| !own.contains(&fingerprint))
+                        && !open
+                            .entry(id.clone())
+                            .or_insert_with(|| self.open_alerts(id))
+                            .contains(&fingerprint)
+                });
+            }
+            if let Err(error) = self.dispatcher.insert_except(root, alert, &done, now_ns).and(indexed) {
                 problems.add(error, alert.labels.clone());
             }
         }
@@ -366,7 +389,7 @@ impl State {
         }
         if count >= BATCH {
             let last = alerts.last().map(|alert| alert.labels.clone()).or(last);
-            self.regrouping = Some(Regrouping { last, earlier, ended, began_ns, problems });
+            self.regrouping = Some(Regrouping { last, earlier, ended, ended_by_group, began_ns, problems });
         } else {
             let consequence = "some alerts have no room in the groups of the new configuration";
             self.report(&problems, self.alerts.count(), now_ns, consequence);

@@ -23,6 +23,7 @@ use base::metrics::Metric;
 use base::{Backoff, Error, ErrorKind, Result};
 use futures_util::future::{join, join_all};
 use model::Labels;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -161,7 +162,12 @@ impl AlertmanagerState {
             }
         }
         if outcome == Outcome::Known {
-            let dispatcher = &mut self.state.lock().dispatcher;
+            let mut state = self.state.lock();
+            let listed = BTreeSet::from_iter(&ended);
+            if group.alerts.iter().any(|alert| alert.is_resolved(now_ns) && !listed.contains(&alert.labels)) {
+                self.store_drop(&mut state, &group.id, now_ns);
+            }
+            let dispatcher = &mut state.dispatcher;
             dispatcher.remove_resolved(&group.id, &group.alerts, now_ns);
             ended.iter().for_each(|labels| dispatcher.remove_departed(&group.id, labels));
         }

@@ -209,6 +209,9 @@ impl AlertmanagerState {
         if is_muted {
             let open = state.open_alerts(&group.id);
             let unknown = group.alerts.iter().filter(|alert| !open.contains(&alert.fingerprint()));
+            if unknown.clone().any(|alert| alert.is_resolved(now_ns)) {
+                self.store_drop(&mut state, &group.id, now_ns);
+            }
             state.dispatcher.remove_resolved(&group.id, &Vec::from_iter(unknown.cloned()), now_ns);
         }
         let overrides = round.overrides.get_or_insert_with(|| state.overrides.in_force(now_ns));

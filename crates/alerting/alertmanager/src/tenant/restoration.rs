@@ -6,7 +6,6 @@ use super::{Alertmanager, AlertmanagerState, State};
 use crate::alert::{Alert, NO_END_NS};
 use crate::dispatch::GroupId;
 use crate::notification_log::{NotificationLog, OpenAlert, posted_entries, state_entries};
-use crate::route::Route;
 use futures_util::future::join_all;
 use model::BoxFuture;
 use std::collections::BTreeSet;
@@ -40,11 +39,18 @@ impl AlertmanagerState {
         join_all(entries.iter().map(|entry| self.log_at(entry, now_ns))).await;
     }
 
+    /// Stores that `group` has dropped ended alerts which no message has listed, so that a restart does not bring them back. Only a
+    /// group with open alerts would get them back.
+    pub(super) fn store_drop(self: &Arc<Self>, state: &mut State, group: &GroupId, time_ns: i64) {
+        if !state.open_alerts(group).is_empty() {
+            self.log_later(state.log.note_drop(group, time_ns), time_ns);
+        }
+    }
+
     /// Takes over a `log` that was just read. Blocks.
     pub(super) fn restore(&self, mut log: NotificationLog, is_whole: bool) {
         let now_ns = self.environment.clock.now_ns();
         let (groups, posted) = log.take_alerts(now_ns);
-        let stopped_ns = groups.iter().map(|group| group.header.evaluated_ns).max().unwrap_or(i64::MIN);
         self.state.lock().log.absorb(log);
         // Unlike the alert of a rule, a posted one whose end is in the missing part would never be corrected.
         self.learn(Knowledge {
@@ -54,7 +60,7 @@ impl AlertmanagerState {
         });
         if is_whole {
             let mut state = self.state.lock();
-            state.await_ends(stopped_ns, now_ns);
+            state.await_ends(now_ns);
             state.has_whole_log = true;
         }
         self.has_changed.notify_one();
@@ -63,8 +69,8 @@ impl AlertmanagerState {
 
 impl State {
     /// Lets each receiver learn of the end of the alerts that it last heard of as firing. One that nobody reports any more ends when
-    /// its sender should have repeated it. No other receiver hears of it meanwhile. The log reaches until `stopped_ns`.
-    fn await_ends(&mut self, stopped_ns: i64, now_ns: i64) {
+    /// its sender should have repeated it. No other receiver hears of it meanwhile.
+    fn await_ends(&mut self, now_ns: i64) {
         let (setup, limits, ends) =
             (self.setup().clone(), self.quotas.limits(&self.tenant), self.ends_of_rules(now_ns));
         let (root, open) = (&setup.config.route, self.log.take_open_alerts(now_ns));
@@ -100,22 +106,19 @@ impl State {
         }
         let consequence = "receivers will not be notified when some alerts from before the restart resolve";
         self.report(&problems, total, now_ns, consequence);
-        self.list_unreported_ends(ends.into_values(), stopped_ns);
+        self.list_unreported_ends(ends.into_values());
     }
 
-    /// Lets the next message of a group list those of `ends` that have begun and ended since its last one. A group drops an ended
-    /// alert when it is next due, even without a message, so the ends before that time are left out if it lies before `stopped_ns`.
-    fn list_unreported_ends(&mut self, ends: impl Iterator<Item = Alert>, stopped_ns: i64) {
+    /// Lets the next message of a group list those of `ends` that have begun and ended since its last one, unless the group
+    /// has dropped them.
+    fn list_unreported_ends(&mut self, ends: impl Iterator<Item = Alert>) {
         let setup = self.setup().clone();
         for alert in ends.map(Arc::new) {
-            let is_owed = |group: &GroupId, route: &Route| {
+            let is_owed = |group: &GroupId| {
                 let integrations = setup.receivers.get(&group.receiver).into_iter().flatten();
                 let open = integrations.filter_map(|one| self.log.open(group, &group.receiver, &one.name));
-                open.map(|(sent_ns, _)| sent_ns).max().is_some_and(|sent_ns| {
-                    let since_due_ns =
-                        stopped_ns.saturating_sub(sent_ns).max(0) % route.group_interval.ns().max(1);
-                    sent_ns < alert.starts_ns && stopped_ns.saturating_sub(since_due_ns) < alert.ends_ns
-                })
+                open.map(|(sent_ns, _)| sent_ns).max().is_some_and(|sent_ns| sent_ns < alert.starts_ns)
+                    && self.log.dropped_ns(group) < Some(alert.ends_ns)
             };
             self.dispatcher.insert_ended(&setup.config.route, &alert, is_owed);
         }

@@ -21,7 +21,12 @@ pub(in crate::tenant) async fn report(alertmanager: &Alertmanager, firing: &[Pos
         let message = Some(Arc::new(PostedAlert { provenance, ..alert.clone() }));
         (
             AlertId::of(&alert.labels),
-            Record { seen_ns: now_ns, fired_ns: Some(START), message, ..Record::default() },
+            Record {
+                seen_ns: now_ns,
+                fired_ns: alert.starts_ns.or(Some(START)),
+                message,
+                ..Record::default()
+            },
         )
     };
     let rule =
@@ -132,6 +137,42 @@ async fn a_restart_at_any_moment_changes_no_message_to_a_fast_and_a_slow_receive
             "slow a firing b resolved",
         ];
         assert_eq!(all, expected, "{restart_minute}");
+    }
+}
+
+#[tokio::test]
+async fn a_restart_or_a_reload_lists_the_end_of_a_silenced_alert_only_if_its_group_still_had_it() {
+    for (is_restart, is_dropped) in [(false, false), (false, true), (true, false), (true, true)] {
+        let (url, mut requests) = server(&[]).await;
+        let config = format!(
+            "route: {{receiver: r, group_wait: 0s, routes: [{{continue: true, group_interval: 1m}}, {{receiver: slow, group_interval: 1h}}]}}\n\
+             receivers: [{{name: r, webhook_configs: [{{url: '{url}'}}]}}, {{name: slow}}]"
+        );
+        let environment = in_cluster(Alone);
+        let mut alertmanager = start(&environment, &config);
+        let alerts = [posted("A", "a"), PostedAlert { starts_ns: Some(START + S), ..posted("B", "b") }];
+        report(&alertmanager, &alerts[..1]).await;
+        assert_eq!(sent(&alertmanager, &mut requests).await, ["r a firing"]);
+        let id = alertmanager.set_silence(silence("B")).await.unwrap();
+        for count in [2, 1] {
+            environment.clock.advance(S);
+            report(&alertmanager, &alerts[..count]).await;
+        }
+        if is_dropped {
+            pass_interval(&alertmanager);
+        }
+        assert_eq!(sent(&alertmanager, &mut requests).await, [""; 0]);
+        alertmanager.expire_silence(&id, &Policy::unrestricted()).await.unwrap();
+        if is_restart {
+            alertmanager = start(&environment, &config);
+            alertmanager.ready().await;
+        } else {
+            alertmanager.set_fallback(alertmanager.setup());
+        }
+        environment.clock.advance(S);
+        report(&alertmanager, &alerts[..1]).await;
+        let expected = if is_dropped { "" } else { "r a firing b resolved" };
+        assert_eq!(sent(&alertmanager, &mut requests).await.concat(), expected, "{is_restart} {is_dropped}");
     }
 }
 
