@@ -20,7 +20,7 @@ use crate::notification_log::{
 use crate::receiver::{Clients, Integration, may_have_arrived, wanted_pause};
 use crate::route::Route;
 use base::metrics::Metric;
-use base::{Backoff, Error, ErrorKind, Result};
+use base::{Backoff, Error, ErrorKind, Result, Warning};
 use futures_util::future::{join, join_all};
 use model::Labels;
 use std::collections::BTreeSet;
@@ -41,6 +41,11 @@ const LOG_RETRY_TIME: Duration = Duration::from_secs(3600);
 
 /// Memory of the task of a delivery while it waits.
 const DELIVERY_BYTES: usize = 4 << 10;
+
+static NOT_LOGGED: Warning = Warning {
+    cause: "sent notifications cannot be stored, so a restart can repeat them or leave their incidents open",
+    fix: "correct the error that the log names before you restart the node",
+};
 
 static RATE_LIMITED: Metric = Metric::counter(
     "alertmanager_notification_rate_limited_total",
@@ -416,18 +421,31 @@ impl AlertmanagerState {
         }
         let kib = u32::try_from((line.size_bytes() + DELIVERY_BYTES) >> 10).unwrap_or(u32::MAX);
         let (room, tenant) = (self.unlogged.clone().try_acquire_many_owned(kib), self.tenant.clone());
+        let NotificationKey { receiver, integration, .. } = notification.key.clone();
+        let is_open =
+            !integration.is_empty() && !notification.firing.is_empty() && notification.error.is_empty();
+        let (incident, warnings) =
+            (notification.incident.clone(), self.environment.registry.warnings().clone());
+        let subject = format!("{tenant} {receiver} {integration} {incident} {time_ns}");
         task::spawn_job("notification_log", async move {
             let (mut backoff, mut cause) = (Backoff::new(RETRY_PAUSE, RETRY_PAUSE_MAX), None);
             let retries = async {
                 while let Err(error) = line.write(&*append, &tenant).await {
-                    cause = Some(error.to_string());
+                    if cause.replace(error.to_string()).is_none() && is_open {
+                        tracing::warn!(
+                            %tenant, receiver, integration, incident, %error,
+                            "cannot store a sent notification yet; if its alert ends during a restart, close the incident by hand"
+                        );
+                        warnings.set(&NOT_LOGGED, &subject, true);
+                    }
                     tokio::time::sleep(backoff.pause()).await;
                 }
             };
             let time = if room.is_ok() { LOG_RETRY_TIME } else { ONLY_ATTEMPT_WAIT_MAX };
             if tokio::time::timeout(time, retries).await.is_err() {
-                tracing::warn!(%tenant, error = cause, "cannot log a notification; after a restart it may be sent again");
+                tracing::warn!(%tenant, error = cause, "cannot log a notification; after a restart it may be sent again, or never be resolved");
             }
+            warnings.set(&NOT_LOGGED, &subject, false);
         });
     }
 

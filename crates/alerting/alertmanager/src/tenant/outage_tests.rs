@@ -305,3 +305,19 @@ async fn the_end_of_a_posted_alert_is_notified_after_a_restart() {
     settle(&next_owner).await;
     assert!(requests.try_recv().unwrap().1.contains("\"status\":\"resolved\""));
 }
+
+#[tokio::test]
+async fn the_status_warns_while_a_sent_notification_is_not_stored() {
+    let (url, mut requests) = server(&[]).await;
+    let (environment, store) = faulty(&Bucket::memory());
+    let alertmanager = start(&environment, &config(&url));
+    alertmanager.ready().await;
+    *store.fault.lock() = Fault::Down;
+    alertmanager.put(vec![posted("A", "page")]).unwrap();
+    next(&mut requests).await;
+    let warns = || environment.registry.warnings().texts().iter().any(|text| text.contains("incidents open"));
+    wait_until(warns).await;
+    tokio::time::pause();
+    *store.fault.lock() = Fault::None;
+    wait_until(|| !warns()).await;
+}
