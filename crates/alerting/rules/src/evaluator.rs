@@ -572,7 +572,8 @@ impl GroupEvaluator {
         let series: BTreeSet<_> = samples.iter().map(|sample| &sample.labels).collect();
         if series.len() < samples.len() {
             return Err(Error::invalid(
-                "vector contains metrics with the same labelset after applying rule labels",
+                "vector contains metrics with the same labelset after applying rule labels; aggregate the series that \
+                 differ only in their metric name or in a label that the rule sets, or rename that label",
             ));
         }
         let limit = self.group.definition.limit;
