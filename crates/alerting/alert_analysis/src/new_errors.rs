@@ -4,20 +4,17 @@ mod takeover;
 
 use crate::readers::error_reader;
 use base::Result;
-use base::unit::{MS_NS, SECOND_NS};
+use base::unit::SECOND_NS;
 use error_groups::{MarkStore, Marks, News, Reason, Subject, Watch};
-use model::labels::GoQuoted;
 use model::{BoxFuture, Labels, MatchOp, Matcher};
 use rules::analysis::{ERROR_ID, ErrorWatch, Evaluation, NewError, NewErrorList};
-use rules::engines::Scope;
-use rules::evaluator::GROUP_EVALUATION;
 use rules::expand::METRIC_NAME;
-use rules::expression::{Ambiguous, Expression, NEW_ERRORS};
+use rules::expression::NEW_ERRORS;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use takeover::Takeover;
 use template::strings::url_encode;
-use tokio::sync::{Mutex, OnceCell};
+use tokio::sync::Mutex;
 
 const REASON: &str = "reason";
 const SERVICE: &str = "service";
@@ -31,25 +28,6 @@ pub(crate) struct NewErrors {
     pub marks: Option<MarkStore>,
     /// The takeover is `Some` after the first evaluation in this process.
     pub state: Mutex<(Watch, Option<Takeover>)>,
-    pub ran_before_upgrade: OnceCell<bool>,
-}
-
-/// Whether an evaluation of the rule's group was recorded in the day before `time_ms`. It is false if the record cannot be read,
-/// because a needless alert does less harm than a lost one.
-async fn was_evaluated_before(evaluation: &Evaluation, time_ms: i64) -> bool {
-    let key = &evaluation.group.key;
-    let query =
-        format!("last_over_time({GROUP_EVALUATION}{{rule_group={}}}[1d])", GoQuoted(&key.to_string()));
-    let scope = Scope { tenants: vec![key.tenant.clone()], ..evaluation.scope.clone() };
-    let read = async {
-        let expression = Expression::parse(&query, Ambiguous::PromQl)?;
-        evaluation.engines.instant(&scope, &expression, (time_ms - 1).saturating_mul(MS_NS)).await
-    };
-    read.await
-        .inspect_err(
-            |error| tracing::warn!(%error, group = %key, "cannot read when the rule group was evaluated"),
-        )
-        .is_ok_and(|samples| !samples.is_empty())
 }
 
 fn describe(news: &News, labels: Labels, external_url: &str) -> NewError {
@@ -107,11 +85,6 @@ impl ErrorWatch for NewErrors {
             found.retain(|news| is_selected(news, matchers));
             let alerts = alerts.iter().map(|(labels, active_ns)| (labels, *active_ns));
             let takeover = takeover.get_or_insert_with(|| Takeover::new(&found, &Vec::from_iter(alerts)));
-            if let Some(upgrade_ms) = found.iter().find_map(|news| news.regrouped_ms)
-                && *self.ran_before_upgrade.get_or_init(|| was_evaluated_before(evaluation, upgrade_ms)).await
-            {
-                found.retain(|news| news.regrouped_ms.is_none() || takeover.continues(news));
-            }
             let by_id: BTreeMap<_, _> = found.iter().map(|news| (takeover.id_of(news), news)).collect();
             // The owner's policy adds the labels that it fixes, and would reject another value of them.
             let policy = evaluation.engines.policy();

@@ -470,7 +470,7 @@ impl Collector {
 
     fn see(&mut self, Class { number, formers }: Class, ts_ns: i64, context: &Context<'_>) {
         for former in formers.into_iter().flatten() {
-            self.former_groups.see(former, number, ts_ns);
+            self.former_groups.see(former, ts_ns);
         }
         if let Some(group) = self.groups.get_mut(&number) {
             group.see(ts_ns, context.version);

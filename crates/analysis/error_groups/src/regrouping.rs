@@ -13,45 +13,24 @@ pub(crate) fn upgrade_ms(marks: &Marks) -> Option<i64> {
     marks.get(UPGRADE_KEY).map(|mark| mark.time_ms)
 }
 
-/// The occurrences with one former fingerprint in one service.
-#[derive(Clone, Copy)]
-struct FormerGroup {
-    first_ns: i64,
-    /// The key of the group that has the first occurrence.
-    first_key: u64,
-    /// Whether they are in several groups now.
-    is_split: bool,
-}
-
-/// The former groups of the errors in a range, by their numbers in the place of their service.
+/// The times of the first occurrences of the former groups in a range, by their numbers in the place of their service.
 #[derive(Default)]
-pub struct FormerGroups(HashMap<u64, FormerGroup>);
+pub struct FormerGroups(HashMap<u64, i64>);
 
 impl FormerGroups {
-    /// Adds the former groups of `group`, which has `key`.
-    pub fn add(&mut self, key: u64, group: &GroupStats) {
+    /// Adds the former groups of `group`.
+    pub fn add(&mut self, group: &GroupStats) {
         for number in numbers_of(group) {
-            self.0.entry(number).or_insert(FormerGroup {
-                first_ns: i64::MAX,
-                first_key: key,
-                is_split: false,
-            });
-            self.see(number, key, group.first.ts_ns);
+            self.0.entry(number).or_insert(i64::MAX);
+            self.see(number, group.first.ts_ns);
         }
     }
 
-    /// Notes an occurrence of the former group `number` that belongs to the group `key` now.
-    pub fn see(&mut self, number: u64, key: u64, ts_ns: i64) {
-        let Some(former) = self.0.get_mut(&number) else { return };
-        former.is_split |= former.first_key != key;
-        if ts_ns < former.first_ns {
-            (former.first_ns, former.first_key) = (ts_ns, key);
+    /// Notes an occurrence of the former group `number`.
+    pub fn see(&mut self, number: u64, ts_ns: i64) {
+        if let Some(first_ns) = self.0.get_mut(&number) {
+            *first_ns = ts_ns.min(*first_ns);
         }
-    }
-
-    /// Whether earlier releases did not have exactly this group.
-    pub fn has_changed(&self, group: &GroupStats) -> bool {
-        group.formers.len() != 1 || self.of(group).any(|former| former.is_split)
     }
 
     /// Whether `group` began after `cutoff_ns` and clearly later than other failures of its former groups. These must have begun
@@ -60,10 +39,10 @@ impl FormerGroups {
     pub fn has_begun_later(&self, group: &GroupStats, cutoff_ns: i64) -> bool {
         let (first_ns, last_ns) = (group.first.ts_ns, group.last.ts_ns);
         let quiet_since_ns = first_ns.saturating_sub(last_ns.saturating_sub(first_ns));
-        first_ns > cutoff_ns && self.of(group).any(|former| former.first_ns < cutoff_ns.max(quiet_since_ns))
+        first_ns > cutoff_ns && self.of(group).any(|former_ns| *former_ns < cutoff_ns.max(quiet_since_ns))
     }
 
-    fn of(&self, group: &GroupStats) -> impl Iterator<Item = &FormerGroup> {
+    fn of(&self, group: &GroupStats) -> impl Iterator<Item = &i64> {
         numbers_of(group).filter_map(|number| self.0.get(&number))
     }
 }

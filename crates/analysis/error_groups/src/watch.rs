@@ -3,11 +3,9 @@
 //! A call reads only the last minutes. It looks further back just for groups that it has not met before, so a watch that is lost
 //! in a restart finds the same news again.
 
-use crate::collector::Collector;
 use crate::group::GroupStats;
 use crate::marks::{self, MarkState, Marks};
 use crate::merges::Merges;
-use crate::regrouping;
 use crate::{Aliases, Query, Reader, Request};
 use base::Result;
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, MS_NS, SECOND_NS};
@@ -59,9 +57,6 @@ pub struct News {
     pub since_ms: i64,
     /// Length of the time before in which a new error was not seen.
     pub look_back_ms: i64,
-    /// The time of the upgrade, if the news dates from before it and earlier releases grouped the error differently. A rule that
-    /// ran then has judged the error already, so the news may keep its alert firing, but must not start one.
-    pub regrouped_ms: Option<i64>,
     pub version: String,
     pub trace_id: String,
     pub query: Query,
@@ -103,14 +98,7 @@ impl Watch {
         group.aliases.current().filter_map(|id| self.known.get(id)).max_by_key(|known| known.seen_ns)
     }
 
-    fn add(
-        &mut self,
-        collector: &Collector,
-        group: &GroupStats,
-        reason: Reason,
-        since_ns: i64,
-        look_back_ns: i64,
-    ) {
+    fn add(&mut self, group: &GroupStats, reason: Reason, since_ns: i64, look_back_ns: i64) {
         let of_service = self.news.values().filter(|news| news.service == group.service).count();
         if !self.news.contains_key(&group.id)
             && (of_service >= SERVICE_NEWS_MAX || self.news.len() >= NEWS_MAX)
@@ -124,8 +112,6 @@ impl Watch {
             return;
         }
         let since_ms = since_ns.div_euclid(MS_NS);
-        let regrouped_ms = regrouping::upgrade_ms(&collector.marks)
-            .filter(|time_ms| since_ms < *time_ms && collector.former_groups.has_changed(group));
         let news = News {
             id: group.id.clone(),
             aliases: group.aliases.clone(),
@@ -134,7 +120,6 @@ impl Watch {
             title: group.title.clone(),
             reason,
             since_ms,
-            regrouped_ms,
             look_back_ms: look_back_ns / MS_NS,
             version: group.last.version.clone(),
             trace_id: group.trace_id(),
@@ -211,18 +196,12 @@ impl Reader {
                 collector.groups.values().filter(|group| group.mark.is_none() || group.returned_ns.is_some())
             {
                 if let Some(returned_ns) = group.returned_ns {
-                    watch.add(&collector, group, Reason::Regressed, returned_ns, 0);
+                    watch.add(group, Reason::Regressed, returned_ns, 0);
                 } else if history.is_new(group, &collector) {
-                    watch.add(
-                        &collector,
-                        group,
-                        Reason::New,
-                        group.first.ts_ns,
-                        history.covered_ns.max(watched_ns),
-                    );
+                    watch.add(group, Reason::New, group.first.ts_ns, history.covered_ns.max(watched_ns));
                 } else if watched_ns >= HOUR_NS && history.has_begun(group, range) {
                     // The service has too many errors to look back, but this watch has seen each of them when it occurred.
-                    watch.add(&collector, group, Reason::New, group.first.ts_ns, watched_ns);
+                    watch.add(group, Reason::New, group.first.ts_ns, watched_ns);
                 }
             }
             for (id, regressed_mark_ms) in seen {

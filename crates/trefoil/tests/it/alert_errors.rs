@@ -98,7 +98,7 @@ async fn a_first_rule_fires_for_an_error_from_before_the_start_and_a_merge_ends_
     let server = start("").await;
     let line =
         |seconds, status: u16| json!([ago_ns(seconds).to_string(), format!("ERROR answered HTTP {status}")]);
-    // Earlier releases have one group for both, but none of them has evaluated this rule.
+    // Earlier releases have one group for both.
     push(&server, "cart", &[line(1800, 401), line(60, 429)]).await;
     let alert = firing(&server, "NewError", 1).await.remove(0);
     assert_eq!(alert["annotations"]["error_title"], "answered HTTP 429");

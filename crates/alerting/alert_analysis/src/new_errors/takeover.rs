@@ -41,10 +41,6 @@ impl Takeover {
         Self(ids.collect())
     }
 
-    pub fn continues(&self, news: &News) -> bool {
-        self.0.contains_key(&(news.id.clone(), news.since_ms))
-    }
-
     /// The id in the labels of the alert about `news`.
     pub fn id_of<'a>(&'a self, news: &'a News) -> &'a str {
         self.0.get(&(news.id.clone(), news.since_ms)).unwrap_or(&news.id)

@@ -17,7 +17,7 @@ async fn alerts(fixture: &mut Fixture, started_s: i64) -> usize {
 }
 
 #[tokio::test]
-async fn a_regrouped_error_is_withheld_only_from_a_rule_that_ran_before_the_upgrade() {
+async fn a_regrouped_error_fires_whenever_the_group_of_its_rule_has_run() {
     let mut fixture = Fixture::new();
     let error = Labels::from_pairs([(model::DETECTED_LEVEL, "error")]);
     let lines = [
@@ -36,5 +36,9 @@ async fn a_regrouped_error_is_withheld_only_from_a_rule_that_ran_before_the_upgr
 
     assert_eq!(alerts(&mut fixture, START).await, 1, "the rule has never run");
     assert_eq!(alerts(&mut fixture, START).await, 1, "it has run only after the upgrade");
-    assert_eq!(alerts(&mut fixture, START + 11).await, 0, "it has run before the upgrade");
+    assert_eq!(
+        alerts(&mut fixture, START + 11).await,
+        1,
+        "the group has run before the start, perhaps without this rule"
+    );
 }

@@ -53,8 +53,8 @@ impl Collector {
         if !self.merges.is_empty() {
             self.apply_merges(&services);
         }
-        for (key, group) in &self.groups {
-            self.former_groups.add(*key, group);
+        for group in self.groups.values() {
+            self.former_groups.add(group);
         }
         self.groups.retain(|_, group| group.is_selected || self.request.selects(&group.service.place));
         for group in self.groups.values_mut() {

@@ -50,7 +50,7 @@ impl Installation {
     /// The titles of the news that may begin an alert.
     async fn alerts(&self) -> Vec<String> {
         let news = self.world.reader.news(&mut Watch::default(), &self.marks().await, NOW_NS).await.unwrap();
-        news.into_iter().filter(|news| news.regrouped_ms.is_none()).map(|news| news.title).collect()
+        news.into_iter().map(|news| news.title).collect()
     }
 }
 
@@ -105,7 +105,7 @@ async fn joined_groups_take_the_state_of_a_part() {
 }
 
 #[tokio::test]
-async fn only_errors_that_were_new_before_or_began_after_the_upgrade_begin_an_alert() {
+async fn new_errors_begin_an_alert_on_both_sides_of_the_upgrade() {
     let crash =
         |text| format!("INFO placed\npanic: {text}\n\ngoroutine 1 [running]:\nmain.main()\n\t/a.go:7 +0x4b");
     let (early, late) = (crash("early"), crash("late"));
@@ -113,7 +113,7 @@ async fn only_errors_that_were_new_before_or_began_after_the_upgrade_begin_an_al
         [(90, "HTTP 401"), (12, "HTTP 503"), (12, &early), (12, "fresh"), (5, "HTTP 429"), (5, &late)];
     let mut alerts = Installation::new("{}", &lines).await.alerts().await;
     alerts.sort();
-    assert_eq!(alerts, ["HTTP 429", "fresh", "panic: late"]);
+    assert_eq!(alerts, ["HTTP 429", "HTTP 503", "fresh", "panic: early", "panic: late"]);
 }
 
 #[tokio::test]

@@ -14,7 +14,6 @@ fn news(error: &str, place: &str) -> News {
         reason: Reason::New,
         since_ms: 100,
         look_back_ms: 0,
-        regrouped_ms: None,
         version: String::new(),
         trace_id: String::new(),
         query: Query::default(),
