@@ -94,6 +94,10 @@ async fn find_services(cases: &mut [Case<'_>]) -> base::Result<()> {
     Ok(())
 }
 
+fn name_only(service: &Service, cause: &ServiceId) -> String {
+    format!("{} may be affected by {}", service.display_name, cause.name)
+}
+
 impl Case<'_> {
     /// Returns the service of the alert; `None` if its labels fit several services.
     fn single_service(&self) -> Option<&Service> {
@@ -157,16 +161,36 @@ impl Case<'_> {
             let (findings, diagnosis) =
                 tokio::join!(Findings::find(analyzer, engines, scope, subject, deadline), diagnosis);
             let mut findings = findings.with_causes(service, &diagnosis, graph);
-            if let Some(cause) = diagnosis.quoted_cause(service).filter(|_| findings.diagnosis.is_some())
-                && !found("cause", timeout_at(deadline, self.may_quote(&cause, labels)).await)
-            {
-                findings.diagnosis =
-                    Some(format!("{} may be affected by {}", service.display_name, cause.name));
+            if let Some(sentence) = findings.diagnosis.take() {
+                let narrowed =
+                    async { self.narrowed_sentence(sentence, &diagnosis, subject).await.map(Some) };
+                findings.diagnosis = found("finding", timeout_at(deadline, narrowed).await)
+                    .or_else(|| diagnosis.quoted_cause(service).map(|cause| name_only(service, &cause)));
             }
             Some((findings.text(service, external_url), findings.url(service, times, external_url)))
         };
         let (rows, about_service) = tokio::join!(timeout_at(deadline, self.rows()), about_service);
         evidence::annotations(about_service.unwrap_or_default(), found("rows", rows))
+    }
+
+    /// Returns the `sentence` of the diagnosis, or one that quotes nothing if data behind it contradicts the alert.
+    async fn narrowed_sentence(
+        &self,
+        sentence: String,
+        diagnosis: &OngoingFindings,
+        Subject { service, labels, times, .. }: Subject<'_>,
+    ) -> base::Result<String> {
+        let (Evaluation { engines, scope, .. }, queries) =
+            (self.evaluation, diagnosis.metric_queries(service));
+        let label = labels.contradicted_by_series(engines, scope, &queries, times.recent()).await?;
+        if let Some(cause) = diagnosis.quoted_cause(service)
+            && (label.is_some() || !self.may_quote(&cause, labels).await?)
+        {
+            return Ok(name_only(service, &cause));
+        }
+        Ok(label.map_or(sentence, |label| {
+            format!("a finding from metrics with another value of {label} is left out")
+        }))
     }
 
     /// Whether all data of the service `cause` agrees with the `labels` of the alert.

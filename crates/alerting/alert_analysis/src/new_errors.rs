@@ -1,5 +1,6 @@
 //! The results of rules about new errors.
 
+mod narrowing;
 mod takeover;
 
 use crate::readers::error_reader;
@@ -7,6 +8,7 @@ use base::Result;
 use base::unit::SECOND_NS;
 use error_groups::{MarkStore, Marks, News, Reason, Subject, Watch};
 use model::{BoxFuture, Labels, MatchOp, Matcher};
+use narrowing::Narrower;
 use rules::analysis::{ERROR_ID, ErrorWatch, Evaluation, NewError, NewErrorList};
 use rules::expand::METRIC_NAME;
 use rules::expression::NEW_ERRORS;
@@ -28,6 +30,7 @@ pub(crate) struct NewErrors {
     pub marks: Option<MarkStore>,
     /// The takeover is `Some` after the first evaluation in this process.
     pub state: Mutex<(Watch, Option<Takeover>)>,
+    pub narrower: Mutex<Narrower>,
 }
 
 fn describe(news: &News, labels: Labels, external_url: &str) -> NewError {
@@ -88,15 +91,29 @@ impl ErrorWatch for NewErrors {
             let by_id: BTreeMap<_, _> = found.iter().map(|news| (takeover.id_of(news), news)).collect();
             // The owner's policy adds the labels that it fixes, and would reject another value of them.
             let policy = evaluation.engines.policy();
-            let errors = by_id.into_iter().map(|(id, news)| {
+            let labelled = by_id.into_iter().map(|(id, news)| {
                 let has_place = news.aliases.is_of_place(id);
                 let has_part =
                     |name: &str| has_place && policy.fixed_labels().all(|(fixed, _)| fixed != name);
-                describe(news, labels_of(news, id, &has_part), &evaluation.external_url)
+                (labels_of(news, id, &has_part), news.clone())
             });
+            let found = Vec::from_iter(labelled);
+            let errors = found
+                .iter()
+                .map(|(labels, news)| describe(news, labels.clone(), &evaluation.external_url))
+                .collect();
+            self.narrower.lock().await.found = found;
             let warning = Some(watch.notes().join(" ")).filter(|notes| !notes.is_empty());
-            Ok(NewErrorList { errors: errors.collect(), warning })
+            Ok(NewErrorList { errors, warning })
         })
+    }
+
+    fn narrow<'a>(
+        &'a self,
+        evaluation: &'a Evaluation,
+        alerts: &'a [Labels],
+    ) -> BoxFuture<'a, Vec<NewError>> {
+        Box::pin(async move { self.narrower.lock().await.narrow(evaluation, alerts).await })
     }
 }
 

@@ -35,6 +35,7 @@ struct Fixture {
     store: MemoryStore,
     inbox: Arc<Inbox>,
     limits: Limits,
+    pool: Pool,
     analysis: Option<Arc<dyn Analysis>>,
 }
 
@@ -44,14 +45,20 @@ impl Fixture {
             store: MemoryStore::new(),
             inbox: Arc::default(),
             limits: Limits::default(),
+            pool: Pool::new(1).unwrap(),
             analysis: Some(Arc::new(Analyzer::default())),
         }
+    }
+
+    /// A fixture without compute threads, during whose work a paused clock would run to the next timeout.
+    fn inline() -> Self {
+        Self { pool: Pool::inline(), ..Self::new() }
     }
 
     /// Evaluates the group in `text` ten seconds after the start.
     async fn evaluate(&self, text: &str) -> GroupStatus {
         let (pool, clock, store) =
-            (Pool::new(1).unwrap(), Clock::manual(START * S), Arc::new(self.store.clone()));
+            (self.pool.clone(), Clock::manual(START * S), Arc::new(self.store.clone()));
         let stores = PerSignal::new(|_| -> Arc<dyn Select> { store.clone() });
         let environment = Environment {
             engines: Engines::new(stores, self.limits.clone().fixed(), pool.clone(), clock.clone()),

@@ -38,6 +38,10 @@ pub trait ErrorWatch: Send + Sync {
         matchers: &'a [Matcher],
         alerts: &'a [(Labels, i64)],
     ) -> BoxFuture<'a, Result<NewErrorList>>;
+
+    /// Describes the errors of the last search again for the `alerts` about them, without the data that contradicts their labels.
+    fn narrow<'a>(&'a self, evaluation: &'a Evaluation, alerts: &'a [Labels])
+    -> BoxFuture<'a, Vec<NewError>>;
 }
 
 /// One evaluation of a group.

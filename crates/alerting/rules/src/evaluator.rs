@@ -607,6 +607,7 @@ impl GroupEvaluator {
         }
         let values: Vec<f64> = samples.iter().map(|sample| sample.value.float().unwrap_or(0.0)).collect();
         let mut expanded = self.expand(rule, samples, ts_ns, memory).await?;
+        Box::pin(self.annotate_new_errors(at, &mut expanded.texts, ts_ns)).await?;
         let warning = expanded.truncated.map(|(count, reason)| {
             self.metrics.count_truncated(count);
             format!("the annotations of {count} alerts are truncated: {reason}")
@@ -614,9 +615,6 @@ impl GroupEvaluator {
         let reading = self.reading_of(rule);
         let Some(state) = self.rules.get_mut(at) else { return Ok(None) };
         state.alerts.set_reading(reading);
-        if let Some(errors) = &state.new_errors {
-            expanded.texts.iter_mut().for_each(|alert| errors.annotate(alert));
-        }
         let found = expanded.texts.into_iter().zip(values).collect();
         let earlier = (self.group.definition.limit > 0).then(|| state.alerts.clone());
         let count = match lack {

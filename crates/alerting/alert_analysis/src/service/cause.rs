@@ -5,7 +5,7 @@ use super::namesakes::Services;
 use super::{Service, found};
 use crate::Analyzer;
 use base::Error;
-use diagnosis::report::{Confidence, Finding, Kind, Section, State};
+use diagnosis::report::{Confidence, Finding, Kind, Language, Section, State};
 use diagnosis_reader::Diagnosis;
 use error_groups::{CacheAccess, Question};
 use model::service::ServiceId;
@@ -98,6 +98,13 @@ impl OngoingFindings {
         } else {
             format!("{service} {doubt} affected by {cause}: {summary}{mark}")
         })
+    }
+
+    /// The PromQL queries for the series behind [`Self::sentence`].
+    pub fn metric_queries<'a>(&'a self, service: &'a Service) -> Vec<&'a str> {
+        let facts = self.first_about(service).into_iter().flat_map(|(finding, _)| &finding.evidence);
+        let queries = facts.filter_map(|fact| fact.query.as_ref());
+        queries.filter(|query| query.language == Language::Promql).map(|query| query.text.as_str()).collect()
     }
 
     /// The other service whose finding [`Self::sentence`] quotes.

@@ -191,7 +191,7 @@ impl Service {
     }
 
     /// The engines that read only its own streams among those with its name.
-    pub(super) fn engines(&self, engines: &Engines) -> Result<Engines> {
+    pub(crate) fn engines(&self, engines: &Engines) -> Result<Engines> {
         let (logs, traces) = (self.filters.logs.matchers()?, self.filters.traces.matchers()?);
         Ok(crate::narrowed::narrowed(engines, &PerSignal { logs, metrics: Vec::new(), traces }, &[]))
     }

@@ -9,7 +9,7 @@ use model::attribute::Value;
 use model::{Labels, MatchOp, Matcher, PerSignal, Signal, TimeRange};
 use policy::{label_name, stored_names};
 use rules::engines::{Engines, Scope};
-use rules::expression::Expression;
+use rules::expression::{Ambiguous, Expression};
 use rules::failure::name_labels;
 use rules::sources::sources;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,6 +17,14 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Labels that say what has happened, and not to whom.
 const EVENT_LABELS: [&str; 7] =
     ["alertname", "severity", "level", "detected_level", "stream", "reason", "error_id"];
+
+/// Last words of the labels by which the metrics of one service divide its requests. A finding adds up all their values.
+const REQUEST_WORDS: [&str; 11] =
+    ["code", "status", "outcome", "method", "route", "path", "handler", "uri", "kind", "le", "quantile"];
+
+fn divides_requests(label: &str) -> bool {
+    label == "span_name" || label.rsplit('_').next().is_some_and(|word| REQUEST_WORDS.contains(&word))
+}
 
 /// Whether the collectors of metrics and of logs often give `label` different values for the same process.
 fn depends_on_collector(label: &str) -> bool {
@@ -82,6 +90,33 @@ impl SharedLabels {
             }
         }
         Ok(Narrowing(conditions))
+    }
+
+    /// Returns a label in which a series that the PromQL `queries` read in `range` contradicts the alert.
+    pub(crate) async fn contradicted_by_series(
+        &self,
+        engines: &Engines,
+        scope: &Scope,
+        queries: &[&str],
+        range: TimeRange,
+    ) -> Result<Option<String>> {
+        let narrows = |name: &str| !depends_on_collector(name) && !divides_requests(name);
+        if !self.0.keys().any(|name| narrows(name)) {
+            return Ok(None);
+        }
+        let differs =
+            |&(name, value): &(&str, &str)| self.0.get(name).is_some_and(|own| own != value && narrows(name));
+        for query in queries {
+            for source in sources(&Expression::parse(query, Ambiguous::PromQl)?) {
+                let series = engines.streams(scope, source.signal, range, &source.matchers).await?;
+                if let Some((name, _)) =
+                    series.iter().flat_map(|stats| stats.stream.labels.iter()).find(differs)
+                {
+                    return Ok(Some(name.to_owned()));
+                }
+            }
+        }
+        Ok(None)
     }
 }
 

@@ -1,7 +1,7 @@
 use super::*;
 use base::Result;
 use model::{BoxFuture, Matcher, TimeRange};
-use rules::analysis::{ErrorWatch, Evaluation, Explanation, NewAlert, NewErrorList};
+use rules::analysis::{ErrorWatch, Evaluation, Explanation, NewAlert, NewError, NewErrorList};
 use rules::blind::Deployments;
 use rules::engines::Scope;
 use std::time::Duration;
@@ -33,6 +33,10 @@ impl Analysis for Broken {
 }
 
 impl ErrorWatch for Broken {
+    fn narrow(&self, _: &Evaluation, _: &[Labels]) -> BoxFuture<'_, Vec<NewError>> {
+        self.answer()
+    }
+
     fn search(
         &self,
         _: &Evaluation,

@@ -109,3 +109,55 @@ async fn the_job_of_a_scraper_narrows_only_logs_that_have_it_too() {
         "{texts:?}"
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn every_new_error_fires_but_only_that_of_the_alerts_team_is_quoted() {
+    for (is_metadata, team) in [(false, "red"), (true, "{{ print `red` }}")] {
+        let fixture = Fixture::inline();
+        fail(&fixture, ("team", "blue"), is_metadata, "secret", 150).await;
+        fail(&fixture, ("team", "red"), is_metadata, "amber", 5).await;
+        let rule =
+            serde_json::json!({"alert": "New", "expr": "trefoil_new_errors", "labels": {"team": team}});
+        fixture.evaluate(&serde_json::json!({"name": "g", "rules": [rule]}).to_string()).await;
+        let messages = std::mem::take(&mut *fixture.inbox.0.lock());
+        assert!(!format!("{messages:?}").contains("secret"), "{messages:?}");
+        let annotations = messages.iter().flat_map(|message| message.texts.annotations.iter());
+        let mut titles =
+            Vec::from_iter(annotations.filter(|(name, _)| name == "error_title").map(|(_, text)| text));
+        titles.sort();
+        assert_eq!(
+            titles,
+            ["(data with another value of team is left out)", "PayError: the amber order was rejected"]
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_finding_from_metrics_is_quoted_only_to_the_team_of_its_series() {
+    let fixture = Fixture::inline();
+    let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, 0);
+    let row = RowRef { ts_ns: START * S, body: b"all is well", metadata: LabelsRef::EMPTY };
+    batch.add_rows(Labels::from_pairs([("service_name", "api")]).as_ref(), [row]);
+    fixture.store.append(batch.build()).await.unwrap();
+    for minute in 0..=90 {
+        let failing = i64::max(minute - 84, 0);
+        for (code, count) in [("200", 600 * minute - 300 * failing), ("500", 300 * failing)] {
+            let labels =
+                [("__name__", "http_requests_total"), ("service", "api"), ("team", "blue"), ("code", code)];
+            fixture
+                .add_sample(Labels::from_pairs(labels), (START - 60 * (90 - minute)) * S, count as f64)
+                .await;
+        }
+    }
+    for (team, is_quoted) in [("blue", true), ("red", false)] {
+        let labels = serde_json::json!({"service": "api", "team": team, "code": "503"});
+        let rule = serde_json::json!({"alert": "A", "expr": "vector(1)", "labels": labels});
+        fixture.evaluate(&serde_json::json!({"name": "g", "rules": [rule]}).to_string()).await;
+        let text = format!("{:?}", fixture.inbox.0.lock().pop().unwrap().texts.annotations);
+        assert_eq!(
+            (text.contains("requests"), text.contains("team is left out")),
+            (is_quoted, !is_quoted),
+            "{text}"
+        );
+    }
+}

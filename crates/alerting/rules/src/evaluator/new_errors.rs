@@ -54,6 +54,26 @@ impl GroupEvaluator {
         let sample = |error: &NewError| ResultSample { labels: error.labels.clone(), value: 1.0.into() };
         Ok(state.newest.errors.iter().map(sample).collect())
     }
+
+    /// Adds the texts of their errors to the `alerts` of the rule at the position `at`, if it is about new errors. The texts depend on
+    /// the labels, which are known only after the templates have run.
+    pub(super) async fn annotate_new_errors(
+        &mut self,
+        at: usize,
+        alerts: &mut [AlertTexts],
+        ts_ns: i64,
+    ) -> Result<()> {
+        let state = self.rules.get(at).and_then(|rule| rule.new_errors.as_ref());
+        let Some(watch) = state.map(|state| state.watch.clone()) else { return Ok(()) };
+        let evaluation = self.evaluation(self.data_ns(ts_ns));
+        let labels = Vec::from_iter(alerts.iter().map(|alert| alert.labels.clone()));
+        let errors = isolated("new_errors", async move { watch.narrow(&evaluation, &labels).await }).await?;
+        if let Some(state) = self.rules.get_mut(at).and_then(|rule| rule.new_errors.as_mut()) {
+            state.newest.errors = errors;
+            alerts.iter_mut().for_each(|alert| state.annotate(alert));
+        }
+        Ok(())
+    }
 }
 
 impl NewErrors {
@@ -68,7 +88,7 @@ impl NewErrors {
 
     /// Adds the title of its error and a link to an alert, and a summary unless the rule has one. The title is no label,
     /// because another occurrence has other words and would begin another alert.
-    pub(super) fn annotate(&self, alert: &mut AlertTexts) {
+    fn annotate(&self, alert: &mut AlertTexts) {
         let Some(NewError { title, summary, url, .. }) = self.of_alert(&alert.labels).cloned() else {
             return;
         };
