@@ -3,6 +3,7 @@
 
 mod blind;
 mod erasure;
+mod estimate;
 mod evidence;
 mod expansion;
 mod freeze;
@@ -152,6 +153,8 @@ struct RuleState {
     gap: Option<Gap>,
     /// `Some` for a rule about new errors, after its first evaluation.
     new_errors: Option<Box<NewErrors>>,
+    /// The evaluation that has found the errors of an SLO to be an estimate.
+    estimated_ns: Option<i64>,
 }
 
 impl RuleState {
@@ -221,6 +224,7 @@ impl GroupEvaluator {
             freeze: None,
             gap: None,
             new_errors: None,
+            estimated_ns: None,
         };
         self.group.rules.iter().map(new).collect()
     }
@@ -433,6 +437,10 @@ impl GroupEvaluator {
                 "the evaluation of a rule failed"
             );
         }
+        let has_recorded =
+            error.is_none() && self.rules.get(at).is_some_and(|state| !state.series.is_empty());
+        let estimate =
+            if has_recorded { Box::pin(self.estimate_warning(at, rule, ts_ns)).await } else { None };
         let state = self.rules.get(at);
         RuleStatus {
             evaluated_ns: Some(ts_ns),
@@ -443,7 +451,8 @@ impl GroupEvaluator {
                 .flatten()
                 .or_else(|| self.interval_warning())
                 .or_else(|| self.share.records.shared_budget_warning(&rule.definition))
-                .or_else(|| self.blind.warning(at)),
+                .or_else(|| self.blind.warning(at))
+                .or(estimate),
             blind: self.blind.of_rule(at),
             frozen_since_ns: state.and_then(|state| Some(state.freeze?.since_ns)),
             alerts: state.iter().flat_map(|state| state.alerts.active()).cloned().collect(),

@@ -102,6 +102,19 @@ pub(crate) fn counter_rates(requests: &str, errors: &str) -> (String, String) {
     (format!("{all} + {}", first(requests)), format!("({} or 0 * {all}) + {}", rate(errors), first(errors)))
 }
 
+/// A query for the pushed error counters that have just appeared above 0, if `errors` comes from [`counter_rates`]. Nothing stored
+/// tells whether those errors are new.
+pub(crate) fn uncertain_counters(errors: &Expression) -> Option<String> {
+    let (selector, rest) = errors.text.strip_prefix("(sum(rate(")?.split_once("[5m])) or 0 * ")?;
+    rest.contains("min_over_time(").then(|| {
+        format!(
+            "min_over_time({selector}[5m]) > 0 unless last_over_time({selector}[{GAP_MAX}] offset 5m) \
+             unless on (job, instance) scrape_series_added{}",
+            target_matchers(selector)
+        )
+    })
+}
+
 /// The matchers of `selector` on `job` and `instance`, so that an SLO does not read the reports of all targets.
 fn target_matchers(selector: &str) -> String {
     // The check of the rules reports an invalid selector.

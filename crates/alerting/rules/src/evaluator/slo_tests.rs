@@ -82,3 +82,26 @@ async fn slos_that_count_other_requests_into_one_budget_have_a_warning() {
     drop(rival);
     assert!(!warns(&mut first).await);
 }
+
+#[tokio::test]
+async fn a_pushed_error_counter_that_appears_above_zero_gives_a_warning() {
+    for (first, other, warns) in [(0.0, "up", false), (7.0, "up", true), (7.0, "scrape_series_added", false)]
+    {
+        let fixture = Fixture::new();
+        push(&fixture, 0, &[("total", SHOP, 100.0), (other, SHOP, 1.0)]).await;
+        push(&fixture, 600, &[("total", SHOP, 100.0)]).await;
+        let mut recorder = Recorder::new(Arc::new(fixture.store.clone()), Tenant::single());
+        recorder.add(Labels::from_pairs([(METRIC_NAME, "bad"), SHOP]), START * S, &first.into());
+        recorder.flush(0).await.unwrap();
+        let mut group = evaluator(&fixture, "bad", true);
+        for second in [1, 601] {
+            evaluate(&mut group, second).await;
+            let mut warnings = group.group.status().rules.into_iter().filter_map(|rule| rule.warning);
+            assert_eq!(
+                warnings.any(|text| text.contains("are an estimate")),
+                warns,
+                "{first} {other} {second}"
+            );
+        }
+    }
+}

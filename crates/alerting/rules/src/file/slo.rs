@@ -15,7 +15,7 @@ use xxhash_rust::xxh3::xxh3_64;
 /// Metric that exactly one rule of each SLO records. Stored groups have only the rules, so it tells their number of SLOs.
 pub const SLO_TARGET: &str = "slo:target:ratio";
 
-const ERROR_RATE: &str = "slo:errors:rate5m";
+pub(crate) const ERROR_RATE: &str = "slo:errors:rate5m";
 const BUDGET_LEFT: &str = "slo:budget_left:ratio";
 
 /// Shares of bad requests in the windows of each alert. They are two metrics, so that the fast alert needs no data of earlier days.
