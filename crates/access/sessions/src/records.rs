@@ -1,8 +1,8 @@
 //! The records of the document `access/sessions` (`docs/internals/format/sessions.md`). Times are Unix nanoseconds.
 
 use crate::secrets::sha256;
-use auth::Person;
 use auth::token::Permissions;
+use auth::{Person, SignInMethod};
 use base::{Error, Result};
 use model::Tenant;
 use serde::{Deserialize, Serialize};
@@ -43,6 +43,14 @@ pub struct Account {
 impl Account {
     pub(crate) fn id_of(person: &Person) -> String {
         sha256(&format!("{}\n{}\n{}", person.method.name(), person.issuer, person.subject))
+    }
+
+    /// Whether both stand for one LDAP entry, which has been renamed or moved.
+    pub(crate) fn is_renamed(&self, other: &Self) -> bool {
+        [self, other].iter().all(|account| account.person.method == SignInMethod::Ldap)
+            && !self.fingerprint.is_empty()
+            && self.fingerprint == other.fingerprint
+            && self.id != other.id
     }
 }
 
@@ -271,6 +279,37 @@ impl Entries {
         self.0.values().filter(move |entry| entry.owner() == Some(account)).map(Entry::id)
     }
 
+    /// Adds `account` to `edits`. It takes over the credentials from the earlier names of its LDAP entry, and those of a predecessor
+    /// with its name end.
+    pub(crate) fn set_account(&self, edits: &mut Edits, account: &Arc<Account>) {
+        let (mut renamed, mut has_predecessor) = (BTreeSet::new(), false);
+        for entry in self.after(edits) {
+            if let Entry::Account(old) = entry {
+                has_predecessor |= old.id == account.id && old.fingerprint != account.fingerprint;
+                renamed.extend(old.is_renamed(account).then(|| old.id.clone()));
+            }
+        }
+        let is_replaced = |owner: &str| renamed.contains(owner) || (has_predecessor && owner == account.id);
+        let owned =
+            Vec::from_iter(self.after(edits).filter(|entry| entry.owner().is_some_and(is_replaced)).cloned());
+        for entry in owned {
+            match entry {
+                Entry::Credential(old) if old.account != account.id => {
+                    let moved = Credential { account: account.id.clone(), ..Credential::clone(&old) };
+                    edits.set(Entry::Credential(Arc::new(moved)));
+                }
+                other => edits.remove(other.id()),
+            }
+        }
+        edits.set(Entry::Account(account.clone()));
+    }
+
+    /// The entries as they will be after `edits`.
+    fn after<'a>(&'a self, edits: &'a Edits) -> impl Iterator<Item = &'a Entry> + Clone {
+        let unchanged = self.0.values().filter(|entry| !edits.0.contains_key(entry.id()));
+        unchanged.chain(edits.0.values().flatten())
+    }
+
     /// Adds the removal of expired entries to `edits`, and of the accounts that are then left without any, with their refresh tokens.
     pub(crate) fn collect_garbage(&self, edits: &mut Edits, now_ns: i64) {
         let has_expired = |entry: &Entry| match entry {
@@ -278,8 +317,7 @@ impl Entries {
             Entry::Credential(credential) => credential.expires_ns <= now_ns,
             Entry::Device(request) => request.expires_ns <= now_ns,
         };
-        let unchanged = self.0.values().filter(|entry| !edits.0.contains_key(entry.id()));
-        let after = unchanged.chain(edits.0.values().flatten());
+        let after = self.after(edits);
         let owners: BTreeSet<&str> =
             after.clone().filter(|entry| !has_expired(entry)).filter_map(Entry::owner).collect();
         let is_orphan = |entry: &Entry| matches!(entry, Entry::Account(_)) && !owners.contains(entry.id());

@@ -53,10 +53,7 @@ impl SignIn {
             if entries.has(&session.credential.id) {
                 return Ok(());
             }
-            if entries.account(&account.id).is_some_and(|old| old.fingerprint != account.fingerprint) {
-                entries.owned_by(&account.id).for_each(|id| edits.remove(id));
-            }
-            edits.set(Entry::Account(account.clone()));
+            entries.set_account(edits, &account);
             self.add_credential(entries, edits, &session.credential)
         };
         self.store.change(&store).await?;
@@ -317,7 +314,7 @@ pub(super) fn keep_owner(
     owner: &Arc<Account>,
 ) -> Result<()> {
     match proof {
-        Proof::Credential(id) if entries.has(id) => {}
+        Proof::Credential(id) if entries.credential(id).is_some_and(|own| own.account == owner.id) => {}
         Proof::Proxy(_) => edits.set(Entry::Account(owner.clone())),
         _ => return Err(Error::invalid("the session has ended; sign in again")),
     }

@@ -149,7 +149,9 @@ impl SignIn {
         let store = |entries: &Entries, edits: &mut Edits| {
             // Skip accounts that have lost the lease: a sign-in or sign-out has changed them in the meantime, and takes
             // precedence.
-            for account in after.iter().filter(|account| leased(entries, &account.id).is_some()) {
+            let answers = before.iter().zip(&after).filter(|(old, _)| leased(entries, &old.id).is_some());
+            let (renamed, others): (Vec<_>, Vec<_>) = answers.partition(|(old, new)| old.id != new.id);
+            for (_, account) in others {
                 edits.set(Entry::Account(account.clone()));
                 if matches!(account.status, Status::Rejected(_)) {
                     let is_token = |id: &str| {
@@ -157,6 +159,10 @@ impl SignIn {
                     };
                     entries.owned_by(&account.id).filter(|id| !is_token(id)).for_each(|id| edits.remove(id));
                 }
+            }
+            // These come last, because the answer about a predecessor with the new name must not replace them.
+            for (_, account) in renamed {
+                entries.set_account(edits, account);
             }
             Ok(())
         };
@@ -204,25 +210,17 @@ impl SignIn {
     async fn renew(&self, old: &Account, check: &ProviderCheck) -> Arc<Account> {
         let (began_ns, mut grant) = (self.clock.now_ns(), old.grant.clone());
         let status = match self.ask_provider(old, &mut grant, check).await {
-            Ok(profile)
-                if profile.subject != old.person.subject || profile.fingerprint != old.fingerprint =>
-            {
-                let reason = if !old.fingerprint.is_empty() && profile.fingerprint == old.fingerprint {
-                    "the LDAP entry was renamed or moved, so it needs a new session and new personal tokens"
-                } else {
-                    "the user name belongs to another entry of the directory now"
-                };
-                Status::Rejected(reason.to_owned())
-            }
             Ok(mut profile) => {
                 if profile.name.is_empty() {
                     profile.name.clone_from(&old.person.name);
                 }
-                return Arc::new(Account {
-                    grant,
-                    checked_ns: began_ns,
-                    ..self.account(old.person.method, profile)
-                });
+                let new = self.account(old.person.method, profile);
+                if (new.person.subject == old.person.subject && new.fingerprint == old.fingerprint)
+                    || new.is_renamed(old)
+                {
+                    return Arc::new(Account { grant, checked_ns: began_ns, ..new });
+                }
+                Status::Rejected("the user name belongs to another entry of the directory now".to_owned())
             }
             Err(Failure::Rejected(text)) => Status::Rejected(text),
             Err(Failure::Unconfirmed(text)) => Status::Unconfirmed(text),
@@ -279,6 +277,14 @@ impl SignIn {
         let person = &after.person;
         let has_changed = std::mem::discriminant(&before.status) != std::mem::discriminant(&after.status);
         match &after.status {
+            Status::Confirmed if before.id != after.id => {
+                let details = format!(
+                    "was renamed from {}, and has the groups {:?}",
+                    before.person.binding_name(),
+                    person.groups
+                );
+                self.audit("sign-in", person, "", details).await;
+            }
             Status::Confirmed
                 if before.person.groups != person.groups
                     || matches!(before.status, Status::Unconfirmed(_)) =>

@@ -189,3 +189,38 @@ async fn an_account_loses_its_session_and_tokens_when_it_expires() {
         set("");
     }
 }
+
+#[tokio::test]
+#[ignore = "needs slapd"]
+async fn credentials_follow_a_renamed_entry_and_not_its_name() {
+    let slapd = Slapd::start();
+    let rename = |dn: &str, rdn: &str| {
+        slapd.change(&format!("dn: {dn}\nchangetype: modrdn\nnewrdn: {rdn}\ndeleteoldrdn: 1"))
+    };
+    let ada = "cn=Ada,dc=test";
+    slapd.change(&format!("dn: {ada}\nobjectClass: inetOrgPerson\nsn: A\nuid: ada\nuserPassword: secret"));
+    slapd.change(&format!("dn: cn=staff,dc=test\nchangetype: modify\nadd: member\nmember: {ada}"));
+    let cluster = slapd.cluster();
+    let node = cluster.node();
+    let session = with_password(&node, "shop-editor", "secret").await.unwrap().unwrap();
+    let token = personal_token(&node, &session).await.unwrap();
+    let predecessor = with_password(&node, "ada", "secret").await.unwrap().unwrap();
+    let foreign_token = personal_token(&node, &predecessor).await.unwrap();
+    // This request puts the predecessor into the same round.
+    assert_eq!(role(&node, &predecessor).await, VIEWER);
+    slapd.delete(ada);
+    rename(PERSON, "cn=Ada");
+    cluster.advance(50);
+    assert_eq!([role(&node, &session).await, role(&cluster.node(), &token).await], [VIEWER, VIEWER]);
+    assert_rejected(&node, &predecessor, "has ended").await;
+    assert_rejected(&node, &foreign_token, "has ended").await;
+
+    // Only a sign-in tells the new user name.
+    slapd.change(&format!("dn: {ada}\nchangetype: modify\nreplace: uid\nuid: editor"));
+    rename(ada, "cn=Editor (shop)");
+    cluster.advance(50);
+    assert_rejected(&node, &token, "sign in again").await;
+    with_password(&node, "editor", "secret").await.unwrap().unwrap();
+    assert_eq!(role(&node, &token).await, EDITOR);
+    assert!(!cluster.stored().await.1.contains(ada));
+}
