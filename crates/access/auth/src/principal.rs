@@ -4,6 +4,7 @@ use crate::person::Person;
 use crate::scope::{Folders, Role, Scope};
 use crate::token::{Permission, Permissions, Token};
 use base::Result;
+use hidden_fields::HiddenFields;
 use model::Tenant;
 use policy::Policy;
 use std::collections::BTreeSet;
@@ -170,6 +171,13 @@ impl Principal {
             scope.policy = scope.policy.without_audit_log();
         }
         Some(scope)
+    }
+
+    /// The fields that the caller's queries hide in `tenant`. All bindings count, because every role reads. Otherwise a personal token
+    /// without that permission would hide less than its owner.
+    pub fn hidden_fields(&self, tenant: &Tenant) -> HiddenFields {
+        let policies = self.grants_in(tenant).map(|grant| grant.scope.policy.clone());
+        policies.reduce(|all, policy| all.union(&policy)).map(|all| all.hidden().clone()).unwrap_or_default()
     }
 
     /// The union of the policies of all role bindings that grant `permission` in the folder `path`; `None` if no binding does.

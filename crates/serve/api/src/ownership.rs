@@ -3,7 +3,6 @@
 use crate::context::Context;
 use crate::error::HttpResult;
 use crate::tenant::{Tenants, granted_in_namespace};
-use auth::token::Permission;
 use model::Tenant;
 use policy::Policy;
 
@@ -29,18 +28,17 @@ pub fn policy_in_namespace(tenants: &Tenants, namespace: &str) -> HttpResult<Pol
     Ok(granted_in_namespace(principal, tenants.single()?, namespace)?.intersect(of_request)?)
 }
 
-/// Warns the operator if the caller saves rules whose `policy` shows values that the caller's own queries hide. The rules belong to a
-/// team, so they cannot take the caller's other bindings into account.
-pub fn warn_of_hidden_values(tenants: &Tenants, tenant: &Tenant, policy: &Policy) {
-    if let Some(principal) = tenants.principal()
-        && principal
-            .scope(tenant, Permission::Read)
-            .is_some_and(|read| !policy.hidden().includes(read.policy.hidden()))
-    {
-        tracing::warn!(
-            %tenant,
-            "{principal} saves rules that can copy values which only their viewer binding hides; put `hide` on their editor binding too"
-        );
+/// Adds the fields that the caller's queries hide to the `policy` with which it writes rules. A rule could otherwise copy their values
+/// into a label that the caller sees.
+///
+/// # Errors
+/// The errors of [`Policy::intersect`].
+pub fn with_hidden_fields(tenants: &Tenants, tenant: &Tenant, policy: Policy) -> HttpResult<Policy> {
+    match tenants.principal().map(|principal| principal.hidden_fields(tenant)) {
+        Some(hidden) if !policy.hidden().includes(&hidden) => {
+            Ok(policy.intersect(&Policy::new(&[], hidden)?)?)
+        }
+        _ => Ok(policy),
     }
 }
 

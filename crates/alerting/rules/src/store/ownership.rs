@@ -21,13 +21,15 @@ pub fn owner_after_save(old: Option<&StoredGroup>, caller: &Caller<'_>) -> Resul
             name: caller.name.to_owned(),
             policy: old.definition.policy().without_audit_log(),
         })),
-        Some(old) => Err(Error::new(
-            ErrorKind::Conflict,
-            format!(
-                "the name {:?} is taken by a group beyond your access policy; choose another name or namespace",
+        Some(old) => {
+            let hidden = Vec::from_iter(caller.policy.hidden().names()).join(", ");
+            let hides = if hidden.is_empty() { hidden } else { format!(", which hides {hidden}") };
+            let text = format!(
+                "the name {:?} is taken by a group beyond your access policy{hides}; choose another name or namespace",
                 old.key.name
-            ),
-        )),
+            );
+            Err(Error::new(ErrorKind::Conflict, text))
+        }
     }
 }
 

@@ -6,7 +6,7 @@ use super::listing::is_visible;
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::list_reply::ListReply;
-use crate::ownership::{policy_in_namespace, storable_policy, warn_of_hidden_values};
+use crate::ownership::{policy_in_namespace, storable_policy, with_hidden_fields};
 use crate::tenant::Tenants;
 use auth::audit::Change;
 use auth::token::Permission;
@@ -211,7 +211,7 @@ pub async fn set_group(
 ) -> HttpResult {
     let store = store(&context, "SetRuleGroup")?;
     let (tenant, policy) = writer(&context, &tenants, &namespace, &headers)?;
-    warn_of_hidden_values(&tenants, tenant, &policy);
+    let policy = with_hidden_fields(&tenants, tenant, policy)?;
     store.wait_for_first_read().await;
     scope.check_changeable(&context, tenant, &namespace, || {
         let group = config::yaml::parse_inferring_types(&body).unwrap_or_default();

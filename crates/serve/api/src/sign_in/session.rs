@@ -126,7 +126,8 @@ fn tenants_json(principal: &Principal) -> Vec<Value> {
 /// The folders in which the caller may save rule groups, each with the policy that a new group gets there.
 fn rule_folders_json(principal: &Principal, tenant: &Tenant) -> Value {
     let folders = principal.folder_policies(tenant, Permission::Rules).into_iter().map(|(folder, policy)| {
-        let hidden = Vec::from_iter(policy.hidden().names());
+        let hidden = policy.hidden().union(&principal.hidden_fields(tenant));
+        let hidden = Vec::from_iter(hidden.names());
         json!({"folder": folder, "selectors": policy.selectors(), "hidden": hidden})
     });
     folders.collect()

@@ -91,7 +91,7 @@ async fn hidden_fields_of_another_binding_do_not_withhold_own_rules_and_silences
     let (url, _bodies) = webhook().await;
     let server = server(&url, BINDINGS).await;
     let [both, masked] = ["shop,masked", "masked"].map(|groups| member(&server, groups));
-    both.save(202, group_of("shop")).await;
+    member(&server, "shop").save(202, group_of("shop")).await;
     let own = both.silence("alertname", "Errors").await;
     let foreign = member(&server, "admin").silence("alertname", "Other").await;
     for (caller, count, status) in [(&both, 1, 200), (&masked, 0, 404)] {
@@ -100,5 +100,14 @@ async fn hidden_fields_of_another_binding_do_not_withhold_own_rules_and_silences
         caller.expect(status, Method::GET, &format!("{GROUPS}/teams/shop"), Value::Null).await;
         caller.expect(status, Method::GET, &own, Value::Null).await;
         caller.expect(404, Method::GET, &foreign, Value::Null).await;
+    }
+
+    // The rules that such a person writes cannot read the hidden values, and still belong to the team.
+    let refusal = both.save(409, group_of("shop")).await;
+    assert!(refusal.to_string().contains("which hides customers"), "{refusal}");
+    both.expect(202, Method::DELETE, &format!("{GROUPS}/teams/shop"), Value::Null).await;
+    for caller in [&both, &both, &member(&server, "shop")] {
+        caller.save(202, group_of("shop")).await;
+        assert_eq!(caller.get(STATES).await["data"]["groups"][0]["owner"]["hidden"], json!(["customers"]));
     }
 }
