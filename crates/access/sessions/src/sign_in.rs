@@ -140,8 +140,11 @@ impl SignIn {
             if let Proof::Credential(id) = proof {
                 self.store.refresh().await.map_err(unavailable)?;
                 if !self.store.entries().has(id) {
-                    // Another node may have created it a moment ago.
-                    self.store.read_again().await.map_err(unavailable)?;
+                    // Another node may have created it a moment ago. Without the bucket, the read fails although a peer can supply it.
+                    let read = self.store.read_again().await;
+                    if !self.store.entries().has(id) {
+                        read.map_err(unavailable)?;
+                    }
                 }
                 let (_, account) = self.credential(id)?;
                 self.keep_confirmed(&account.id).await.map_err(unavailable)?;

@@ -105,11 +105,6 @@ fn problem_of(member: &Member) -> Option<String> {
             problem = format!("{problem}; {text} {}", names.join(", "));
         }
     }
-    if member.is_unfit_by(BUCKET) {
-        problem.push_str(
-            "; it may accept revoked tokens in the requests that it still answers, such as gRPC pushes",
-        );
-    }
     Some(problem)
 }
 

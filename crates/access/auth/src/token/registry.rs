@@ -179,11 +179,15 @@ impl TokenRegistry {
                 return Err(refused);
             }
             // The token may have been created a moment ago, possibly on another node.
-            self.look_again().await.and_then(|()| self.check_current()).map_err(|error| {
-                let text = format!("the token is not known yet, and the bucket does not answer: {error}");
-                Rejection::Unavailable(text)
-            })?;
-            self.token(headers)
+            let read = self.look_again().await.and_then(|()| self.check_current());
+            // Without the bucket, a peer can still supply the token.
+            match (self.token(headers), read) {
+                (Err(Rejection::Unknown), Err(error)) => {
+                    let text = format!("the token is not known yet, and the bucket does not answer: {error}");
+                    Err(Rejection::Unavailable(text))
+                }
+                (result, _) => result,
+            }
         })
     }
 
