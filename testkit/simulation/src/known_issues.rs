@@ -12,14 +12,6 @@ struct KnownIssue {
 
 const KNOWN_ISSUES: &[KnownIssue] = &[
     KnownIssue {
-        name: "a throttled catalogue stops queries",
-        checks: &[Unavailable],
-        applies: |case| {
-            let mut faults = case.history.faults_at(case.violation.time);
-            faults.any(|it| matches!(it, FaultKind::Throttle { prefix, .. } if prefix == "catalogue/"))
-        },
-    },
-    KnownIssue {
         name: "a restart on a full disk forgets an open incident",
         checks: &[MissedResolution],
         applies: |case| !case.history.is_cluster() && case.has_stopped_on_full_disk(),

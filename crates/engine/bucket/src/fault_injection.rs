@@ -31,6 +31,8 @@ pub enum Connection {
     Hangs,
     /// Deletions fail at once, and other requests are answered.
     RefusesDeletions,
+    /// Requests for names that begin with this folder fail at once, and others are answered.
+    RefusesFolder(&'static str),
 }
 
 /// Fault of one request. `executed` requests take effect, but their response is lost or late.
@@ -65,12 +67,14 @@ impl FaultInjector {
     pub async fn apply<T>(
         &self,
         operation: Operation,
+        name: &str,
         request: impl Future<Output = object_store::Result<T>>,
     ) -> object_store::Result<T> {
         let connection = *self.connection.lock();
         let fault = match connection {
             Connection::RefusesDeletions if operation == Operation::Delete => Fault::Fail { executed: false },
-            Connection::Works | Connection::RefusesDeletions => self.next(),
+            Connection::RefusesFolder(folder) if name.starts_with(folder) => Fault::Fail { executed: false },
+            Connection::Works | Connection::RefusesDeletions | Connection::RefusesFolder(_) => self.next(),
             Connection::Refuses => Fault::Fail { executed: false },
             Connection::Hangs => {
                 tokio::time::sleep(HANGS_FOR).await;

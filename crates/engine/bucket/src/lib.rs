@@ -22,6 +22,7 @@ mod create_only;
 mod disk_cache;
 mod fault_injection;
 mod fetch;
+mod folder_outage;
 pub mod formats;
 mod local_copy;
 mod local_file;
@@ -91,6 +92,7 @@ struct Inner {
     cache: Option<DiskCache>,
     changes: Changes,
     format_gate: formats::FormatGate,
+    folder_probes: folder_outage::FolderProbes,
     local_copy: OnceLock<Bucket>,
     repairs: RepairLog,
     /// Lost blocks by the name of their signal.
@@ -112,6 +114,7 @@ impl Inner {
             cache,
             changes,
             format_gate: formats::FormatGate::default(),
+            folder_probes: folder_outage::FolderProbes::default(),
             local_copy,
             repairs,
             lost_blocks: parking_lot::Mutex::default(),

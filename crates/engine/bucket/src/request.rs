@@ -258,7 +258,9 @@ impl RequestExecutor {
             let sent = Instant::now();
             let attempt_deadline =
                 || deadline().min(sent.max(progress.last()) + ATTEMPT_TIMEOUT + request.transfer_time);
-            let response = timeout_at(attempt_deadline, self.faults.apply(request.operation, send())).await;
+            let response =
+                timeout_at(attempt_deadline, self.faults.apply(request.operation, request.name, send()))
+                    .await;
             let (error, retry) = match response {
                 Some(Ok(value)) => return Ok(value),
                 Some(Err(e)) => {

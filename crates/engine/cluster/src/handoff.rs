@@ -141,7 +141,7 @@ impl Handoff {
     pub fn delays_readiness(&self) -> bool {
         let view = self.members.view();
         let is_replaced = view.missing_disks().iter().any(|disk| view.is_own(&disk.node));
-        let lacks_bucket = self.list.bucket().outage().is_some()
+        let lacks_bucket = self.list.bucket().any_outage().is_some()
             || view
                 .ingesters()
                 .any(|status| status.is_healthy && status.member.is_unfit_by(crate::fitness::BUCKET));

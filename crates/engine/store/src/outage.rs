@@ -62,7 +62,7 @@ impl Engine {
             self.catalogue.read_up_to(known.sequence).await?;
             self.catalogue.state_of(tenant, range).await
         };
-        self.bucket.unless_away(Box::pin(read)).await.or_else(|error| {
+        self.catalogue.unless_away(Box::pin(read)).await.or_else(|error| {
             self.report_outage(error, "the list of older blocks", completeness).map(|()| known)
         })
     }
@@ -81,8 +81,8 @@ impl Engine {
         Box::pin(async move {
             let report = |error| self.report_outage(error, "the list of the newest blocks", completeness);
             if newer != NewerEntries::Unneeded {
-                match self.bucket.unless_away(self.catalogue.refresh_for_query()).await {
-                    Err(error) if newer == NewerEntries::Optional && self.bucket.is_outage(&error) => {}
+                match self.catalogue.unless_away(self.catalogue.refresh_for_query()).await {
+                    Err(error) if newer == NewerEntries::Optional && self.catalogue.is_outage(&error) => {}
                     refreshed => refreshed.or_else(report)?,
                 }
             }
@@ -116,8 +116,8 @@ impl Engine {
         if is_known() {
             return Ok(());
         }
-        let error = match self.bucket.unless_away(self.catalogue.read_up_to(entry)).await {
-            Err(error) if self.bucket.is_outage(&error) => error,
+        let error = match self.catalogue.read_up_to(entry).await {
+            Err(error) if self.catalogue.is_outage(&error) => error,
             read => return read,
         };
         let _turn = self.peer_catalogue.fetching.lock().await;
@@ -148,6 +148,7 @@ impl Engine {
     /// Errors of [`skip_damaged`].
     pub fn skip_unreadable(&self, meta: &BlockMeta, error: Error, completeness: &Completeness) -> Result<()> {
         match error.kind() {
+            base::ErrorKind::Unavailable if !self.bucket.is_outage(&error) => Err(error),
             base::ErrorKind::Unavailable => {
                 self.report_outage(error, "some blocks of this time range", completeness)
             }
@@ -157,7 +158,7 @@ impl Engine {
 
     /// Reports that `what` cannot be read if `error` is due to an outage, and returns other errors.
     fn report_outage(&self, error: Error, what: &str, completeness: &Completeness) -> Result<()> {
-        match self.bucket.outage().filter(|_| self.bucket.is_outage(&error)) {
+        match self.catalogue.outage().filter(|_| self.catalogue.is_outage(&error)) {
             // The cause is the same for all blocks, so they share one reason.
             Some(cause) => completeness.report_missing(format!(
                 "data may be missing, because {what} cannot be read while the object store is down: {cause}"

@@ -235,10 +235,10 @@ impl Engine {
         let has_local_copy = self.catalogue.open_local().await;
         let refreshed = || async {
             let opening = self.catalogue.open_recent();
-            match if has_local_copy { self.bucket.unless_away(opening).await } else { opening.await } {
+            match if has_local_copy { self.catalogue.unless_away(opening).await } else { opening.await } {
                 // A catalogue of a newer program stays unreadable, so retrying would not help.
                 Err(e) if e.kind() == base::ErrorKind::Invalid => Ok(Err(e)),
-                Err(error) if has_local_copy && self.bucket.outage().is_some() => {
+                Err(error) if has_local_copy && self.catalogue.outage().is_some() => {
                     tracing::warn!(signal = self.signal.name(), %error, "starting from the local copy of the catalogue");
                     Ok(Ok(()))
                 }
@@ -258,7 +258,7 @@ impl Engine {
         let mut lacks_checkpoints = self.catalogue.writer() != name && has_records;
         if lacks_checkpoints && self.catalogue.is_read() {
             lacks_checkpoints =
-                self.bucket.unless_away(Box::pin(self.repeat_checkpoints(&name))).await.is_err();
+                self.catalogue.unless_away(Box::pin(self.repeat_checkpoints(&name))).await.is_err();
         }
         if !self.is_copied {
             self.retry_until_done("flush the data of other nodes to blocks", || self.take_over_all()).await?;
@@ -285,9 +285,9 @@ impl Engine {
             while !self.catalogue.is_read() {
                 // The whole catalogue is read, and not an outline, because running queries rely on a complete state staying
                 // complete.
-                match self.bucket.unless_away(self.catalogue.open()).await {
+                match self.catalogue.unless_away(self.catalogue.open()).await {
                     Err(error) if error.kind() == base::ErrorKind::Invalid => return Err(error),
-                    Err(error) if self.bucket.outage().is_none() => {
+                    Err(error) if self.catalogue.outage().is_none() => {
                         tracing::warn!(%error, "cannot read the catalogue; will try again");
                     }
                     Err(_) => {}

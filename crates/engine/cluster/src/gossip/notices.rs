@@ -67,7 +67,7 @@ impl Notices {
         Self {
             flush_failures: oldest.into_iter().collect(),
             conflicts: presence.conflict().into_iter().collect(),
-            outages: presence.bucket().outage().map(|cause| (name.clone(), cause)).into_iter().collect(),
+            outages: presence.bucket().any_outage().map(|cause| (name.clone(), cause)).into_iter().collect(),
             list_failures: BTreeMap::new(),
             warnings: warnings.texts().into_iter().map(|text| (text, [name.clone()].into())).collect(),
             losses: Losses::of(name, presence.bucket()),

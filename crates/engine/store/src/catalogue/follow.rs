@@ -22,6 +22,27 @@ const AUDIT_NS: i64 = HOUR_NS;
 const FOLLOWED_MAX: u64 = 128;
 
 impl Catalogue {
+    /// Waits for `read` only as long as the bucket answers requests for this catalogue. `read` may be dropped at any point.
+    ///
+    /// # Errors
+    /// Errors of [`bucket::Bucket::unless_folder_away`].
+    pub(crate) fn unless_away<'a, T: Send + 'a>(
+        &'a self,
+        read: BoxFuture<'a, Result<T>>,
+    ) -> BoxFuture<'a, Result<T>> {
+        Box::pin(async move { self.bucket.unless_folder_away(&key_prefix(self.signal), read).await })
+    }
+
+    /// Cause for which the bucket answers no request for this catalogue.
+    pub(crate) fn outage(&self) -> Option<String> {
+        self.bucket.folder_outage(&key_prefix(self.signal))
+    }
+
+    /// Whether `error` of [`Catalogue::unless_away`] is due to an outage, and not to a single request.
+    pub(crate) fn is_outage(&self, error: &Error) -> bool {
+        error.kind() == ErrorKind::Unavailable && self.outage().is_some()
+    }
+
     /// Reads new entries of other writers, or the whole log the first time. Repairs a log that is damaged or gone.
     ///
     /// # Errors
@@ -218,12 +239,12 @@ impl Catalogue {
     pub fn read_up_to(&self, sequence: u64) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
             if sequence == u64::MAX {
-                return self.bucket.unless_away(self.refresh()).await;
+                return self.unless_away(self.refresh()).await;
             }
             if self.state().sequence >= sequence {
                 return Ok(());
             }
-            self.bucket.unless_away(Box::pin(self.read_told(sequence))).await
+            self.unless_away(Box::pin(self.read_told(sequence))).await
         })
     }
 

@@ -192,7 +192,7 @@ impl Catalogue {
                 None => self.read_all_blocks().await,
             }
         };
-        self.bucket.unless_away(Box::pin(read)).await
+        self.unless_away(Box::pin(read)).await
     }
 
     /// Like [`Catalogue::state_of`], if that takes no request.

@@ -33,3 +33,23 @@ async fn a_store_opens_without_its_bucket_and_catches_up() {
         assert_eq!(setup.bucket.repairs(), []);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_store_opens_and_answers_while_the_bucket_rejects_only_its_catalogue() {
+    let setup = TestSetup::new();
+    setup.bucket.set_local_copy(Bucket::memory());
+    setup.bucket.set_other_servers(|| bucket::OtherServers::None);
+    let store = setup.open().await;
+    push(&store, "a", &[(1, "in a block")]).await;
+    store.flush(None).await.unwrap();
+    kill(store).await;
+    setup.bucket.set_connection(Connection::RefusesFolder("catalogue"));
+    let store = setup.open().await;
+    push(&store, "a", &[(2, "in the outage")]).await;
+    assert_eq!(texts(&store).await, ["in a block", "in the outage"]);
+    let completeness = model::Completeness::REQUIRED;
+    let read = |newer| store.engine.read_told_entries(0, newer, &completeness);
+    read(model::NewerEntries::Optional).await.unwrap();
+    let error = read(model::NewerEntries::Required).await.unwrap_err().to_string();
+    assert!(error.contains("data may be missing") && error.contains("under catalogue/"), "{error}");
+}
