@@ -1,6 +1,6 @@
 //! The bugs on `docs/reference/known-issues.md` that histories meet. A row excuses only its checks, and only under its circumstances.
 
-use crate::history::{FaultKind, History, Host, Link, MINUTE, NodeFault, Second, Stop};
+use crate::history::{FaultKind, History, NodeFault, Stop};
 use crate::world::Check::{self, *};
 use crate::world::Violation;
 
@@ -15,15 +15,6 @@ const KNOWN_ISSUES: &[KnownIssue] = &[
         name: "a restart on a full disk forgets an open incident",
         checks: &[MissedResolution],
         applies: |case| !case.history.is_cluster() && case.has_stopped_on_full_disk(),
-    },
-    KnownIssue {
-        name: "nodes that start during a partition do not know of each other",
-        checks: &[WrongRows],
-        applies: |case| {
-            case.mentions("without a warning")
-                && case.had_within(2 * MINUTE, is_between_peers)
-                && case.had_within(2 * MINUTE, |it| it == NodeFault::Down(Stop::Terminate))
-        },
     },
     KnownIssue {
         name: "span metrics are only in one node's memory",
@@ -50,10 +41,6 @@ struct Case<'a> {
 }
 
 impl Case<'_> {
-    fn mentions(&self, text: &str) -> bool {
-        self.violation.text.contains(text)
-    }
-
     fn has_stopped_on_full_disk(&self) -> bool {
         let is_full = |kind: &FaultKind| matches!(kind, FaultKind::Node(_, NodeFault::FullDisk { .. }));
         let mut faults = self.history.faults_during(0..self.violation.time);
@@ -65,19 +52,7 @@ impl Case<'_> {
 
     /// Whether some node has had such a fault before the violation.
     fn had(&self, is_wanted: impl Fn(NodeFault) -> bool) -> bool {
-        self.had_within(Second::MAX, is_wanted)
-    }
-
-    fn had_within(&self, age_max_s: Second, is_wanted: impl Fn(NodeFault) -> bool) -> bool {
-        let mut faults =
-            self.history.faults_during(self.violation.time.saturating_sub(age_max_s)..self.violation.time);
+        let mut faults = self.history.faults_during(0..self.violation.time);
         faults.any(|fault| matches!(fault.kind, FaultKind::Node(_, fault) if is_wanted(fault)))
     }
-}
-
-fn is_between_peers(fault: NodeFault) -> bool {
-    matches!(
-        fault,
-        NodeFault::Link(Link::FromPeers | Link::ToPeers | Link::Peers | Link::To(Host::Node(_)), _)
-    )
 }

@@ -22,6 +22,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
 
@@ -55,6 +56,9 @@ pub struct DiskList {
     /// Whether this node knows the other servers on the bucket as members.
     has_cluster: bool,
     state: Mutex<State>,
+    /// Number of searches for strangers that have begun, and that of the last one that has finished.
+    searches: AtomicU64,
+    finished_search: tokio::sync::Mutex<u64>,
 }
 
 #[derive(Default)]
@@ -102,7 +106,16 @@ struct Content {
 impl DiskList {
     /// The list in `bucket`.
     pub fn new(bucket: Bucket, clock: Clock) -> Self {
-        Self { local: LocalList::new(&bucket), bucket, clock, has_cluster: true, state: Mutex::default() }
+        let (state, searches, finished_search) = Default::default();
+        Self {
+            local: LocalList::new(&bucket),
+            bucket,
+            clock,
+            has_cluster: true,
+            state,
+            searches,
+            finished_search,
+        }
     }
 
     /// Says whether this node is a member of a cluster, which is the default.
@@ -276,6 +289,34 @@ impl DiskList {
                 members.add_disks(Vec::new());
             }
             found
+        })
+    }
+
+    /// Like [`DiskList::find_missing`] for a query, which needs only the disks that `members` have never heard of. Calls that wait
+    /// together share the next listing.
+    pub(crate) fn find_strangers<'a>(&'a self, members: &'a Members) -> BoxFuture<'a, ()> {
+        let finding = async move {
+            let before = self.searches.load(Ordering::Acquire);
+            let mut finished = self.finished_search.lock().await;
+            // A search that began before this call may have missed a disk that the query needs.
+            if *finished > before {
+                return Ok(());
+            }
+            let number = self.searches.fetch_add(1, Ordering::AcqRel) + 1;
+            let (objects, view) = (self.list().await?, members.view());
+            let is_known = |id: &Arc<str>| {
+                view.members().iter().any(|status| status.member.disk == *id)
+                    || view.missing_disks().iter().any(|disk| disk.id == *id)
+            };
+            if !objects.listed().all(|(id, _)| is_known(id)) {
+                self.compare(members).await?;
+            }
+            *finished = number;
+            Ok(())
+        };
+        Box::pin(async move {
+            // The periodic reading reports a list that cannot be read, and queries go on without it as in any outage.
+            let _ = timeout(READ_TIMEOUT, self.bucket.unless_folder_away(PREFIX, Box::pin(finding))).await;
         })
     }
 

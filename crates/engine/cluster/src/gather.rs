@@ -34,7 +34,9 @@ pub(crate) use message::decode_logs;
 pub use message::decode_untrusted;
 pub use service::{LogsService, RecentService, StreamsService};
 
+use crate::disk_list::DiskList;
 use crate::lost_rows::LostRows;
+use crate::members::Members;
 use crate::suspects::Suspects;
 use crate::transport::{Request, Transport};
 use crate::view::ViewReceiver;
@@ -76,6 +78,8 @@ pub struct Gatherer(pub(crate) Arc<Network>);
 pub struct Network {
     pub(crate) transport: Arc<dyn Transport>,
     pub(crate) view: ViewReceiver,
+    members: Members,
+    disks: Arc<DiskList>,
     suspects: Suspects,
     /// Number of logs that each row is written to.
     pub(crate) copies: usize,
@@ -107,17 +111,27 @@ impl Network {
 }
 
 impl Gatherer {
-    /// Reads from the ingesters in `view`. `copies` is the number of logs that each row is written to
+    /// Reads from the ingesters among `members`. `copies` is the number of logs that each row is written to
     /// (`common.replication_factor`).
     pub fn new(
         transport: Arc<dyn Transport>,
-        view: ViewReceiver,
+        members: Members,
+        disks: Arc<DiskList>,
         suspects: Suspects,
         copies: usize,
         pool: Pool,
     ) -> Self {
         let shared_entries = Mutex::new(PerSignal::new(|_| SharedEntry::default()));
-        Self(Arc::new(Network { transport, view, suspects, copies, pool, shared_entries }))
+        Self(Arc::new(Network {
+            transport,
+            view: members.watch(),
+            members,
+            disks,
+            suspects,
+            copies,
+            pool,
+            shared_entries,
+        }))
     }
 
     /// Follows `local`, the store of `signal` on this node, together with those of all other ingesters.
@@ -173,7 +187,7 @@ impl Peers for Gatherer {
                 }
                 return Ok(found);
             };
-            let mut targets = peer_query.ingesters();
+            let mut targets = peer_query.ingesters().await;
             while !targets.is_empty() {
                 let answers =
                     join_all(targets.iter().map(|target| peer_query.fetch_streams(target, &query))).await;

@@ -56,6 +56,8 @@ const JOIN_CALLS_MAX: usize = 16;
 const DISSENTER_CALLS_MAX: usize = 8;
 /// Time after which a node that finds nobody warns.
 const LONELY_WARNING: Duration = Duration::from_secs(300);
+/// Time after a start by which presence records have shown the other side of a partition.
+const UNSETTLED_TIME: Duration = Duration::from_secs(120);
 
 /// Exchanges records with the other members.
 pub struct Gossip {
@@ -72,6 +74,8 @@ pub struct Gossip {
     conflict: tokio::sync::watch::Sender<Option<Arc<Member>>>,
     metrics: MemberMetrics,
     warnings: base::Warnings,
+    /// Time at which this node began to serve.
+    announced_at: Mutex<Instant>,
 }
 
 /// Last answer from a join address.
@@ -81,6 +85,8 @@ pub struct Contact {
     pub answer: Result<Arc<str>, Arc<Error>>,
     /// Time of the answer, Unix nanoseconds.
     pub at_ns: i64,
+    /// Whether the connection was refused, as by a host on which no node runs.
+    is_refused: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -151,6 +157,7 @@ impl Gossip {
             conflict: tokio::sync::watch::Sender::new(None),
             metrics: MemberMetrics::new(registry),
             warnings: registry.warnings().clone(),
+            announced_at: Mutex::new(Instant::now()),
         })
     }
 
@@ -197,6 +204,7 @@ impl Gossip {
     /// Counts the heartbeat, and starts exchanges with a few members.
     fn begin_round(self: &Arc<Self>, exchanges: &mut task::Group) {
         self.members.clock_readings().retain_members(&self.members.view());
+        self.note_strangers();
         let begin = |membership: &mut Membership, now_ns| membership.begin_round(now_ns, &mut rand::rng());
         let mut peers = self.members.change(begin);
         self.members.judge_fitness();
@@ -213,6 +221,23 @@ impl Gossip {
         for peer in peers {
             let gossip = self.clone();
             exchanges.spawn_job("gossip_exchange", async move { gossip.exchange_with(&peer).await });
+        }
+    }
+
+    /// Notes whether nodes that this one has never reached may accept rows. Soon after a start, any node may. Later ones find the
+    /// disks of this side in the bucket, so they need to be the majority.
+    fn note_strangers(&self) {
+        let (view, contacts) = (self.members.view(), self.contacts());
+        let is_member = |address: &str| view.members().iter().any(|status| status.member.address == address);
+        let unreached =
+            contacts.iter().filter(|(address, contact)| contact.answer.is_err() && !is_member(address));
+        let may_have_strangers = if self.announced_at.lock().elapsed() < UNSETTLED_TIME {
+            view.members().len() == 1 || unreached.count() > 0
+        } else {
+            unreached.filter(|(_, contact)| !contact.is_refused).count() > view.members().len()
+        };
+        if self.members.read(|membership, _| membership.may_have_strangers) != may_have_strangers {
+            self.members.change(|membership, _| membership.may_have_strangers = may_have_strangers);
         }
     }
 
@@ -299,9 +324,10 @@ impl Gossip {
 
     fn note(&self, address: &str, answer: Result<&Arc<str>, &Error>) {
         let at_ns = self.members.read(|_, now_ns| now_ns);
+        let is_refused = answer.is_err_and(is_refused);
         let answer =
             answer.map(Arc::clone).map_err(|error| Arc::new(Error::new(error.kind(), error.to_string())));
-        self.contacts.lock().insert(address.to_owned(), Contact { answer, at_ns });
+        self.contacts.lock().insert(address.to_owned(), Contact { answer, at_ns, is_refused });
     }
 
     fn identity(&self) -> Identity {

@@ -45,6 +45,8 @@ pub struct Membership {
     missing_disks: Arc<[Disk]>,
     /// Whether any source has reported which disks there are.
     knows_disks: bool,
+    /// Whether nodes may be running that this one has never reached.
+    pub(crate) may_have_strangers: bool,
     /// Time of the first heartbeat after this node's last pause.
     woke_ns: Option<i64>,
 }
@@ -181,6 +183,7 @@ impl Membership {
             forgotten: BTreeMap::new(),
             missing_disks: Arc::default(),
             knows_disks: false,
+            may_have_strangers: false,
             woke_ns: None,
         }
     }

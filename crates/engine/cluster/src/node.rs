@@ -74,8 +74,14 @@ impl<S: Append + Select + Recent + Follow + Operate + Copies + 'static> Node<S> 
         let distributor = stores.as_ref().map(distributor);
         // Queries have their own list of suspects. Avoiding a node that is slow to accept rows is cheap for a push, but for a
         // query, other nodes would have to read all their copies of its rows.
-        let gatherer =
-            Gatherer::new(transport.clone(), view.clone(), Suspects::default(), copies, pool.clone());
+        let gatherer = Gatherer::new(
+            transport.clone(),
+            members.clone(),
+            disks.clone(),
+            Suspects::default(),
+            copies,
+            pool.clone(),
+        );
         let announcements = Announcements::new(members.clone(), disks.clone());
         let replicator =
             Replicator::new(transport, members.clone(), suspects, copies, announcements, &registry);

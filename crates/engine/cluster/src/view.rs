@@ -20,6 +20,7 @@ pub struct View {
     ring: Arc<Ring>,
     missing_disks: Arc<[Disk]>,
     knows_disks: bool,
+    may_have_strangers: bool,
 }
 
 impl View {
@@ -28,7 +29,14 @@ impl View {
         let members = membership.members(now_ns);
         let ring = Ring::shared(leaders(&members));
         let (missing_disks, knows_disks) = (membership.missing_disks().clone(), membership.knows_disks());
-        Self { own_name: membership.own().name.clone(), members, ring, missing_disks, knows_disks }
+        Self {
+            own_name: membership.own().name.clone(),
+            members,
+            ring,
+            missing_disks,
+            knows_disks,
+            may_have_strangers: membership.may_have_strangers,
+        }
     }
 
     /// The view after a change of `membership`. The ring is computed only if other ingesters take rows than before.
@@ -41,7 +49,14 @@ impl View {
             Ring::shared(leaders(&members))
         };
         let (missing_disks, knows_disks) = (membership.missing_disks().clone(), membership.knows_disks());
-        Self { own_name: self.own_name.clone(), members, ring, missing_disks, knows_disks }
+        Self {
+            own_name: self.own_name.clone(),
+            members,
+            ring,
+            missing_disks,
+            knows_disks,
+            may_have_strangers: membership.may_have_strangers,
+        }
     }
 
     /// Name of the node that has this view.
@@ -161,11 +176,16 @@ impl View {
         self.members.iter().any(|status| status.is_healthy && status.member.sees_other_side)
     }
 
+    /// Whether ingesters may be running that only the list of disks in the bucket shows.
+    pub fn may_have_strangers(&self) -> bool {
+        self.may_have_strangers || self.has_other_side()
+    }
+
     /// Whether an ingester that queries do not ask may acknowledge rows in blocks. A released ingester may be cut off, and not dead.
     pub fn may_have_unseen_writers(&self) -> bool {
         let may_be_cut_off =
             |status: &MemberStatus| status.is_released && status.member.state != State::Leaving;
-        self.all_ingesters().any(may_be_cut_off) || self.has_other_side()
+        self.all_ingesters().any(may_be_cut_off) || self.may_have_strangers()
     }
 
     /// Whether `name` is this node.

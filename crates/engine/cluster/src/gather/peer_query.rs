@@ -84,7 +84,12 @@ impl PeerQuery {
 
     /// All other ingesters, to be queried for their own rows. Nodes that are known not to answer are left out
     /// at first, if others have copies.
-    pub fn ingesters(&mut self) -> Vec<Target> {
+    pub async fn ingesters(&mut self) -> Vec<Target> {
+        if self.view.may_have_strangers() {
+            // An ingester lists its disk in the bucket before it acknowledges its first row.
+            self.network.disks.find_strangers(&self.network.members).await;
+            self.view = self.network.members.view();
+        }
         let others = self.view.ingesters().filter(|status| !self.view.is_own(&status.member.name));
         let (healthy, unhealthy): (Vec<_>, Vec<_>) = others.partition(|status| status.is_healthy);
         let to_ask = |status: &MemberStatus, timeout| Target {

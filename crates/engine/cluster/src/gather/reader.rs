@@ -16,6 +16,7 @@ pub struct Reader {
     query: RecentQuery,
     completeness: Completeness,
     progress: Vec<Progress>,
+    has_begun: bool,
     /// First position that was not returned; `None` at the start and at the end.
     next: Option<RecentPosition>,
 }
@@ -30,11 +31,8 @@ struct Progress {
 
 impl Reader {
     /// Starts to read the rows of `query`.
-    pub fn new(mut peer_query: PeerQuery, query: RecentQuery, completeness: Completeness) -> Self {
-        let targets = peer_query.ingesters();
-        let mut reader = Self { peer_query, query, completeness, progress: Vec::new(), next: None };
-        reader.add(targets);
-        reader
+    pub fn new(peer_query: PeerQuery, query: RecentQuery, completeness: Completeness) -> Self {
+        Self { peer_query, query, completeness, progress: Vec::new(), has_begun: false, next: None }
     }
 
     /// Adds nodes that were not queried yet. They return only what the caller has not got from others.
@@ -85,6 +83,11 @@ impl Reader {
     }
 
     async fn read_part(&mut self) -> Result<PeerRows> {
+        if !self.has_begun {
+            let targets = self.peer_query.ingesters().await;
+            self.add(targets);
+            self.has_begun = true;
+        }
         let mut part = PeerRows::default();
         let mut due = self.behind();
         while !due.is_empty() {

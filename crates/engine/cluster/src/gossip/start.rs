@@ -161,10 +161,9 @@ impl Gossip {
             Some(refusal) => {
                 tracing::warn!(error = %refusal, "a join address leads to a node of another cluster");
             }
-            None if may_be_cut_off && others.is_empty() => tracing::warn!(
-                "no other member can be reached; if some are running, the answers of this node lack their new data for up to a \
-                 minute before they say so; check the network between the nodes"
-            ),
+            None if may_be_cut_off && others.is_empty() => {
+                tracing::warn!("no other member can be reached; check the network between the nodes");
+            }
             None => {}
         }
         Ok(others)
@@ -187,6 +186,8 @@ impl Gossip {
                     }
                     join_all(new.iter().map(|other| self.exchange_with(&other.member))).await;
                 }
+                *self.announced_at.lock() = Instant::now();
+                self.note_strangers();
                 let has_waited = started.elapsed() >= OTHERS_WAIT;
                 match self.others().len() {
                     0 if has_waited || is_first => {

@@ -379,3 +379,27 @@ async fn a_node_does_not_start_alone_while_consul_refuses_it() {
     IS_ALLOWED.store(true, Ordering::Relaxed);
     starting.await.unwrap();
 }
+
+#[tokio::test(start_paused = true)]
+async fn nodes_that_start_in_a_partition_expect_strangers_until_they_meet() {
+    let world = World::new();
+    let cut = |fault| {
+        for (from, to) in [(1, 3), (2, 3), (3, 1), (3, 2)] {
+            world.network.set_fault(&address(from), &address(to), fault);
+        }
+    };
+    cut(Some(Fault::Hangs));
+    let setups = [("a", 1), ("b", 2), ("c", 3)].map(|(name, port)| world.setup(name, port, &[1, 2, 3]));
+    let mut nodes = Vec::new();
+    for setup in &setups {
+        nodes.push(world.start(setup).await.unwrap());
+    }
+    let expects_strangers = |node: &Process| node.gossip.members.view().may_have_strangers();
+    for _ in 0..200 {
+        assert!(nodes.iter().all(expects_strangers));
+        sleep(Duration::from_secs(1)).await;
+    }
+    cut(None);
+    sleep(JOIN_INTERVAL).await;
+    assert!(!nodes.iter().any(expects_strangers));
+}

@@ -55,3 +55,15 @@ async fn blocks_of_a_released_ingester_are_read_at_once() {
         assert_complete(&cluster, 1, &["copied", "cut off"]).await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_first_row_of_an_ingester_that_was_never_reached_gives_a_warning() {
+    let cluster = Cluster::start(2, 3).await;
+    cluster.nodes[0].members.forget("node-1");
+    cluster.nodes[1].members.forget("node-0");
+    cluster.nodes[1].members.update_own(|own| own.sees_other_side = true);
+    assert_complete(&cluster, 1, &[]).await;
+    cluster.push_to(0, "a", &[(1, "alone")]).await;
+    let (_, warnings) = cluster.texts(1).await;
+    assert!(matches!(&warnings[..], [text] if text.contains("do not answer: node-0")), "{warnings:?}");
+}
