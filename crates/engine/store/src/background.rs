@@ -147,6 +147,7 @@ async fn run_catalogue_loop(engine: &Engine) {
     loop {
         if measuring.is_due(engine.clock.now_ns()) {
             engine.measure_share();
+            engine.note_tombstones();
         }
         if refresh.is_due(engine.clock.now_ns()) {
             if let Err(error) = engine.catalogue.refresh_if_changed().await {

@@ -1,7 +1,7 @@
 //! State that all parts of a store share, and its life cycle.
 
 use crate::aggregation_state::AggregationState;
-use crate::catalogue::{Catalogue, PeerCatalogue};
+use crate::catalogue::{Catalogue, NameHash, PeerCatalogue};
 use crate::follow::Followers;
 use crate::loaded_indexes::KeyIndexes;
 use crate::log_copies::CopyLog;
@@ -108,6 +108,8 @@ pub struct Engine {
     pub replicate: OnceLock<Arc<dyn Replicate>>,
     /// Times until which rows are stored apart from later ones.
     pub separation_times: OnceLock<SeparationTimes>,
+    /// Monotonic time at which this process first saw each tombstone, by its block and its time.
+    pub tombstones_seen_ns: Mutex<HashMap<(NameHash, i64), i64>>,
     /// Progress of label aggregation.
     pub aggregation: AggregationState,
     /// Copies of records from the logs of other nodes.
@@ -182,6 +184,7 @@ impl Engine {
             peers: OnceLock::new(),
             replicate: OnceLock::new(),
             separation_times: OnceLock::new(),
+            tombstones_seen_ns: Mutex::default(),
             aggregation: AggregationState::default(),
             copies,
             replayed: Mutex::default(),

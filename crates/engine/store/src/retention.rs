@@ -11,17 +11,21 @@ mod streams;
 mod tenant_rules;
 
 use crate::block::BlockMeta;
-use crate::catalogue::{Change, Tombstone};
+use crate::catalogue::{Change, NameHash, State, Tombstone};
 use crate::compact::{CompactionMode, DayScope};
 use crate::engine::Engine;
 use crate::sync_points::SyncPoint;
 use base::Result;
-use base::unit::{DAY_NS, Period};
+use base::unit::{DAY_NS, MINUTE_NS, Period};
 use config::Config;
 use model::{BoxFuture, PerSignal, PinnedRows, Signal, Tenant};
 use pinned::PinReader;
 use std::sync::Arc;
 use tenant_rules::RulesByTenant;
+
+/// Time after the removal of a block within which other nodes learn of it and finish their queries. Waiting for the whole
+/// `compactor.retention_delete_delay` would keep a compactor that often restarts from deleting anything.
+const LAST_READ_NS: i64 = 20 * MINUTE_NS;
 
 /// Result of applying retention.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -175,6 +179,26 @@ impl Engine {
         })
     }
 
+    /// Begins to measure the age of new tombstones, so that their objects need not wait for a further round.
+    pub(crate) fn note_tombstones(&self) {
+        if self.division.takes_part(self.signal) {
+            self.tombstones_known_for(&self.catalogue.state(), 0);
+        }
+    }
+
+    /// The tombstones that this process has known for `age_ns`. Their own times may come from a clock that was behind.
+    fn tombstones_known_for<'s>(&self, state: &'s State, age_ns: i64) -> Vec<&'s Tombstone> {
+        let (now_ns, mut seen_ns) = (self.clock.monotonic_ns(), self.tombstones_seen_ns.lock());
+        let (before, mut known) = (std::mem::take(&mut *seen_ns), Vec::new());
+        for tombstone in state.tombstones() {
+            let key = (NameHash::of(&tombstone.name), tombstone.at_ns);
+            let since_ns = before.get(&key).copied().unwrap_or(now_ns);
+            seen_ns.insert(key, since_ns);
+            known.extend((now_ns >= since_ns + age_ns).then_some(tombstone));
+        }
+        known
+    }
+
     /// Like [`Engine::delete_removed`], for blocks that were removed at least `delay` ago.
     ///
     /// # Errors
@@ -196,7 +220,11 @@ impl Engine {
             self.catalogue.refresh().await?;
             let state = self.catalogue.state();
             let mut deleted = Vec::new();
-            for tombstone in state.tombstones().filter(is_due) {
+            let has_other_readers = !is_alone && self.peers.get().is_some();
+            let known_ns = if has_other_readers { delay_ns.min(LAST_READ_NS) } else { 0 };
+            let mut due = self.tombstones_known_for(&state, known_ns);
+            due.retain(is_due);
+            for tombstone in due {
                 self.bucket.delete(&tombstone.name).await?;
                 self.block_cache.remove(&tombstone.name);
                 deleted.push(tombstone.name.clone());

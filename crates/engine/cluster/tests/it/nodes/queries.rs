@@ -267,3 +267,23 @@ async fn tails_and_flushes_reach_all_nodes() {
     let estimate = process.store.estimate(selection(Direction::Forward)).await.unwrap();
     assert_eq!((estimate.heads.rows, estimate.blocks), (0, 3));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn replaced_blocks_outlive_running_queries_although_their_tombstones_look_old() {
+    use base::unit::{DAY_NS, MINUTE_NS};
+    let mut cluster = Cluster::start(2, 1).await;
+    for row in [(1, "first"), (2, "second")] {
+        cluster.push_to(0, "a", &[row]).await;
+        cluster.flush(0).await;
+    }
+    cluster.process(0).store.compact_now().await.unwrap();
+    cluster.kill(1);
+    cluster.clock = base::Clock::manual(cluster.clock.now_ns() + DAY_NS);
+    cluster.start_node(1).await;
+    for (minutes, blocks) in [(0, 3), (14, 3), (1, 1)] {
+        cluster.clock.advance(minutes * MINUTE_NS);
+        model::Operate::compact(&cluster.process(1).store).await.unwrap();
+        let objects = cluster.bucket.list("").await.unwrap();
+        assert_eq!(objects.iter().filter(|object| object.name.ends_with(".block")).count(), blocks);
+    }
+}
