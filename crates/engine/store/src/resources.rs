@@ -136,10 +136,13 @@ impl SharedResources {
     pub(crate) fn part_policy_of(&self, signal: Signal) -> PartPolicy {
         let (bucket, limits, division) = (self.bucket.clone(), self.limits.clone(), self.division.clone());
         let (for_leading, for_sharing) = (division.clone(), division.clone());
+        let is_on_disk = bucket.local_directory().is_some();
         let held_days = move |tenant: &Tenant| {
             // Label aggregation goes through all days of a tenant in each round.
             let is_aggregated = signal.has_floats() && !limits(tenant).label_aggregation.is_empty();
-            if is_aggregated && division.owns_tenant(signal, tenant) {
+            // The forecast of the disk needs all blocks of all signals in one process.
+            let forecasts = is_on_disk && division.leads(Signal::ALL[0]);
+            if forecasts || is_aggregated && division.owns_tenant(signal, tenant) {
                 Some(Rank::ALONE)
             } else {
                 division.rank(signal, tenant)

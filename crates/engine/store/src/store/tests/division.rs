@@ -348,3 +348,16 @@ async fn a_size_limit_counts_the_room_that_another_compactor_has_just_made() {
     cluster.stores[0].engine.retain(cluster.setup.clock.now_ns()).await.unwrap();
     cluster.check(COMPACTORS, "").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_compactor_forecasts_the_growth_of_a_shared_directory() {
+    let mut setup = TestSetup::new();
+    setup.bucket = Bucket::open(&setup.config, &Registry::default()).unwrap();
+    let cluster = Cluster::new(setup).await;
+    for leader in 0..2 {
+        cluster.ranks.lock().swap(0, leader);
+        cluster.pass(MINUTE_NS).await;
+        let forecasting = (0..COMPACTORS).filter(|at| cluster.stores[*at].engine.forecast().is_some());
+        assert_eq!(Vec::from_iter(forecasting), [leader]);
+    }
+}
