@@ -1,5 +1,6 @@
 //! Deletion of chosen rows in this process.
 
+use crate::stores::Stores;
 use anyhow::Result;
 use api::context::SignalStore;
 use base::Pool;
@@ -22,6 +23,7 @@ const DELETES: &str = "filter-and-delete";
 /// Errors of [`DeleteRequests::new`].
 pub fn start(
     config: &Config,
+    local_stores: &Stores,
     stores: &mut PerSignal<SignalStore>,
     bucket: &Bucket,
     quotas: &Quotas,
@@ -46,12 +48,23 @@ pub fn start(
     }
     let SignalStore { append, select, .. } = &mut stores.metrics;
     *append = Arc::new(StaleMarkerFilter::new(append.clone(), select.clone(), requests.clone()));
-    let quotas = quotas.clone();
-    let worker = WorkerConfig {
+    for signal in Signal::ALL {
+        let (requests, worker) =
+            (Arc::downgrade(&requests), worker_config(config, quotas.clone(), division.clone()));
+        let count = move || requests.upgrade().map_or(0, |requests| worker.backlog(&requests, signal));
+        local_stores.shared()[signal].set_due_deletions(Box::new(count));
+    }
+    task::spawn(
+        "deletes",
+        worker::run(requests.clone(), operate, worker_config(config, quotas.clone(), division)),
+    );
+    Ok(requests)
+}
+
+fn worker_config(config: &Config, quotas: Quotas, division: Division) -> WorkerConfig {
+    WorkerConfig {
         cancel_period_ns: config.compactor.delete_request_cancel_period.ns(),
         owns_tenant: Box::new(move |signal, tenant| division.owns_tenant(signal, tenant)),
         deletes: Box::new(move |tenant| quotas.limits(tenant).deletion_mode == DELETES),
-    };
-    task::spawn("deletes", worker::run(requests.clone(), operate, worker));
-    Ok(requests)
+    }
 }

@@ -121,7 +121,7 @@ pub async fn start(
     let older_blocks = copy_older_blocks(foundation, &mut by_signal).await?;
     let forwarder = remote_write::start(config, tenancy, &mut by_signal.metrics, registry, clock)?;
     let quotas = foundation.quotas();
-    let deletes = deletes::start(config, &mut by_signal, bucket, &quotas, pool, node.division())?;
+    let deletes = deletes::start(config, stores, &mut by_signal, bucket, &quotas, pool, node.division())?;
     sampling::start(config, stores, &by_signal, bucket, limits, pins.clone(), node.division())?;
     let core = start_core(foundation, by_signal, quotas).await?;
     let shared = SharedWithRuler::start(foundation, &core, pins, &deletes)?;

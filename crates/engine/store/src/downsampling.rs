@@ -121,6 +121,7 @@ impl Engine {
                 return Ok(0);
             }
             let (mut round, mut rewritten) = (self.round("downsampling", mode.scope(), Vec::new()), 0);
+            let mut due = Vec::new();
             for blocks in self.own_blocks(mode.scope()).await?.chunk_by(|one, next| one.tenant == next.tenant)
             {
                 let tenant = &blocks[0].tenant;
@@ -134,8 +135,17 @@ impl Engine {
                         continue;
                     }
                 };
-                round.waiting = blocks.to_vec().into();
-                rewritten += self.downsample_tenant(tenant, &mut round, &rules, now_ns, mode).await;
+                let Some(pinned) = self.pinned_rows(tenant, now_ns).await else { continue };
+                let mut blocks = blocks.to_vec();
+                blocks.retain(|meta| rules.due(meta, &pinned, now_ns).is_some());
+                round.later += blocks.len();
+                due.extend((!blocks.is_empty()).then(|| (tenant.clone(), rules, blocks)));
+            }
+            for (tenant, rules, blocks) in due {
+                // The jobs that a stopped round has not begun stay in the backlog.
+                round.later = round.later + round.waiting.len() - blocks.len();
+                round.waiting = blocks.into();
+                rewritten += self.downsample_tenant(&tenant, &mut round, &rules, now_ns, mode).await;
             }
             round.finish(rewritten)
         })
@@ -154,7 +164,6 @@ impl Engine {
         let (mut declared, mut rewritten) = (None, 0);
         // A compaction can give several blocks, so only this bound makes sure that the round ends.
         let mut merges_left = self.catalogue.state().block_count();
-        round.waiting.retain(|meta| rules.due(meta, &pinned, now_ns).is_some());
         while let Some(meta) = round.next() {
             let Some((due, downsampled)) = rules.due(&meta, &pinned, now_ns) else { continue };
             if merges_left > 0 {

@@ -108,6 +108,8 @@ pub struct Engine {
     pub replicate: OnceLock<Arc<dyn Replicate>>,
     /// Times until which rows are stored apart from later ones.
     pub separation_times: OnceLock<SeparationTimes>,
+    /// Counts the delete requests that this process has to carry out now.
+    pub due_deletions: OnceLock<Box<dyn Fn() -> usize + Send + Sync>>,
     /// Monotonic time at which this process first saw each tombstone, by its block and its time.
     pub tombstones_seen_ns: Mutex<HashMap<(NameHash, i64), i64>>,
     /// Progress of label aggregation.
@@ -184,6 +186,7 @@ impl Engine {
             peers: OnceLock::new(),
             replicate: OnceLock::new(),
             separation_times: OnceLock::new(),
+            due_deletions: OnceLock::new(),
             tombstones_seen_ns: Mutex::default(),
             aggregation: AggregationState::default(),
             copies,

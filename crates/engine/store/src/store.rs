@@ -161,6 +161,11 @@ impl Store {
         let _ = self.engine.peers.set(peers);
     }
 
+    /// Adds the delete requests that `count` returns to the backlog of this process. Only the first call counts.
+    pub fn set_due_deletions(&self, count: Box<dyn Fn() -> usize + Send + Sync>) {
+        let _ = self.engine.due_deletions.set(count);
+    }
+
     /// Gives label aggregation the types of metrics. Call it before [`Store::set_policy_labels`]. Only the first call has an effect.
     pub fn set_metric_types(&self, types: crate::ReadMetricTypes) {
         let _ = self.engine.aggregation.metric_types.set(types);

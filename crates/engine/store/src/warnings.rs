@@ -20,6 +20,7 @@ impl Engine {
     /// Notes that some work on a block has failed, and is not tried again by this process.
     pub fn give_up_on_block(&self) {
         self.metrics.compaction_failures.inc();
+        self.metrics.backlog("damaged").add(1.0);
         self.registry.warnings().set(&STUCK_BLOCK, self.signal.name(), true);
     }
 

@@ -25,6 +25,20 @@ pub struct WorkerConfig {
     pub deletes: Box<dyn Fn(&Tenant) -> bool + Send + Sync>,
 }
 
+impl WorkerConfig {
+    fn carries_out(&self, tenant: &Tenant, request: &DeleteRequest) -> bool {
+        (self.owns_tenant)(request.signal, tenant) && (self.deletes)(tenant)
+    }
+
+    /// Number of the due requests for `signal` that this process has not finished.
+    pub fn backlog(&self, requests: &DeleteRequests, signal: Signal) -> usize {
+        let due = requests.due(self.cancel_period_ns);
+        due.iter()
+            .filter(|(tenant, request, _)| request.signal == signal && self.carries_out(tenant, request))
+            .count()
+    }
+}
+
 /// Removes the rows of due requests from `stores`. Never returns.
 pub fn run(
     requests: Arc<DeleteRequests>,
@@ -67,7 +81,7 @@ async fn work(requests: &DeleteRequests, stores: &PerSignal<Arc<dyn Operate>>, c
 
 async fn delete_due(requests: &DeleteRequests, stores: &PerSignal<Arc<dyn Operate>>, config: &WorkerConfig) {
     for (tenant, request, deletion) in requests.due(config.cancel_period_ns) {
-        if !(config.owns_tenant)(request.signal, &tenant) || !(config.deletes)(&tenant) {
+        if !config.carries_out(&tenant, &request) {
             continue;
         }
         // A store that is starting would fail the deletion, and one that cannot start reports that itself.

@@ -48,6 +48,8 @@ pub struct Round<'e> {
     scope: DayScope,
     /// Jobs that have not begun.
     pub waiting: VecDeque<Arc<BlockMeta>>,
+    /// Number of due jobs that will join `waiting` later in this round.
+    pub later: usize,
     failed_days: HashSet<(Tenant, i64)>,
     /// Names of the blocks whose jobs are left to the next round.
     postponed: HashSet<String>,
@@ -62,7 +64,7 @@ impl Iterator for Round<'_> {
 
     fn next(&mut self) -> Option<Self::Item> {
         loop {
-            self.backlog.set((self.waiting.len() + self.postponed.len()) as f64);
+            self.backlog.set((self.waiting.len() + self.later + self.postponed.len()) as f64);
             if self.is_stopped {
                 return None;
             }
@@ -115,6 +117,7 @@ impl Engine {
             engine: self,
             scope,
             waiting: blocks.into(),
+            later: 0,
             failed_days,
             postponed,
             first_error,
@@ -170,6 +173,9 @@ impl Engine {
         };
         let days: usize = state.tenants().filter_map(own_days).sum();
         self.metrics.owned_days.set(days as f64);
+        if let Some(count) = self.due_deletions.get() {
+            self.metrics.backlog("deletion").set(count() as f64);
+        }
         let backlogs = self.metrics.backlogs();
         if !self.division.takes_part(self.signal) {
             backlogs.iter().for_each(|backlog| backlog.set(0.0));

@@ -56,7 +56,10 @@ impl Engine {
             let large = state.tenants().filter(|tenant| is_large(&state, tenant));
             let mut tenants: BTreeMap<Tenant, Vec<Object>> =
                 large.map(|tenant| (tenant.clone(), Vec::new())).collect();
+            // The blocks that a tenant's indexes lack are known only in its turn, so each tenant counts as one job.
+            let backlog = self.metrics.backlog("key_index_tenants");
             if tenants.is_empty() && mode == CompactionMode::Background && !self.division.leads(self.signal) {
+                backlog.set(0.0);
                 return Ok(());
             }
             // Further compactors must not multiply the listings of an idle cluster.
@@ -80,11 +83,16 @@ impl Engine {
             let busy = self.key_indexes.busy_tenants();
             let is_listed = self.take_inventory(&mut maintenance, &mut tenants, mode).await?;
             let (mut result, mut is_finished) = (Ok(()), true);
+            let mut unfinished = tenants.len();
+            backlog.set(unfinished as f64);
             for (tenant, objects) in tenants {
                 let is_recent = self.clock.now_ns().abs_diff(now_ns) < MINUTE_NS as u64;
                 let has_current_manifests = is_listed && is_recent && !busy.contains(&tenant);
                 let listing = Listing { objects: objects.into(), has_current_manifests };
-                result = self.maintain_tenant(&tenant, listing, mode).await.and(result);
+                let maintained = self.maintain_tenant(&tenant, listing, mode).await;
+                unfinished -= usize::from(maintained.is_ok());
+                backlog.set(unfinished as f64);
+                result = maintained.and(result);
                 is_finished &= self.key_indexes.of(&tenant).merging.lock().await.is_empty();
             }
             maintenance.finished = (result.is_ok() && is_finished).then_some((state.sequence, now_ns));

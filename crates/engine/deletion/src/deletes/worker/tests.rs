@@ -161,3 +161,16 @@ async fn nothing_is_deleted_while_a_cancellation_on_another_server_cannot_be_rul
     pass(&requests, &store).await;
     assert_eq!(requests.all(&Tenant::single()).unwrap()[0].status(), "processed");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_due_request_is_in_the_backlog_of_its_owner_until_it_is_processed() {
+    let requests = with_one_request(&Bucket::memory(), &Clock::manual(DAY_NS)).await;
+    let backlog = |config: WorkerConfig| Signal::ALL.map(|signal| config.backlog(&requests, signal));
+    assert_eq!(backlog(config(0, true, true)), [0, 1, 0]);
+    assert_eq!(
+        [config(1, true, true), config(0, false, true), config(0, true, false)].map(backlog),
+        [[0; 3]; 3]
+    );
+    pass(&requests, &Arc::default()).await;
+    assert_eq!(backlog(config(0, true, true)), [0; 3]);
+}

@@ -361,3 +361,19 @@ async fn one_compactor_forecasts_the_growth_of_a_shared_directory() {
         assert_eq!(Vec::from_iter(forecasting), [leader]);
     }
 }
+
+#[tokio::test]
+async fn the_backlog_has_delete_requests_and_blocks_that_cannot_be_compacted() {
+    let setup = TestSetup::new();
+    let store = setup.open().await;
+    for app in ["a", "b"] {
+        push(&store, app, &[(NOW_NS, app)]).await;
+        store.flush(None).await.unwrap();
+    }
+    setup.bucket.delete(&store.engine.own_blocks(Background.scope()).await.unwrap()[0].name).await.unwrap();
+    store.set_due_deletions(Box::new(|| 2));
+    for _ in 0..2 {
+        store.compact_now().await.unwrap();
+        assert_eq!(store.maintenance_share().backlog, 3);
+    }
+}

@@ -256,3 +256,18 @@ async fn samples_that_arrive_late_are_thinned_out_before_blocks_are_merged() {
     assert_eq!(store.engine.downsample(NOW_NS, CompactionMode::Forced).await.unwrap(), 0);
     assert_eq!(answer(&store, "rate(late_total[5m])").await[0].points.len(), 43);
 }
+
+#[tokio::test]
+async fn the_backlog_has_the_due_blocks_of_all_tenants() {
+    let setup = setup(&[("", 1, 5)]);
+    let store = open(&setup).await;
+    for tenant in ["one", "two", "three"] {
+        let mut batch = BatchBuilder::new(Tenant::new(tenant).unwrap(), Signal::Sample, NOW_NS);
+        let row = RowRef { ts_ns: NOW_NS, body: &model::sample::float_body(1.0), metadata: LabelsRef::EMPTY };
+        batch.add_rows(Labels::from_pairs([("__name__", "up")]).as_ref(), [row]);
+        write_unchecked(&store, batch.build()).await;
+    }
+    setup.bucket.set_connection(bucket::Connection::Refuses);
+    store.engine.downsample(NOW_NS + 2 * DAY_NS, crate::CompactionMode::Forced).await.unwrap_err();
+    assert_eq!(store.maintenance_share().backlog, 3);
+}
