@@ -96,15 +96,23 @@ fn summary(report: &Report, dry_run: bool) -> String {
 }
 
 fn print_requests(requests: &[ReopenedRequest], dry_run: bool, cancel_period: &str) {
-    for ReopenedRequest { tenant, id } in requests {
-        let verb = if dry_run { "would reopen" } else { "reopened" };
-        println!("{verb} the delete request {id} of the tenant {tenant}");
+    for ReopenedRequest { tenant, id, was_processed } in requests {
+        let action = match (was_processed, dry_run) {
+            (true, true) => "would reopen the",
+            (true, false) => "reopened the",
+            (false, true) => "would restart the cancel period of the pending",
+            (false, false) => "restarted the cancel period of the pending",
+        };
+        println!("{action} delete request {id} of the tenant {tenant}");
     }
-    if let (Some(ReopenedRequest { tenant, id }), false) = (requests.first(), dry_run) {
+    let (Some(ReopenedRequest { tenant, id, .. }), false) = (requests.first(), dry_run) else { return };
+    println!(
+        "The data of such a request is hidden, and is deleted in {cancel_period}. To keep it, cancel the request:\n  \
+         curl -X DELETE -H 'X-Scope-OrgID: {tenant}' 'http://localhost:3100/trefoil/api/v1/deletes?request_id={id}'"
+    );
+    if requests.iter().any(|request| request.was_processed) {
         println!(
-            "The data of a reopened request is hidden, and is deleted again in {cancel_period}. To keep it, cancel the request:\n  \
-             curl -X DELETE -H 'X-Scope-OrgID: {tenant}' 'http://localhost:3100/trefoil/api/v1/deletes?request_id={id}'\n\
-             The lines of the alert history that the request has rewritten then show twice: with and without the deleted values."
+            "The lines of the alert history that a reopened request has rewritten then show twice: with and without the deleted values."
         );
     }
 }

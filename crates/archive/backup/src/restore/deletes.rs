@@ -51,11 +51,16 @@ impl RequestRestore {
             let saved = SavedRequests { of_state, newest, recorded_ns: self.recorded_ns };
             let restored = self.storage.restore(tenant, &saved, scope, self.dry_run).await?;
             is_changed |= restored.is_changed;
-            // A request may have been cancelled since an earlier call.
+            // An earlier call has made the processed requests pending, and some may have been cancelled since.
+            let earlier =
+                self.reopened.iter().filter(|request| request.tenant == *tenant && request.was_processed);
+            let processed: BTreeSet<String> =
+                earlier.map(|request| request.id.clone()).chain(restored.processed).collect();
             self.reopened.retain(|request| request.tenant != *tenant);
-            self.reopened.extend(
-                restored.reopened.into_iter().map(|id| ReopenedRequest { tenant: tenant.clone(), id }),
-            );
+            for id in restored.reopened {
+                let was_processed = processed.contains(&id);
+                self.reopened.insert(ReopenedRequest { tenant: tenant.clone(), id, was_processed });
+            }
             self.erasures.insert(tenant.clone(), restored.erasures);
         }
         Ok(is_changed)

@@ -93,4 +93,6 @@ impl fmt::Display for Change {
 pub struct ReopenedRequest {
     pub tenant: Tenant,
     pub id: String,
+    /// False if it was still pending, so that only its cancel period begins again.
+    pub was_processed: bool,
 }

@@ -32,6 +32,8 @@ pub enum RestoreScope {
 pub struct RestoredRequests {
     /// Identities of the requests that get a new cancel period.
     pub reopened: BTreeSet<String>,
+    /// Those of them that had been processed, at least for one signal.
+    pub processed: BTreeSet<String>,
     /// Whether the stored requests change.
     pub is_changed: bool,
     /// The requests whose values the documents of the state may still have. Holders will erase those in the stage
@@ -69,6 +71,7 @@ impl DeleteRequest {
 struct MergedRequests {
     stored: Vec<DeleteRequest>,
     reopened: BTreeSet<String>,
+    processed: BTreeSet<String>,
     /// The requests that the state does not reflect. Those that are not stored count as due.
     unapplied: Vec<(DeleteRequest, ErasureStage)>,
 }
@@ -129,6 +132,7 @@ impl SavedRequests {
 
 impl MergedRequests {
     fn reopen(&mut self, request: DeleteRequest, now_ns: i64) {
+        self.processed.extend(request.finished_ns.map(|_| request.id.clone()));
         let request = request.reopened(now_ns);
         self.reopened.insert(request.id.clone());
         self.unapplied.push((request.clone(), ErasureStage::Hidden));
@@ -172,7 +176,8 @@ impl DeleteRequests {
         Box::pin(async move {
             let (now_ns, times) = (self.clock.now_ns(), &self.read_times(tenant).await?);
             let present = self.all(tenant)?;
-            let MergedRequests { stored, reopened, unapplied } = saved.merge(&present, times, scope, now_ns);
+            let MergedRequests { stored, reopened, processed, unapplied } =
+                saved.merge(&present, times, scope, now_ns);
             let is_changed = stored != present;
             if is_changed && !dry_run {
                 self.change(tenant, |requests| {
@@ -194,7 +199,7 @@ impl DeleteRequests {
             let erasures =
                 requests.iter().zip(stages).filter(|(one, _)| !removals.contains(&*one.request.id));
             let erasures = erasures.map(|(one, stage)| one.erasure(stage)).collect();
-            Ok(RestoredRequests { reopened, is_changed, erasures })
+            Ok(RestoredRequests { reopened, processed, is_changed, erasures })
         })
     }
 }

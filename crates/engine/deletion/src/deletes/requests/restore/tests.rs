@@ -154,3 +154,15 @@ async fn the_removal_of_a_restored_tenant_erases_no_state() {
         assert!(!storage.restore(&saved, NoBlocks).await.is_changed);
     }
 }
+
+#[tokio::test]
+async fn a_pending_request_is_told_from_a_processed_one() {
+    let storage = Storage::new(&Clock::manual(DAY_NS));
+    let saved = storage.back_up().await;
+    storage.add("processed", LINES).await;
+    storage.finish_all().await;
+    storage.add("pending", LINES).await;
+    let restored = storage.restore(&saved, Blocks).await;
+    assert_eq!(Vec::from_iter(restored.reopened), ["pending", "processed"]);
+    assert_eq!(Vec::from_iter(restored.processed), ["processed"]);
+}
