@@ -4,6 +4,7 @@
 //! The keys of a file only suggest a product, and the product decides the default ports, directory and retention. So a data directory
 //! records how it was run, and that record wins over the keys.
 
+mod backup_record;
 mod directory;
 mod last_run;
 mod retention;
@@ -117,15 +118,6 @@ impl Installation {
     /// The product as whose configuration the file is read.
     pub fn product(&self) -> Product {
         self.product
-    }
-
-    /// Whether only the record in the data directory leads to the product, so that a restored directory would get another one.
-    pub fn needs_record_for_product(&self) -> bool {
-        let anew = self
-            .source
-            .read_file()
-            .and_then(|keys| choose_product(&self.source, Product::of(&keys), &keys, None));
-        self.basis == Basis::LastRun && anew.is_ok_and(|(product, _)| product != self.product)
     }
 
     /// The data directory, if its last run decides the product although it had another file.

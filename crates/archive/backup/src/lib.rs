@@ -9,5 +9,5 @@ mod states;
 
 pub use states::{
     BackupOutcome, PruneOutcome, RestoredBlocks, State, StateSummary, back_up, decode_untrusted, has_states,
-    is_busy, list_states, prune,
+    is_busy, list_states, prune, states_directory,
 };

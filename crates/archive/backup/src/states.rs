@@ -18,7 +18,7 @@ mod record;
 mod run;
 mod state;
 
-pub use folder::{has_states, is_busy};
+pub use folder::{has_states, is_busy, states_directory};
 pub use prune::{PruneOutcome, prune};
 pub use record::decode_untrusted;
 pub use run::{BackupOutcome, back_up};

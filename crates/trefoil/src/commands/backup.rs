@@ -42,12 +42,8 @@ async fn add_state(options: &BackupOptions, tenant: Option<&Tenant>) -> Result<(
     if token_file.exists() {
         eprintln!("The token file {} is not in the backup; copy it yourself.", token_file.display());
     }
-    if installation.needs_record_for_product() {
-        eprintln!(
-            "The backup does not record how the configuration file is read. Pass -config.from={} to `trefoil restore` and to the \
-             restored server, or it may get other ports and defaults.",
-            installation.product().name()
-        );
+    if tenant.is_none() {
+        installation.save_product(&config, &backup::states_directory(&options.folder))?;
     }
     let disks = DiskList::new(storage, Clock::System);
     let (lost, others): (Vec<_>, Vec<_>) =

@@ -9,7 +9,7 @@ use base::Clock;
 use base::metrics::Registry;
 use bucket::Bucket;
 use model::{Signal, Tenant};
-use server::RuntimeLimits;
+use server::{Installation, RuntimeLimits};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use store::CopyStats;
@@ -20,7 +20,21 @@ pub async fn restore(arguments: RestoreOptions) -> Result<()> {
     Clock::System.set_confirmed(None);
     let tenant = arguments.tenant.as_deref().map(Tenant::new).transpose()?;
     let state = State::open(&arguments.folder, arguments.state.as_deref(), tenant.as_ref()).await?;
-    let config = arguments.run.source().load()?.config;
+    let mut installation = Installation::find(arguments.run.source())?;
+    let has_saved_product =
+        tenant.is_none() && installation.adopt_product(&backup::states_directory(&arguments.folder))?;
+    let config = installation.load()?.config;
+    let data_directory = Path::new(&config.common.path_prefix);
+    if has_saved_product {
+        if !arguments.dry_run {
+            installation.save_product(&config, data_directory)?;
+        }
+        println!(
+            "the configuration file is read as in the backup; servers with another data directory than {} need -config.from={}",
+            data_directory.display(),
+            installation.product().name()
+        );
+    }
     let storage = Bucket::open(&config, &Registry::default())?;
     // The limits only add notes, and a new host may still lack the file with the overrides.
     let limits = RuntimeLimits::open(&config).ok().map(|limits| limits.by_tenant());

@@ -10,7 +10,7 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::time::SystemTime;
 
-const FILE: &str = "last-run";
+pub const FILE: &str = "last-run";
 const MAGIC: &str = "trefoil-last-run";
 
 /// Entries that show that a server has used a directory. `wal` alone does not, because Prometheus and Loki have one, too.

@@ -32,7 +32,12 @@ pub struct Folder {
 
 /// Whether `folder` is a backup with states.
 pub fn has_states(folder: &Path) -> bool {
-    folder.join(STATES).is_dir()
+    states_directory(folder).is_dir()
+}
+
+/// The part of the backup in `folder` that servers do not read.
+pub fn states_directory(folder: &Path) -> PathBuf {
+    folder.join(STATES)
 }
 
 /// Whether another process is writing to the backup in `folder`, so that a run has to wait.

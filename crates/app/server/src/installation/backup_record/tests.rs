@@ -1,0 +1,32 @@
+use super::*;
+use crate::config_source::ConfigSource;
+
+#[test]
+fn a_restored_server_reads_its_file_as_the_original_did() {
+    let root = tempfile::tempdir().unwrap();
+    let [old, saved, new] = ["old", "saved", "new"].map(|name| root.path().join(name));
+    let find = |name: &str, data: &Path| {
+        let file = root.path().join(name);
+        std::fs::write(&file, "scrape_configs: []").unwrap();
+        let (config_file, data) = (Some(file), Some(data.to_owned()));
+        Installation::find(ConfigSource { config_file, data, ..ConfigSource::default() }).unwrap()
+    };
+    let back_up_after_run_as = |product| {
+        std::fs::create_dir_all(&old).unwrap();
+        LastRun::new(&find("a.yaml", &old).source, product, base::unit::Period(0)).write(&old).unwrap();
+        let original = find("a.yaml", &old);
+        original.save_product(&original.load().unwrap().config, &saved).unwrap();
+    };
+    back_up_after_run_as(Product::Trefoil);
+    let error = find("b.yaml", &new).adopt_product(&saved).unwrap_err();
+    assert!(error.to_string().contains("-config.from=trefoil or -config.from=prometheus"), "{error}");
+
+    let mut restored = find("a.yaml", &new);
+    assert!(restored.adopt_product(&saved).unwrap());
+    restored.save_product(&restored.load().unwrap().config, &new).unwrap();
+    assert_eq!(find("a.yaml", &new).product(), Product::Trefoil);
+    assert!(!find("a.yaml", &new).adopt_product(&saved).unwrap());
+
+    back_up_after_run_as(Product::Prometheus);
+    assert!(!Installation::record_path(&saved).exists());
+}
