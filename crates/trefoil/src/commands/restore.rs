@@ -1,5 +1,7 @@
 //! `trefoil restore`: merges a state of a backup into the configured storage, and prints the report.
 
+mod owner;
+
 use crate::args::RestoreOptions;
 use crate::terminal::{Colors, ProgressBar, bytes_text, count_text};
 use anyhow::{Result, bail};
@@ -9,6 +11,7 @@ use base::Clock;
 use base::metrics::Registry;
 use bucket::Bucket;
 use model::{Signal, Tenant};
+use owner::Handover;
 use server::{Installation, RuntimeLimits};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
@@ -25,6 +28,11 @@ pub async fn restore(arguments: RestoreOptions) -> Result<()> {
         tenant.is_none() && installation.adopt_product(&backup::states_directory(&arguments.folder))?;
     let config = installation.load()?.config;
     let data_directory = Path::new(&config.common.path_prefix);
+    let mut written = vec![config.block_directory(), config.cache_directory()];
+    written.extend(has_saved_product.then(|| Installation::record_path(data_directory)));
+    // A dry run only creates missing directories.
+    written.retain(|path| !arguments.dry_run || !path.exists());
+    let handovers: Vec<_> = written.iter().filter_map(|path| Handover::prepare(path)).collect();
     if has_saved_product {
         if !arguments.dry_run {
             installation.save_product(&config, data_directory)?;
@@ -36,12 +44,15 @@ pub async fn restore(arguments: RestoreOptions) -> Result<()> {
         );
     }
     let storage = Bucket::open(&config, &Registry::default())?;
+    // After an interruption, the new directories would pass for those of a server that runs as root.
+    handovers.iter().try_for_each(Handover::apply)?;
     // The limits only add notes, and a new host may still lack the file with the overrides.
     let limits = RuntimeLimits::open(&config).ok().map(|limits| limits.by_tenant());
     let (overwrite, dry_run) = (arguments.overwrite, arguments.dry_run);
     let options = Options { tenant, overwrite, dry_run, is_offline: false, limits };
     let report = backup::restore::restore(&state, &storage, &options, &mut show_progress()).await;
     // A restore that fails may have written files, too.
+    let handed_over = handovers.iter().try_for_each(Handover::apply);
     let user = rustix::process::geteuid().as_raw();
     if let Some(warning) = storage.local_directory().and_then(|directory| owner_warning(directory, user)) {
         eprintln!("{}", Colors::stderr().warning(&warning));
@@ -53,12 +64,16 @@ pub async fn restore(arguments: RestoreOptions) -> Result<()> {
         println!("{note}");
     }
     print_requests(&report.reopened, dry_run, &config.compactor.delete_request_cancel_period.to_string());
-    check_complete(&report, dry_run)
+    check_complete(&report, dry_run).and(handed_over)
 }
 
-/// Returns a warning if `directory` belongs to another user than `user`, whose files a server of that owner cannot change.
+/// Returns a warning if `directory` belongs to another user than `user`, who cannot give files away as root does.
 fn owner_warning(directory: &Path, user: u32) -> Option<String> {
-    let owner = directory.metadata().ok().map(|metadata| metadata.uid()).filter(|owner| *owner != user)?;
+    let owner = directory
+        .metadata()
+        .ok()
+        .map(|metadata| metadata.uid())
+        .filter(|owner| *owner != user && user != owner::ROOT)?;
     let directory = directory.display();
     Some(format!(
         "The storage belongs to user {owner}, but restored files belong to user {user}, so the server may be unable to store data beside \

@@ -7,3 +7,24 @@ fn another_user_than_the_owner_of_the_storage_is_warned() {
     assert_eq!(owner_warning(directory.path(), owner), None);
     assert!(owner_warning(directory.path(), owner + 1).unwrap().contains("chown -R"));
 }
+
+#[test]
+fn root_gives_what_it_has_restored_to_the_owner_and_follows_no_link() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = |name: &str| directory.path().join(name);
+    assert!(Handover::prepare(&path("data/bucket")).is_none());
+    // Only root can go on.
+    if std::os::unix::fs::chown(directory.path(), Some(4321), Some(4321)).is_err() {
+        return;
+    }
+    std::fs::write(path("other"), "").unwrap();
+    for tenant in ["data/bucket/first", "data/bucket/second"] {
+        let (handover, block) = (Handover::prepare(&path("data/bucket")).unwrap(), format!("{tenant}/block"));
+        std::fs::create_dir_all(path(tenant)).unwrap();
+        std::fs::write(path(&block), "").unwrap();
+        std::os::unix::fs::symlink(path("other"), path(tenant).join("link")).unwrap();
+        handover.apply().unwrap();
+        let owners = ["data", tenant, &block, "other"].map(|name| path(name).metadata().unwrap().uid());
+        assert_eq!(owners, [4321, 4321, 4321, 0]);
+    }
+}
