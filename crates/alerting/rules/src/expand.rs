@@ -13,6 +13,7 @@ pub use query::promql::parse::ast::METRIC_NAME;
 use crate::expression::{Ambiguous, Expression, Syntax};
 use base::{Error, Result};
 use model::Labels;
+use parking_lot::RwLock;
 use policy::Policy;
 use query::promql::run::sample::Value as SampleValue;
 use serde::{Deserialize, Serialize};
@@ -37,9 +38,30 @@ pub struct ResultSample {
 #[derive(Clone, Debug, Default)]
 pub struct External {
     /// Labels that are added to all alerts when they are sent.
-    pub labels: Labels,
+    pub labels: ExternalLabels,
     /// URL under which users reach the server, without a slash at the end.
     pub url: String,
+}
+
+/// The external labels in force. Clones share them, so that a reload changes them for all.
+#[derive(Clone, Debug, Default)]
+pub struct ExternalLabels(Arc<RwLock<Labels>>);
+
+impl ExternalLabels {
+    pub fn new(labels: &BTreeMap<String, String>) -> Self {
+        let shared = Self::default();
+        shared.set(labels);
+        shared
+    }
+
+    pub fn set(&self, labels: &BTreeMap<String, String>) {
+        *self.0.write() =
+            Labels::from_pairs(labels.iter().map(|(name, value)| (name.as_str(), value.as_str())));
+    }
+
+    pub fn get(&self) -> Labels {
+        self.0.read().clone()
+    }
 }
 
 /// Parsed templates of an alerting rule.

@@ -6,6 +6,7 @@ mod target;
 
 use self::discovery::{Discovery, TargetUrl};
 use crate::alert::AlertMessage;
+use crate::expand::ExternalLabels;
 use ::discovery::relabel::Relabeling;
 use base::metrics::{Gauge, Metric, Registry};
 use base::{Error, Result};
@@ -13,7 +14,7 @@ use config::Config;
 use config::alerting::AlertmanagerTargetConfig;
 use config::client::ClientOptions;
 use connect::{HttpClient, IdentityOptions};
-use model::{Labels, LabelsBuilder, Tenant};
+use model::{LabelsBuilder, Tenant};
 use parking_lot::Mutex;
 use queue::QueuedAlert;
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,7 +32,7 @@ static DISCOVERED: Metric = Metric::gauge(
 #[derive(Clone, Debug)]
 pub struct AlertLabels {
     /// Labels that are added where they are missing.
-    external: Labels,
+    pub external: ExternalLabels,
     relabelings: Vec<Relabeling>,
 }
 
@@ -41,15 +42,14 @@ impl AlertLabels {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for invalid relabeling.
     pub fn new(config: &Config) -> Result<Self> {
-        let external = config.ruler.external_labels.iter();
-        let external = Labels::from_pairs(external.map(|(name, value)| (name.as_str(), value.as_str())));
+        let external = ExternalLabels::new(&config.ruler.external_labels);
         Ok(Self { external, relabelings: Relabeling::parse_all(&config.alerting.alert_relabel_configs)? })
     }
 
     /// Changes the labels of `message`; `None` if relabeling drops it.
     pub fn apply(&self, mut message: AlertMessage) -> Option<AlertMessage> {
         let mut labels = LabelsBuilder::from(message.texts.labels.as_ref());
-        for (name, value) in self.external.iter() {
+        for (name, value) in self.external.get().iter() {
             if labels.get(name).is_none() {
                 labels.set(name, value);
             }

@@ -11,7 +11,7 @@ use model::{BoxFuture, Tenant};
 use rules::GroupKey;
 use rules::alert::{AlertMessage, annotation_list, annotation_set};
 use rules::evaluator::AlertSink;
-use rules::expand::AlertTexts;
+use rules::expand::{AlertTexts, ExternalLabels};
 use rules::notifier::{AlertLabels, Notifier};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -51,6 +51,10 @@ impl AlertDistributor {
         notifier: Option<Arc<Notifier>>,
     ) -> Result<Self> {
         Ok(Self { labels: AlertLabels::new(config)?, service, rulers, notifier, has_warned: Arc::default() })
+    }
+
+    pub fn external_labels(&self) -> ExternalLabels {
+        self.labels.external.clone()
     }
 
     /// Lets a built-in `alert` with a link to `url` fire during `time_ns`.

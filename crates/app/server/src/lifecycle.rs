@@ -12,6 +12,7 @@ use config::Config;
 use forward::Forwarder;
 use model::select::BoxFuture;
 use parking_lot::Mutex;
+use rules::expand::ExternalLabels;
 use rules::source::RuleFiles;
 use scrape::Scraper;
 use std::sync::Arc;
@@ -56,6 +57,8 @@ pub struct ReloadedParts {
     /// Tells the ruler where `rule_files` are.
     pub rule_files: watch::Sender<RuleFiles>,
     pub routes: Arc<crate::alertmanager::FallbackFile>,
+    /// Follows `ruler.external_labels`.
+    pub alert_labels: ExternalLabels,
 }
 
 impl ReloadedParts {
@@ -140,7 +143,7 @@ impl Reloader {
         check_access_unchanged(&self.state.lock().config, &config)?;
         let files = rule_files(&config);
         files.read()?;
-        let ReloadedParts { scraper, forwarder, rule_files, routes } = &self.parts;
+        let ReloadedParts { scraper, forwarder, rule_files, routes, alert_labels } = &self.parts;
         routes.reload()?;
         if config.remote_write != self.state.lock().config.remote_write {
             self.tenancy.check_settings(&config)?;
@@ -148,6 +151,7 @@ impl Reloader {
         scraper.apply(&config.global, &config.scrape_configs)?;
         forwarder.apply(&config.global, &config.remote_write)?;
         rule_files.send_replace(files);
+        alert_labels.set(&config.ruler.external_labels);
         let config = Arc::new(config);
         let old = std::mem::replace(&mut self.state.lock().config, config.clone());
         for warning in restart_warnings(&old, &config) {
@@ -162,13 +166,7 @@ impl Reloader {
 fn restart_warnings(old: &Config, new: &Config) -> Vec<String> {
     let (mut warnings, mut new) = (Vec::new(), new.clone());
     // Two keys of `global` are stored in the section `ruler`, which a file of Prometheus does not have.
-    if new.global.external_labels != old.global.external_labels {
-        let text = "global.external_labels has changed; remote_write uses the new labels now, but alerts, /federate and remote read only after a restart";
-        warnings.push(text.to_owned());
-        if new.ruler.external_labels == new.global.external_labels {
-            new.ruler.external_labels.clone_from(&old.ruler.external_labels);
-        }
-    }
+    new.ruler.external_labels.clone_from(&old.ruler.external_labels);
     if new.ruler.evaluation_interval != old.ruler.evaluation_interval {
         warnings.push("evaluation_interval has changed, which takes effect after a restart".to_owned());
         new.ruler.evaluation_interval = old.ruler.evaluation_interval;
@@ -220,6 +218,10 @@ impl Lifecycle for Reloader {
     fn last_reload(&self) -> (bool, i64) {
         let state = self.state.lock();
         (state.is_successful, state.time_ns)
+    }
+
+    fn config(&self) -> Option<Arc<Config>> {
+        Some(self.state.lock().config.clone())
     }
 
     fn quit(&self) {

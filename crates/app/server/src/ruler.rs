@@ -12,7 +12,7 @@ use api::context::{RuleServices, SignalStore};
 use base::{ByteBudget, Clock, Pool, Warning};
 use bucket::Bucket;
 use config::Config;
-use model::{Labels, PerSignal, TenantLimits};
+use model::{PerSignal, TenantLimits};
 use rules::engines::Engines;
 use rules::evaluator::{AlertSink, Environment};
 use rules::expand::External;
@@ -148,7 +148,6 @@ fn environment(parts: &RulerParts<'_>, sink: Arc<dyn AlertSink>) -> Result<Envir
         policy::Policy::unrestricted().restrict(store.select.clone(), parts.pool.clone(), parts.pseudonym_key)
     };
     let stores = parts.by_signal.as_ref().map(view);
-    let labels = ruler.external_labels.iter().map(|(name, value)| (name.as_str(), value.as_str()));
     // Rules do not wait for the evaluation of other queries.
     let pool = parts.pool.sibling();
     let mut engines = Engines::new(stores, parts.limits.clone(), pool.clone(), parts.clock.clone())
@@ -170,7 +169,10 @@ fn environment(parts: &RulerParts<'_>, sink: Arc<dyn AlertSink>) -> Result<Envir
         append,
         logs: Some(parts.by_signal.logs.append.clone()),
         sink,
-        external: Arc::new(External { labels: Labels::from_pairs(labels), url: external_url(parts.config) }),
+        external: Arc::new(External {
+            labels: parts.distributor.external_labels(),
+            url: external_url(parts.config),
+        }),
         pool,
         clock: parts.clock.clone(),
         shares: Shares::new(ruler.max_concurrent_evals),

@@ -130,6 +130,7 @@ pub async fn start(
     let Alerting { alertmanager, routes, rules, distributor } =
         start_alerting(foundation, &core, &shared, &span_metrics, objects.as_ref(), watched_rule_files)?;
     let SharedWithRuler { detail, pins, marks, usage, own_changes, ingest_rules, tenant_rules, .. } = shared;
+    let alert_labels = distributor.external_labels();
     let disks = crate::disk_warnings::start(&core, tenancy, node, stores, distributor);
     let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks, foundation.time.clone(), disks));
     let access = open_access(foundation, &core)?;
@@ -139,7 +140,7 @@ pub async fn start(
     crate::access_labels::start(config.clone(), access.clone(), rules.ruler.clone(), span_metrics.clone());
     let scraper = scraper::start(&core, stores, tenant_rules.clone(), node)?;
     remote_write::send_metadata(&forwarder, core.admission.clone(), tenancy.clone());
-    let reloaded = ReloadedParts { scraper: scraper.clone(), forwarder, rule_files, routes };
+    let reloaded = ReloadedParts { scraper: scraper.clone(), forwarder, rule_files, routes, alert_labels };
     let services = Services {
         dashboards: Some(open_dashboards(foundation, &core, objects.as_ref())?),
         integrations: shared.integrations,

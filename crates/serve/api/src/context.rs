@@ -236,6 +236,12 @@ impl Context {
         &self.0.parts.core.config
     }
 
+    /// The configuration that was last loaded. Use it only for the settings that a reload applies.
+    pub fn reloaded_config(&self) -> Arc<Config> {
+        let reloaded = self.services().lifecycle.as_ref().and_then(|lifecycle| lifecycle.config());
+        reloaded.unwrap_or_else(|| self.config().clone())
+    }
+
     /// See [`Core::stores`].
     pub fn stores(&self) -> &PerSignal<GuardedStore> {
         &self.0.stores

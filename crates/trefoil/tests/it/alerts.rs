@@ -152,6 +152,32 @@ async fn alertmanager_gets_the_alerts() {
     );
 }
 
+#[tokio::test]
+async fn reloaded_external_labels_reach_alerts_templates_and_federation() {
+    let _clock = TestClock::start();
+    let mut server = server_with_rules(
+        "global: {external_labels: {dc: old-dc}}\nruler: {resend_delay: 1s}\ntrefoil: {enable_lifecycle: true}\n",
+    );
+    std::fs::write(server.dir().join("rules.yaml"), RULES.replace("$labels.host", "$externalLabels.dc"))
+        .unwrap();
+    server.start().await;
+    push_load_of(&server, 0..1).await;
+    let get =
+        async |path: &str| http_client().get(server.url() + path).send().await.unwrap().text().await.unwrap();
+    for dc in ["old-dc", "new-dc"] {
+        let config = std::fs::read_to_string(server.config()).unwrap();
+        std::fs::write(server.config(), config.replace("old-dc", dc)).unwrap();
+        assert_eq!(http_client().post(server.url() + "/-/reload").send().await.unwrap().status(), 200);
+        wait_for(dc, async || {
+            let [alert]: [Value; 1] = serde_json::from_str(&get("/alertmanager/api/v2/alerts").await).ok()?;
+            (alert["labels"]["dc"] == dc && alert["annotations"]["summary"] == format!("host {dc}"))
+                .then_some(())
+        })
+        .await;
+        assert!(get("/federate?match[]=load").await.contains(dc));
+    }
+}
+
 /// Starts a server that takes webhooks, and returns its URL and the bodies that it gets.
 pub async fn webhook() -> (String, tokio::sync::mpsc::UnboundedReceiver<Value>) {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};

@@ -31,11 +31,11 @@ impl GroupEvaluator {
         if self.previous_ns.is_none() {
             self.arrive(&mut stored, schedule, ts_ns).await;
         }
-        let (group, external) = (self.group.clone(), self.environment.external.clone());
+        let (group, external) = (self.group.clone(), self.environment.external.labels.get());
         let of_any_rule = stored.rules.remove(&RuleId::ANY).map(|any| Arc::new(any.alerts));
         for (id, tracker) in self.trackers() {
             tracker.of_any_rule = of_any_rule.clone().or(tracker.of_any_rule.take());
-            tracker.adopt(stored.rules.remove(&id).unwrap_or_default(), &external.labels);
+            tracker.adopt(stored.rules.remove(&id).unwrap_or_default(), &external);
         }
         for (state, rule) in self.rules.iter_mut().zip(&group.rules) {
             // These series get a stale marker if the next evaluation does not write them.

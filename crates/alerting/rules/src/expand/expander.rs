@@ -168,7 +168,8 @@ impl<'a> Expander<'a> {
         out: &mut String,
     ) -> Result<Outcome> {
         let labels: Vec<_> = sample.labels.iter().collect();
-        let external_labels: Vec<_> = self.external.labels.iter().collect();
+        let external_labels = self.external.labels.get();
+        let external_labels: Vec<_> = external_labels.iter().collect();
         let value = match &sample.value {
             SampleValue::Float(value) => Value::Float(*value),
             SampleValue::Histogram(histogram) => Value::text(histogram.to_string()),

@@ -16,8 +16,10 @@ fn expand_with(text: &str, queries: &mut QueryResults) -> String {
         Ok(templates) => templates,
         Err(error) => return error.to_string(),
     };
-    let external =
-        External { labels: Labels::from_pairs([("dc", "eu")]), url: "http://trefoil:3100/logs".to_owned() };
+    let external = External {
+        labels: ExternalLabels::new(&[("dc".to_owned(), "eu".to_owned())].into()),
+        url: "http://trefoil:3100/logs".to_owned(),
+    };
     let sample = sample(&[("__name__", "up"), ("instance", "db.example.org:9100")], 12_345.678);
     let mut expander = Expander::new(&templates, &external, 1_700_000_000_000_000_000, queries);
     expander.annotations(&sample, 1 << 20).0[0].1.clone()

@@ -2,6 +2,7 @@ use super::*;
 use crate::expand::AlertTexts;
 use config::alerting::RelabelConfig;
 use config::discovery::StaticTargetsConfig;
+use model::Labels;
 use std::time::Duration;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;

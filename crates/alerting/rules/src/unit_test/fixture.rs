@@ -5,7 +5,7 @@ use crate::alert::{Alert, AlertMessage, AlertState};
 use crate::analysis::Analysis;
 use crate::engines::{Engines, Scope};
 use crate::evaluator::{AlertSink, Environment, GroupEvaluator, GroupState};
-use crate::expand::{External, ResultSample};
+use crate::expand::{External, ExternalLabels, ResultSample};
 use crate::expression::{Ambiguous, Expression};
 use crate::file::RuleGroup;
 use crate::group::{Group, GroupDefaults, GroupKey, Origin};
@@ -14,9 +14,7 @@ use base::unit::DAY_NS;
 use base::{Clock, Error, Pool, Result};
 use model::memory_store::MemoryStore;
 use model::sample::Sample;
-use model::{
-    Append as _, BatchBuilder, Labels, LabelsRef, Limits, PerSignal, RowRef, Select, Signal, Tenant,
-};
+use model::{Append as _, BatchBuilder, LabelsRef, Limits, PerSignal, RowRef, Select, Signal, Tenant};
 use query::promql::series_notation;
 use std::sync::Arc;
 
@@ -56,14 +54,13 @@ impl Fixture {
         load_streams(&store, case, interval_ns).await?;
         let (clock, limits) = (Clock::manual(0), unlimited());
         let stores = PerSignal::new(|_| -> Arc<dyn Select> { store.clone() });
-        let labels = case.external_labels.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let environment = Arc::new(Environment {
             engines: Engines::new(stores, limits.fixed(), pool.clone(), clock.clone()),
             append: store,
             logs: None,
             sink: Arc::new(NoReceiver),
             external: Arc::new(External {
-                labels: Labels::from_pairs(labels),
+                labels: ExternalLabels::new(&case.external_labels),
                 url: case.external_url.clone(),
             }),
             pool: pool.clone(),

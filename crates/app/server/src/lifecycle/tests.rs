@@ -11,5 +11,5 @@ fn a_reload_names_the_keys_of_global_that_need_a_restart() {
     new.server.http_listen_port = 1;
     let warnings = restart_warnings(&old, &new);
     let subjects: Vec<_> = warnings.iter().filter_map(|text| text.split(" has changed").next()).collect();
-    assert_eq!(subjects, ["global.external_labels", "evaluation_interval", "the section server"]);
+    assert_eq!(subjects, ["evaluation_interval", "the section server"]);
 }

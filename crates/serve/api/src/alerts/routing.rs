@@ -73,7 +73,7 @@ pub async fn get(
             "problems": problems,
             "onCallProblems": alertmanager.on_call_problems(),
             "hasExternal": !ruler.alertmanager_url.is_empty() || !alerting.alertmanagers.is_empty(),
-            "externalLabels": ruler.external_labels,
+            "externalLabels": context.reloaded_config().ruler.external_labels,
             "routing": routing_json(&config.setup, None, context.clock().now_ns()),
         }))
     };

@@ -1,7 +1,9 @@
 //! The process around a server, as the endpoints for administration see it.
 
+use config::Config;
 use model::BoxFuture;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// Build, configuration and log level of the process.
 pub struct Process {
@@ -42,6 +44,11 @@ pub trait Lifecycle: Send + Sync {
 
     /// Whether the last reload has succeeded, and its time in Unix nanoseconds.
     fn last_reload(&self) -> (bool, i64);
+
+    /// The configuration that was last loaded, if it can differ from that of the start.
+    fn config(&self) -> Option<Arc<Config>> {
+        None
+    }
 
     /// Ends the process as `SIGTERM` does.
     fn quit(&self);

@@ -83,7 +83,7 @@ pub async fn federate(request: QueryRequest) -> HttpResult {
         add_newest(&mut newest, select(&*store, tenant, query, memory, &mut lease).await?);
     }
     request.missing.require_none()?;
-    let external = request.context.config().global.external_labels.clone();
+    let external = request.context.reloaded_config().global.external_labels.clone();
     let names = Names::accepted_by(&request.headers);
     let body = request.encode(lease.bytes(), move || text(&newest, &external, names).into_bytes()).await?;
     Ok(([(header::CONTENT_TYPE, CONTENT_TYPE)], body).into_response())

@@ -53,7 +53,7 @@ pub async fn read(
         context.clock().now_ns(),
         model::Completeness::REQUIRED,
     );
-    let external = &context.config().global.external_labels;
+    let external = &context.reloaded_config().global.external_labels;
     let mut lease = resources.memory.lease(0)?;
     let mut results = Vec::new();
     for mut query in request.queries {
