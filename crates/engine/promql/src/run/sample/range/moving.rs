@@ -213,24 +213,33 @@ impl MovingWindows<'_> {
         mut count: impl FnMut(FloatWindow),
         mut put: impl FnMut(u32, f64),
     ) {
-        // Position and value of the extreme, and the first sample that was not compared with it.
-        let (mut extreme, mut next): (Option<(usize, f64)>, usize) = (None, 0);
+        let choose = |earlier: f64, later: f64| {
+            if earlier.is_nan() {
+                std::hint::cold_path();
+                return later;
+            }
+            if replaces(later, earlier) { later } else { earlier }
+        };
+        let values = |from, to| self.samples.get(from..to).unwrap_or_default().iter().map(|sample| sample.1);
+        // A window is divided at `border`. `older[n]` is the extreme of the last `n + 1` samples before it, and `newer` that of the
+        // samples behind it. Each sample is thus compared at most twice, whatever the values are.
+        let (mut older, mut border, mut newer) = (Vec::new(), 0, f64::NAN);
         self.each(
             #[inline(always)]
             |window| {
                 count(window);
-                if extreme.is_none_or(|(at, _)| at < window.start) {
-                    (extreme, next) = (None, window.start);
+                if window.start >= border {
+                    let mut extreme = f64::NAN;
+                    older.clear();
+                    older.extend(values(window.start, window.end).rev().map(|value| {
+                        extreme = choose(value, extreme);
+                        extreme
+                    }));
+                    (border, newer) = (window.end, f64::NAN);
+                } else {
+                    newer = values(window.end - window.new, window.end).fold(newer, choose);
                 }
-                for (at, (_, value)) in (next..).zip(self.samples.get(next..window.end).unwrap_or_default()) {
-                    if extreme.is_none_or(|(_, before)| before.is_nan() || replaces(*value, before)) {
-                        extreme = Some((at, *value));
-                    }
-                }
-                next = window.end;
-                if let Some((_, value)) = extreme {
-                    put(window.step, value);
-                }
+                put(window.step, choose(older[border - 1 - window.start], newer));
             },
         );
     }
