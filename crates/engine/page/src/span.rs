@@ -14,7 +14,7 @@ mod parts;
 mod read;
 mod trace_ids;
 
-pub use columns::{PageColumns, distinct_columns, trace_ids};
+pub use columns::{PageColumns, distinct_columns, rows_with_status, trace_ids};
 pub use encode::encode;
 pub use read::Reader;
 

@@ -55,6 +55,16 @@ pub fn trace_ids(body: &PageBody<'_>, rows: usize) -> Result<Dictionary<TraceId>
     Ok(ids.dictionary.clone())
 }
 
+/// Rows with this `StatusCode` in a page with `rows` rows.
+///
+/// # Errors
+/// [`base::ErrorKind::Corrupt`].
+pub fn rows_with_status(body: &PageBody<'_>, rows: usize, status: u8) -> Result<Bitmap> {
+    let Dictionary { values, numbers } = forms(body, rows)?;
+    let wanted = (0..).zip(values.iter()).filter(|(_, form)| form.status == status);
+    Ok(Bitmap::of_numbers(&numbers, &Vec::from_iter(wanted.map(|(number, _)| number)), values.len()))
+}
+
 /// Columns of a page, of which all rows or some are returned.
 pub struct PageColumns<'b> {
     body: &'b PageBody<'b>,

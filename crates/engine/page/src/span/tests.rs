@@ -222,6 +222,7 @@ proptest! {
         predicates in any_predicates(),
         keys in prop::option::of(prop::collection::vec(1u8..5, 0..3)),
         fields in any::<(bool, bool, bool, bool, bool)>(),
+        status in prop::option::weighted(0.3, 0u8..3),
         has_summary: bool,
     ) {
         let runs: Vec<RowColumns> =
@@ -229,7 +230,7 @@ proptest! {
         let is_column_condition = |predicate: &Predicate| !matches!(predicate, Predicate::Line(_));
         let mut predicates: Vec<Predicate> = predicates.into_iter().filter(is_column_condition).collect();
         predicates.extend(keys.map(|keys| Predicate::Keys(keys.into_iter().map(trace_id).collect())));
-        let fields = SpanFields { durations: fields.0, parents: fields.1, details: fields.2, trace_states: fields.3, ignores_span_ids: fields.4, ..SpanFields::default() };
+        let fields = SpanFields { durations: fields.0, parents: fields.1, details: fields.2, trace_states: fields.3, ignores_span_ids: fields.4, status, ..SpanFields::default() };
         let reduction = Reduction { spans: Some(fields), ..Reduction::default() };
         let sealed = seal_runs_with(&runs, summary(has_summary));
         let selected: Vec<u32> = (0..runs.len() as u32).filter(|run| mask & (1 << run) != 0).collect();
@@ -253,7 +254,8 @@ proptest! {
                 span.details = if fields.details { span.details } else { SpanDetails { trace_state, ..SpanDetails::default() } };
                 span
             };
-            (*run, rows.rows().map(span).collect::<Vec<Span>>())
+            let has_status = |span: &Span| status.is_none_or(|status| span.status == status);
+            (*run, rows.rows().map(span).filter(has_status).collect::<Vec<Span>>())
         });
         let expected: Vec<(u32, Vec<Span>)> = expected.filter(|(_, spans)| !spans.is_empty()).collect();
         prop_assert_eq!(found, expected);

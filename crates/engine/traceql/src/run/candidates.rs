@@ -93,7 +93,10 @@ impl<'a> Candidates<'a> {
         let conditions = prefilters.iter().map(|prefilter| prefilter.span_condition.as_deref());
         let fields: Vec<_> = conditions.clone().flatten().flat_map(|condition| condition.fields()).collect();
         self.filters = conditions.map(|condition| condition.map(RunFilter::new).map(Arc::new)).collect();
-        let columns = NeededColumns::of_any_span(&fields);
+        let mut columns = NeededColumns::of_any_span(&fields);
+        if self.filters.iter().all(|filter| filter.as_deref().is_some_and(RunFilter::needs_error)) {
+            columns = columns.with_errors_only();
+        }
         self.runs = Some(self.fetcher.prefiltered_runs(&prefilters, range, &columns, self.limit_hint));
         true
     }

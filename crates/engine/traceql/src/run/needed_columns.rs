@@ -33,6 +33,14 @@ impl NeededColumns {
         self
     }
 
+    /// Declares that only spans with the status `error` are needed.
+    #[must_use]
+    pub fn with_errors_only(mut self) -> Self {
+        const STATUS_CODE_ERROR: u8 = 2;
+        self.fields.status = Some(STATUS_CODE_ERROR);
+        self
+    }
+
     /// Columns with the values of `fields`.
     pub fn of(fields: &[Field]) -> Self {
         let mut needed = Self { fields: SpanFields::default(), attributes: Some(Vec::new()) };

@@ -10,7 +10,9 @@ use model::span_columns::{Dictionary, SpanForm};
 use model::{Predicate, SpanRef};
 use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
-use traceql_syntax::ast::{Comparison, Field, FieldExpr, FieldOp, Intrinsic, Literal, Scope};
+use traceql_syntax::ast::{
+    Comparison, Field, FieldBinary, FieldExpr, FieldOp, Intrinsic, Literal, Scope, Status,
+};
 use traceql_syntax::prefilter::{Prefilter, is_root_condition};
 
 /// Part of a span that decides the value of an expression. The variants are ordered: what is constant for each span of a
@@ -122,6 +124,14 @@ impl RunFilter {
         } = &self;
         let count = of_origin.len() + of_form.len() + durations_ns.len() + trace_ids.len() + of_span.len();
         (count > 0 || *only_roots).then_some(self)
+    }
+
+    /// Whether only spans with the status `error` pass.
+    pub fn needs_error(&self) -> bool {
+        let (status, error) = (Field::Intrinsic(Intrinsic::Status), Literal::Status(Status::Error));
+        let (left, right) = (FieldExpr::Field(status), FieldExpr::Literal(error));
+        let is_error = FieldBinary { op: FieldOp::Compare(Comparison::Equal), left, right };
+        self.of_form.contains(&FieldExpr::Binary(Box::new(is_error)))
     }
 
     /// Whether no condition has to be evaluated for each span.

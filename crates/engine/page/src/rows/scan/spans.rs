@@ -35,6 +35,11 @@ pub fn scan(
     {
         return Ok(values);
     }
+    let with_status = fields.status.map(|status| span::rows_with_status(body, runs.row_count(), status));
+    let with_status = with_status.transpose()?;
+    if with_status.as_ref().is_some_and(|rows| runs.iter().all(|run| rows.iter(run.rows).next().is_none())) {
+        return Ok(Vec::new());
+    }
     let trace_ids = span::trace_ids(body, runs.row_count())?;
     let whole_traces = rows_with_keys(&trace_ids, request);
     let mut matching = whole_traces.clone();
@@ -42,8 +47,9 @@ pub fn scan(
         return Ok(Vec::new());
     }
     let Some(page) = PageScan::open(body, runs, request)? else { return Ok(Vec::new()) };
-    if request.filters_rows() {
+    if request.filters_rows() || with_status.is_some() {
         let matching = matching.get_or_insert_with(|| page.candidate_rows());
+        with_status.iter().for_each(|rows| matching.intersect_with(rows));
         matching.intersect_with(&page.visible_rows(request));
         page.filter_by_times(request, matching);
         for condition in request.conditions() {
