@@ -41,6 +41,7 @@ mod tag;
 mod time_search;
 mod untrusted;
 mod value_ids;
+mod version_check;
 
 pub use cached_page::CachedPage;
 pub use codec::Codec;
@@ -60,3 +61,4 @@ pub use sealed::{SealedPage, seal, seal_as, seal_with};
 pub use section::{Section, Tag};
 pub use summary::is_read_by_key;
 pub use untrusted::decode_untrusted;
+pub use version_check::VersionCheck;

@@ -85,6 +85,13 @@ pub struct WeighedPage {
     weight: u64,
 }
 
+impl WeighedPage {
+    /// Whether the cache knows of no earlier read of the page.
+    pub fn is_new(&self) -> bool {
+        self.weight == 0
+    }
+}
+
 /// Number of consecutive requests that a query has waited for because of one block. Requests that are sent at
 /// the same time count once.
 #[derive(Debug, Default)]
@@ -199,6 +206,11 @@ impl BlockCache {
             self.pages.insert((block.name().clone(), position), cached);
             self.metrics.bytes.set(self.pages.weight() as f64);
         }
+    }
+
+    /// Remembers that a page was read, without keeping any of it.
+    pub fn note_read(&self, block: &Block, position: u32) {
+        self.insert_page(block, position, self.cached_page(block, position));
     }
 
     /// Updates the metrics after reading `hits` pages from the cache and `misses` at least partly from the

@@ -9,7 +9,7 @@ use hashbrown::HashMap;
 use model::segment::Segment;
 use model::{Labels, RowColumns, RunStats, Signal, Stream, Tenant};
 use page::index_keys::BlockKeys;
-use page::{MetadataSets, Page, RunSlice, SealOptions, SealedPage};
+use page::{MetadataSets, Page, RunSlice, SealOptions, SealedPage, VersionCheck};
 use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 
@@ -53,6 +53,8 @@ pub struct BlockBuilder {
     raw_bytes: u64,
     /// Keys of the sealed pages, if they are wanted.
     keys: Option<Box<BlockKeys>>,
+    /// Present as long as the rows of a block with time slices have passed it.
+    version_check: Option<VersionCheck>,
 }
 
 /// Consecutive rows of one stream, sorted by time and without duplicates.
@@ -97,7 +99,7 @@ impl BlockBuilder {
         options: BlockOptions,
     ) -> Self {
         Self {
-            facts: Facts { tenant, signal, received_ns, segment_interval_ns: 0 },
+            facts: Facts { tenant, signal, received_ns, segment_interval_ns: 0, has_no_versions: false },
             options,
             bytes: options.layout.header().to_vec(),
             search: Vec::new(),
@@ -112,6 +114,7 @@ impl BlockBuilder {
             rows: 0,
             raw_bytes: 0,
             keys: None,
+            version_check: (options.layout == Layout::TimeSlices).then(VersionCheck::default),
         }
     }
 
@@ -218,6 +221,7 @@ impl BlockBuilder {
             // All rows of a stream in one page form a single run.
             let continues_run = numbers.last() == Some(stream);
             slices.push(RunSlice { continues_run, ..rows.slice(range.clone()) });
+            self.version_check.take_if(|check| !check.add(*stream, &rows.slice(range.clone())));
             if !continues_run {
                 numbers.push(*stream);
             }
@@ -306,6 +310,7 @@ impl BlockBuilder {
         let mut bytes = self.bytes;
         bytes.append(&mut self.search);
         let tail_start = bytes.len();
+        self.facts.has_no_versions = self.version_check.is_some();
         tail::encode(self.options.layout, &index, &self.runs, &self.pages, &self.facts, &mut bytes);
         let meta = BlockMeta {
             name: object_name(&self.facts.tenant, self.facts.signal, min_ns, &bytes),

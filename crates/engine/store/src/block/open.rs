@@ -37,6 +37,7 @@ pub struct Block {
     /// Fingerprints of all streams by ordinal, computed at first use.
     fingerprints: OnceLock<Vec<u64>>,
     held_bytes: u64,
+    has_no_versions: bool,
 }
 
 /// Page and the positions of its parts in the object.
@@ -161,7 +162,13 @@ impl Block {
             streams,
             fingerprints,
             held_bytes,
+            has_no_versions: decoded.facts.has_no_versions,
         })
+    }
+
+    /// Whether it is known that no span has two versions in this block.
+    pub fn has_no_versions(&self) -> bool {
+        self.has_no_versions
     }
 
     /// Catalogue data of the block.

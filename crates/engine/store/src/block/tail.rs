@@ -20,6 +20,8 @@ const MAGIC: &[u8; 8] = b"TRFBLOCK";
 const MINOR: u8 = 0;
 /// Number of parts before the footer.
 const PARTS: usize = 4;
+/// Bit of [`Facts::has_no_versions`] in the flags of the facts.
+const NO_VERSIONS_FLAG: u8 = 1;
 
 /// Size of the footer, which ends the object.
 pub const FOOTER_BYTES: usize = 16 * PARTS + 8 + 8 + 8;
@@ -75,6 +77,8 @@ pub struct Facts {
     pub received_ns: RangeInclusive<i64>,
     /// Longest interval of the [segments](model::segment) among the rows; 0 if there are none.
     pub segment_interval_ns: i64,
+    /// Whether the rows have passed a [`page::VersionCheck`].
+    pub has_no_versions: bool,
 }
 
 impl Facts {
@@ -83,9 +87,10 @@ impl Facts {
         bytes.extend_from_slice(&self.received_ns.start().to_le_bytes());
         bytes.extend_from_slice(&self.received_ns.end().to_le_bytes());
         varint::put_bytes(&mut bytes, self.tenant.as_str().as_bytes());
-        if self.segment_interval_ns > 0 {
+        if self.segment_interval_ns > 0 || self.has_no_versions {
             bytes.extend_from_slice(&self.segment_interval_ns.to_le_bytes());
         }
+        bytes.extend(self.has_no_versions.then_some(NO_VERSIONS_FLAG));
         bytes
     }
 
@@ -99,6 +104,7 @@ impl Facts {
             signal,
             received_ns,
             segment_interval_ns: varint::take_i64(&mut input).unwrap_or(0),
+            has_no_versions: input.first().is_some_and(|flags| flags & NO_VERSIONS_FLAG != 0),
         })
     }
 }

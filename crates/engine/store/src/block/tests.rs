@@ -310,12 +310,17 @@ fn golden_block_with_time_slices() {
         builder.end_slice().unwrap();
     }
     let (meta, object) = builder.finish().unwrap();
-    let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src/block/golden-slices-v1.block");
+    let older = Bytes::from_static(include_bytes!("golden-slices-v1.block"));
+    let (size_bytes, tail_bytes) = (older.len() as u64, tail_len(&older).unwrap());
+    let block = open_block(&BlockMeta { size_bytes, tail_bytes, ..meta.clone() }, &older);
+    assert_eq!(scan_block(&block, &older, &[], &ScanRequest::all()).0, expected);
+    assert!(!block.has_no_versions() && open_block(&meta, &object).has_no_versions());
+    let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src/block/golden-slices-v2.block");
     if std::env::var_os("TREFOIL_WRITE_GOLDEN").is_some() {
         std::fs::write(&path, &object).unwrap();
     }
     let golden = Bytes::from(std::fs::read(&path).unwrap());
-    assert!(object == golden, "what is written now differs from golden-slices-v1.block");
+    assert!(object == golden, "what is written now differs from golden-slices-v2.block");
     let block = open_block(&meta, &golden);
     assert_eq!(
         (block.layout(), block.page_count(), &golden[..6]),

@@ -572,7 +572,15 @@ impl Scan {
         let order = self.plan.order;
         let bound_ns =
             self.nearest_pending().map_or(order.end_ns(self.selection.range), |key| order.key(key));
-        let runs = span_runs::in_read_order(&mut self.merger, order, output.runs, bound_ns)?;
+        // Sources outside the selected range are unknown.
+        let is_alone = |source: u32, keys: KeyRange| {
+            self.plan.keys.intersection(keys) == Some(keys)
+                && self
+                    .source_keys
+                    .iter()
+                    .all(|(other, covered)| *other == source || !covered.overlaps(&keys))
+        };
+        let runs = span_runs::in_read_order(&mut self.merger, order, output.runs, bound_ns, is_alone)?;
         self.sent_rows += runs.iter().map(|run| run.rows.len() as u64).sum::<u64>();
         Ok(runs.is_empty() || self.output.send(Ok(runs)).await.is_ok())
     }

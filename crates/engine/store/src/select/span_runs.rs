@@ -7,9 +7,11 @@ use super::read_order::{KeyRange, ReadOrder};
 use super::run_merger::{RunMerger, RunOrigin, SourceRun};
 use base::{Error, Result};
 use model::{Run, RunRows, SpanRows};
+use page::VersionCheck;
 use std::cmp::Reverse;
 
-/// Turns the `runs` of a task into those of the selection, in read order. `bound_ns` limits the times of all later tasks.
+/// Turns the `runs` of a task into those of the selection, in read order. `bound_ns` limits the times of all later tasks. `is_alone` tells
+/// whether no source but the given one can have rows at some keys.
 ///
 /// # Errors
 /// [`base::ErrorKind::Bug`] for a run that has no spans in columns.
@@ -18,6 +20,7 @@ pub fn in_read_order(
     order: ReadOrder,
     runs: Vec<(u32, SourceRun)>,
     bound_ns: i64,
+    is_alone: impl Fn(u32, KeyRange) -> bool,
 ) -> Result<Vec<Run>> {
     let mut found: Vec<(KeyRange, u32, RunOrigin, SpanRows)> = Vec::with_capacity(runs.len());
     for (stream, SourceRun { origin, rows, .. }) in runs {
@@ -29,13 +32,27 @@ pub fn in_read_order(
     }
     found.sort_by_key(|(keys, ..)| Reverse(keys.near));
     let mut ordered = Vec::with_capacity(found.len());
+    // All runs of a task have one source, and one test for them all is enough unless another source is near.
+    let task_keys = found.iter().map(|(keys, ..)| *keys).reduce(KeyRange::union);
+    let is_task_alone = (found.first().zip(task_keys))
+        .is_some_and(|((_, _, origin, _), keys)| is_alone(origin.source, keys_of_versions(keys)));
     let mut found = found.into_iter();
     while let Some((keys, number, origin, mut spans)) = found.next() {
         let Some((stream, new_streams)) = merger.return_stream(number) else { continue };
-        spans.shared_ns = merger.shared_times(number, origin, keys);
+        spans.has_no_versions =
+            spans.has_no_versions && (is_task_alone || is_alone(origin.source, keys_of_versions(keys)));
+        if !spans.has_no_versions {
+            spans.shared_ns = merger.shared_times(number, origin, keys);
+        }
         let next = found.as_slice().first().map_or(i64::MIN, |(keys, ..)| keys.near);
         let bound_ns = order.key(order.key(bound_ns).max(next));
         ordered.push(Run { stream, rows: RunRows::Spans(spans), new_streams, bound_ns });
     }
     Ok(ordered)
+}
+
+/// Keys at which the spans at `keys` can have versions.
+fn keys_of_versions(KeyRange { near, far }: KeyRange) -> KeyRange {
+    let distance_ns = VersionCheck::DISTANCE_NS;
+    KeyRange { near: near.saturating_add(distance_ns), far: far.saturating_sub(distance_ns) }
 }

@@ -35,6 +35,10 @@ const SHORT_SCAN_FLOATS: u64 = 4096;
 /// last one all.
 const ATTEMPTS_MAX: u32 = 3;
 
+/// Once a query has fetched this much from local files, further pages are cached only at their second read. A long scan then reuses
+/// the same few buffers, instead of paying a page fault for every 4 KiB and displacing the pages of dashboards.
+const FIRST_READ_CACHED_BYTES: u64 = 8 << 20;
+
 /// Unit of work of a scan. Returns the rows of some streams from one source.
 #[derive(Debug)]
 pub struct ScanTask {
@@ -465,9 +469,20 @@ impl CachedPagesScan {
                 return skip_damaged(block.meta(), part, error, &self.lost_blocks, &self.completeness);
             }
         };
-        self.cache.insert_page(block, number, page.cached);
-        for (ordinal, rows) in runs {
+        if self.is_local
+            && page.cached.is_new()
+            && self.stats.fetched_bytes.load(Relaxed) > FIRST_READ_CACHED_BYTES
+        {
+            self.cache.note_read(block, number);
+        } else {
+            self.cache.insert_page(block, number, page.cached);
+        }
+        for (ordinal, mut rows) in runs {
             let Some(stream) = self.open.stream_number(ordinal) else { continue };
+            if let RunRows::Spans(spans) = &mut rows {
+                // The scan withdraws this near other sources.
+                spans.has_no_versions = block.has_no_versions();
+            }
             self.output.add(
                 stream,
                 RunOrigin { source: self.source, run: 0, has_hashes: false },

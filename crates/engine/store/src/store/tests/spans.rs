@@ -76,3 +76,44 @@ async fn versions_of_a_span_are_in_the_order_of_their_arrival() {
     check(&runs);
     assert!(runs.iter().all(|run| run.shared_ns.is_none()), "a single block has all versions");
 }
+
+/// Each of six pushes has the spans of one minute, and may send a span of its own or of the minute before again with another start.
+#[tokio::test]
+async fn only_spans_without_versions_are_declared_to_have_none() {
+    const SECOND_NS: i64 = base::unit::SECOND_NS;
+    let mut declared = 0;
+    for seed in 0..12u8 {
+        let setup = TestSetup::new();
+        let store = Store::open(Signal::Span, setup.shared()).await.unwrap();
+        store.started().await.unwrap();
+        let mut resent = Vec::new();
+        for minute in 1..7u8 {
+            let random = |salt: u8, below: u64| model::stream::fingerprint(&[seed, minute, salt]) % below;
+            let mut spans = Vec::from_iter((3 * minute..3 * minute + 3).map(|id| (id, 20 * i64::from(id))));
+            if random(0, 3) == 0 {
+                let id = 3 * minute - 1 + 2 * random(1, 2) as u8;
+                spans.push((id, 20 * i64::from(id) + 5 * random(2, 3) as i64));
+                resent.extend((id >= 3).then_some(id));
+            }
+            let mut batch = BatchBuilder::new(Tenant::single(), Signal::Span, NOW_NS + i64::from(minute));
+            for (duration_ns, (id, start_s)) in (0..).zip(spans) {
+                let (mut body, start_ns) = (Vec::new(), start_s * SECOND_NS);
+                Span { span_id: [id; 8], start_ns, duration_ns, ..Span::default() }.encode_body(&mut body);
+                batch.add_row(RowRef { ts_ns: start_ns, body: &body, metadata: LabelsRef::EMPTY });
+                batch.end_stream(Labels::from_pairs([("resource.service.name", &*id.to_string())]).as_ref());
+            }
+            assert_eq!(store.append(batch.build()).await.unwrap().rejected, []);
+            if random(3, 3) > 0 {
+                store.flush(None).await.unwrap();
+            }
+        }
+        for _ in 0..2 {
+            for run in read(&store).await.iter().filter(|run| run.has_no_versions) {
+                assert!(run.spans().all(|span| !resent.contains(&span.id()[0])), "seed {seed}");
+                declared += run.len();
+            }
+            store.compact().await.unwrap();
+        }
+    }
+    assert!(declared > 100, "{declared}");
+}

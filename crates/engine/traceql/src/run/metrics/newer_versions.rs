@@ -6,16 +6,9 @@
 
 use crate::run::fetch::SpanRun;
 use base::Lease;
-use base::unit::SECOND_NS;
 use hashbrown::{DefaultHashBuilder, HashSet, HashTable};
+use model::span::VERSION_DISTANCE_NS;
 use std::hash::BuildHasher as _;
-
-/// Greatest distance between the starts of versions.
-pub(super) const DISTANCE_NS: i64 = 10 * SECOND_NS;
-
-/// Maximum number of spans of a run that is searched for versions. Searching all spans of long runs would take as long as
-/// counting them, for clients that hardly exist.
-pub(super) const SEARCHED_SPANS_MAX: usize = 4096;
 
 /// Number of remembered spans at which the spans that are too far away in time are forgotten.
 const FORGETTING_LEN_MIN: usize = 4096;
@@ -37,7 +30,7 @@ pub struct NewerVersions {
     forgetting_len: usize,
     hasher: DefaultHashBuilder,
     lease: Lease,
-    /// Whether spans were not searched, or were forgotten early.
+    /// Whether spans were forgotten early.
     pub has_gaps: bool,
 }
 
@@ -56,10 +49,6 @@ impl NewerVersions {
     /// Rows of `run` of which a newer version was read. Remembers the others.
     pub fn replaced(&mut self, run: &SpanRun) -> HashSet<usize> {
         let mut replaced = HashSet::new();
-        if run.spans.len() > SEARCHED_SPANS_MAX {
-            self.has_gaps = true;
-            return replaced;
-        }
         for span in run.spans.spans().rev() {
             let ids = (u128::from_ne_bytes(span.trace_id()), u64::from_ne_bytes(span.id()));
             let identity = self.hasher.hash_one((ids, run.stream.fingerprint ^ u64::from(span.kind())));
@@ -67,7 +56,7 @@ impl NewerVersions {
                 (self.spans.entry(identity, |known| known.0 == identity, |known| known.0), span.start_ns());
             let (_, newer_ns) = entry.or_insert((identity, start_ns)).into_mut();
             // Versions with the same start are told apart by their arrival.
-            if (1..=DISTANCE_NS as u64).contains(&newer_ns.abs_diff(start_ns)) {
+            if (1..=VERSION_DISTANCE_NS as u64).contains(&newer_ns.abs_diff(start_ns)) {
                 replaced.insert(span.row());
             } else {
                 *newer_ns = start_ns;
@@ -88,7 +77,7 @@ impl NewerVersions {
             return;
         }
         // Removing entries one by one would leave marks that slow later insertions down.
-        let last_ns = bound_ns.saturating_add(DISTANCE_NS);
+        let last_ns = bound_ns.saturating_add(VERSION_DISTANCE_NS);
         let kept: Vec<KnownSpan> = self.spans.iter().copied().filter(|known| known.1 <= last_ns).collect();
         self.spans.clear();
         self.forgetting_len = 2 * kept.len();

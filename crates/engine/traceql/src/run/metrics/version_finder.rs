@@ -1,14 +1,14 @@
 //! Finds versions of spans at a small cost for each span, as long as few spans have any.
 //!
-//! A Bloom filter of the recent span ids proves for nearly every span that it has no other version, without reading its other
-//! columns. The rest is searched in the recent runs. If these searches take long, or the runs too much memory, [`NewerVersions`] takes
+//! The store knows of most spans in blocks that they have no other version. A Bloom filter of the recent span ids proves it for nearly all
+//! others. The rest is searched in the recent runs. If these searches take long, or the runs too much memory, [`NewerVersions`] takes
 //! over. It has the same results.
 
-use super::newer_versions::{DISTANCE_NS, NewerVersions, SEARCHED_SPANS_MAX};
+use super::newer_versions::NewerVersions;
 use crate::run::fetch::SpanRun;
 use base::{ByteBudget, Lease, Result};
 use hashbrown::HashSet;
-use model::span::SpanId;
+use model::span::{SpanId, VERSION_DISTANCE_NS};
 use model::{SpanRef, SpanRows};
 
 /// Minimum number of words of the filter. It takes one id for each word, and is then wrong for about one id in 7,000.
@@ -73,13 +73,14 @@ impl VersionFinder {
     }
 
     fn search(&mut self, run: &SpanRun, held_bytes: u64) -> RunVersions {
-        if run.spans.range.len() <= SEARCHED_SPANS_MAX {
-            if let Some(versions) = self.recent.as_mut().and_then(|recent| recent.add(run, held_bytes)) {
-                return versions;
-            }
-            for recent in self.recent.take().into_iter().flat_map(|recent| recent.runs) {
-                self.table.replaced(&recent.into_last_versions());
-            }
+        if run.spans.has_no_versions {
+            return RunVersions { replaced: HashSet::new(), may_repeat_ids: false };
+        }
+        if let Some(versions) = self.recent.as_mut().and_then(|recent| recent.add(run, held_bytes)) {
+            return versions;
+        }
+        for recent in self.recent.take().into_iter().flat_map(|recent| recent.runs) {
+            self.table.replaced(&recent.into_last_versions());
         }
         RunVersions { replaced: self.table.replaced(run), may_repeat_ids: true }
     }
@@ -135,7 +136,9 @@ impl RecentRuns {
             });
             self.comparisons_left = self.comparisons_left.checked_sub(comparisons)?;
             // Versions with the same start are told apart by their arrival.
-            if newer_ns.is_some_and(|ns| (1..=DISTANCE_NS as u64).contains(&ns.abs_diff(span.start_ns()))) {
+            if newer_ns
+                .is_some_and(|ns| (1..=VERSION_DISTANCE_NS as u64).contains(&ns.abs_diff(span.start_ns())))
+            {
                 new.replaced.insert(row);
             }
         }
@@ -147,7 +150,7 @@ impl RecentRuns {
     /// Drops the runs of which no version can follow, and makes a filter with room for `new_ids`. Returns `None` if the other runs take
     /// so much memory that this would soon be necessary again.
     fn forget(&mut self, new_ids: usize) -> Option<()> {
-        let last_ns = self.bound_ns.saturating_add(DISTANCE_NS);
+        let last_ns = self.bound_ns.saturating_add(VERSION_DISTANCE_NS);
         self.runs.retain(|recent| {
             recent.run.spans.starts_ns().first().is_some_and(|first_ns| *first_ns <= last_ns)
         });

@@ -1,5 +1,6 @@
 use super::*;
 use base::ByteBudget;
+use base::unit::SECOND_NS;
 use model::span::Origin;
 use model::{Labels, SpanColumns, SpanRows, Stream};
 use std::sync::Arc;
@@ -33,7 +34,7 @@ fn versions_within_the_distance_are_found_while_others_are_forgotten() {
         most_known = most_known.max(newer.spans.len());
     }
     replaced.sort_unstable_by_key(|span| span.1);
-    let expected = (0..count).filter(|id| (1..=DISTANCE_NS).contains(&distance_ns(*id)));
+    let expected = (0..count).filter(|id| (1..=VERSION_DISTANCE_NS).contains(&distance_ns(*id)));
     assert!(replaced.into_iter().eq(expected.map(|id| versions(id)[0])));
     assert!(most_known < 2 * FORGETTING_LEN_MIN, "{most_known}");
 }
