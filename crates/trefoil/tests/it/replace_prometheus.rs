@@ -181,17 +181,3 @@ async fn imports_bypass_the_series_limit_and_the_election_of_replicas() {
     let counted = server.get("/prometheus/api/v1/query", &[("query", count), ("time", "1700005000")]).await;
     assert_eq!(counted["result"][0]["value"][1], "1048", "{counted}");
 }
-
-#[tokio::test(flavor = "multi_thread")]
-async fn an_import_that_would_use_up_the_series_limit_is_rejected() {
-    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("../collect/metricfile/golden");
-    let mut server = Server::new("");
-    server.flags.push("--set=limits_config.backfill=never".to_owned());
-    server.start().await;
-    let mut command = trefoil(&["import", "--from", "2023-01-01", "--addr", &server.url()]);
-    command.env("XDG_STATE_HOME", server.dir()).arg(golden.join("victoriametrics/native.bin"));
-    let output = command.output().unwrap();
-    let text = String::from_utf8_lossy(&output.stderr);
-    assert!(!output.status.success() && text.contains("nothing was imported"), "{text}");
-    assert!(text.contains(r#"backfill is "never"; set it to "always""#), "{text}");
-}

@@ -58,7 +58,7 @@ pub async fn describe(State(context): State<Context>, tenants: Tenants, uri: Uri
     }
     let warning = (!push.is_backfill).then(|| {
         format!(
-            "imported series count against the limits of the tenant {tenant}, and can make the server reject new live \
+            "the imported series count against the limits of the tenant {tenant}, and can make the server reject new live \
              series; {}",
             backfill_advice(&push)
         )
@@ -156,7 +156,7 @@ async fn begin(context: &Context, signal: Signal, tenant: &Tenant) -> HttpResult
     };
     let push = Push::new(context.pushes(), signal, tenant, format, None).await.map_err(http_error)?;
     let is_backfill = context.pushes().allows_backfill(tenant);
-    // The command stops at the warning for metrics. After an error, older ones would send the samples as live pushes.
+    // Live pushes accept old samples by default, so metrics can also be imported within the limits of those.
     if !is_backfill && signal != Signal::Sample {
         return Err(HttpError::new(StatusCode::CONFLICT, backfill_advice(&push)));
     }

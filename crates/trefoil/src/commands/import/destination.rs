@@ -32,7 +32,6 @@ pub struct Destination {
     retention_stream: Vec<StreamRetention>,
     #[serde(default)]
     pinned_ranges_ms: Vec<(i64, i64)>,
-    /// Present if the imported series would count against the limits of live series.
     warning: Option<String>,
     /// Whether the samples go to [`LIVE_PATH`].
     #[serde(skip)]
@@ -40,10 +39,10 @@ pub struct Destination {
 }
 
 impl Destination {
-    /// Asks the server. `org_id` is the tenant that the command line names.
+    /// Asks the server, and prints its warning. `org_id` is the tenant that the command line names.
     pub async fn ask(client: &Client, org_id: &str) -> Result<Self> {
         if let Ok((200, text)) = client.send(Method::GET, PATH, None).await
-            && let Some(destination) = Self::read(&text)?
+            && let Some(destination) = Self::read(client, &text)
         {
             return Ok(destination);
         }
@@ -53,7 +52,7 @@ impl Destination {
         }
         if let Ok((status, text)) = client.send(Method::GET, PATH, None).await {
             if status == 200
-                && let Some(destination) = Self::read(&text)?
+                && let Some(destination) = Self::read(client, &text)
             {
                 return Ok(destination);
             }
@@ -67,12 +66,13 @@ impl Destination {
         Ok(Self::of_live_path(client, org_id).await)
     }
 
-    /// Parses the server's description. Fails if the import could lock out live series, whose samples would be lost.
-    fn read(text: &str) -> Result<Option<Self>> {
-        match serde_json::from_str::<Self>(text) {
-            Ok(Self { warning: Some(reason), .. }) => bail!("nothing was imported, because {reason}"),
-            parsed => Ok(parsed.ok()),
+    /// Parses the server's description, and prints its warning.
+    fn read(client: &Client, text: &str) -> Option<Self> {
+        let destination: Self = serde_json::from_str(text).ok()?;
+        if let Some(warning) = &destination.warning {
+            client.warn(warning);
         }
+        Some(destination)
     }
 
     /// Describes a server that tells at most its default retention period.
