@@ -251,7 +251,7 @@ impl Engine {
         head: &'a Arc<Head>,
     ) -> BoxFuture<'a, Result<(Vec<BlockMeta>, u64)>> {
         Box::pin(async move {
-            let summed = self.summed_samples(tenant, head).await;
+            let summed = self.summed_rows(tenant, head).await;
             let mut pacer = self.start_pacing(tenant, head);
             let received = head.log_extent().received_ns.unwrap_or_default();
             let limit_bytes = self.config.tuning.block_bytes.0;

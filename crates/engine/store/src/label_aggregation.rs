@@ -11,7 +11,7 @@ mod read;
 mod repeats;
 mod write;
 
-pub use repeats::SummedSamples;
+pub use repeats::SummedRows;
 
 use crate::block::BlockMeta;
 use crate::compact::CompactionMode;

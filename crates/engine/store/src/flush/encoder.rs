@@ -5,7 +5,7 @@ mod slices;
 
 use crate::block::{BlockBuilder, BlockMeta, BlockOptions, LABEL_BYTES_MAX, Layout, SortedRows, sort_key};
 use crate::head::{Head, Run, StreamId};
-use crate::label_aggregation::SummedSamples;
+use crate::label_aggregation::SummedRows;
 use base::Result;
 use bytes::Bytes;
 use model::{RowColumns, Signal, Stream, Tenant};
@@ -47,7 +47,7 @@ pub struct HeadEncoder {
     /// Collector for the keys of the next block that is begun.
     pub next_keys: Option<Box<BlockKeys>>,
     /// Samples to leave out, and the number of those that were found so far.
-    pub summed: Option<SummedSamples>,
+    pub summed: Option<SummedRows>,
     pub summed_rows: usize,
     /// Approximate bytes of labels in the block that is being built.
     label_bytes: usize,

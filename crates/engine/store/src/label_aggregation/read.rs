@@ -18,7 +18,7 @@ const SERIES_BYTES_MAX: u64 = 6 << 20;
 
 /// The rows of one series.
 pub struct SeriesRows {
-    /// Those in the range of the job, without duplicates; `None` if there are too many.
+    /// Rows in the range of the job, without duplicates; `None` if there are too many.
     pub rows: Option<RowColumns>,
     pub neighbours: Neighbours,
 }

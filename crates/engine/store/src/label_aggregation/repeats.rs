@@ -21,7 +21,7 @@ use std::sync::Arc;
 const RECORD_BYTES: usize = 600;
 
 /// The times for which sums have the series of a head.
-pub struct SummedSamples {
+pub struct SummedRows {
     /// Fingerprints of the series with old samples, and the days of these samples.
     series: HashSet<u64>,
     days: BTreeSet<Day>,
@@ -30,7 +30,7 @@ pub struct SummedSamples {
     lease: Lease,
 }
 
-impl SummedSamples {
+impl SummedRows {
     /// Whether a sum has samples of the series with `fingerprint`.
     pub fn concerns(&self, fingerprint: u64) -> bool {
         self.records.contains_key(&fingerprint)
@@ -64,16 +64,16 @@ impl SummedSamples {
 
 impl Engine {
     /// Finds the sums that have series of the frozen `head`. A failure is only logged, because a flush must not depend on old blocks.
-    pub fn summed_samples<'a>(
+    pub fn summed_rows<'a>(
         &'a self,
         tenant: &'a Tenant,
         head: &'a Arc<Head>,
-    ) -> BoxFuture<'a, Option<SummedSamples>> {
+    ) -> BoxFuture<'a, Option<SummedRows>> {
         Box::pin(async move {
             if !self.signal.has_floats() {
                 return None;
             }
-            self.read_summed_samples(tenant, head.clone()).await.unwrap_or_else(|error| {
+            self.read_summed_rows(tenant, head.clone()).await.unwrap_or_else(|error| {
                 tracing::warn!(
                     %tenant, %error,
                     "cannot compare old samples with aggregated series; repeated ones count twice until label aggregation processes them"
@@ -83,7 +83,7 @@ impl Engine {
         })
     }
 
-    async fn read_summed_samples(&self, tenant: &Tenant, head: Arc<Head>) -> Result<Option<SummedSamples>> {
+    async fn read_summed_rows(&self, tenant: &Tenant, head: Arc<Head>) -> Result<Option<SummedRows>> {
         // No rule applies to a younger sample.
         let old = TimeRange::new(0, self.clock.now_ns().saturating_sub(DAY_NS).max(0));
         let late = self.pool.run(move || head.stream_stats(&[], old)).await?;
@@ -106,7 +106,7 @@ impl Engine {
         let matchers = [Matcher::any_of("__name__", names)?];
         let series = late.iter().map(|(stream, _)| stream.fingerprint).collect();
         let budget = ByteBudget::new("check of late samples", self.memory.query_bytes);
-        let mut summed = SummedSamples { series, days, records: HashMap::new(), lease: budget.lease(0)? };
+        let mut summed = SummedRows { series, days, records: HashMap::new(), lease: budget.lease(0)? };
         for meta in &blocks {
             if !summed
                 .days

@@ -32,7 +32,7 @@ pub enum RestoreScope {
 pub struct RestoredRequests {
     /// Identities of the requests that get a new cancel period.
     pub reopened: BTreeSet<String>,
-    /// Those of them that had been processed, at least for one signal.
+    /// Reopened requests that had been processed, at least for one signal.
     pub processed: BTreeSet<String>,
     /// Whether the stored requests change.
     pub is_changed: bool,
