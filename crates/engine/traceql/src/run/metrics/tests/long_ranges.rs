@@ -62,13 +62,14 @@ async fn versions_of_a_span_in_two_slices_count_once() {
 }
 
 #[tokio::test]
-async fn versions_among_too_many_spans_are_reported() {
+async fn versions_in_a_long_run_count_once() {
     let store = store_with_calls((2..3000).map(|at| MIDNIGHT_NS + at * SECOND_NS)).await;
-    let count = async || engine(&store).metrics(over_days("{} | rate()", 1), &Limits::default()).await;
-    assert!(count().await.is_ok());
+    let count =
+        async || engine(&store).metrics(over_days("{} | count_over_time()", 1), &Limits::default()).await;
+    let before = total(&count().await.unwrap().series);
     let versions = [1, 2].map(|at| Span { start_ns: MIDNIGHT_NS + at, ..span(1, 1, 0, 0, &[]) });
-    push(&store, &Tenant::single(), &[group("moving", versions.into())]).await;
-    assert!(count().await.unwrap_err().message().contains("may count twice"));
+    push(&store, &Tenant::single(), &[group("shop", versions.into())]).await;
+    assert_eq!(total(&count().await.unwrap().series), before + 1.0);
 }
 
 #[tokio::test]

@@ -86,3 +86,17 @@ fn the_table_takes_over_when_time_or_memory_is_short() {
         assert!(has_table && most_runs > 1, "{limit_bytes} {searched_runs}: {most_runs}");
     }
 }
+
+#[test]
+fn versions_among_too_many_spans_are_reported() {
+    for (limit_bytes, is_reported) in [(1 << 30, false), (16 << 10, true)] {
+        let mut finder = VersionFinder::new(&ByteBudget::new("query", limit_bytes)).unwrap();
+        for run in runs(3) {
+            finder.find(&run, 2000);
+        }
+        assert_eq!(
+            finder.uncertainty().is_some_and(|reason| reason.contains("may count twice")),
+            is_reported
+        );
+    }
+}
