@@ -159,10 +159,12 @@ async fn fire(client: &Client) -> (Value, Value) {
         alerts.as_array()?.iter().find(|alert| alert.to_string().contains("/ui/traces?id=")).cloned()
     });
     let alert = alert.await;
-    let has_trace = |list: &Value| list["pins"][0]["traceIds"][0].is_string();
-    let list =
-        wait_for("the pin of the alert", async || get(client, PINS, &[]).await.filter(has_trace)).await;
-    (alert, list["pins"][0].clone())
+    // Two rulers can briefly evaluate a new group, and each can store a pin before it sees the other's.
+    let pin = wait_for("the pin of the alert", async || {
+        let list = get(client, PINS, &[]).await?;
+        list["pins"].as_array()?.iter().find(|pin| pin["traceIds"][0].is_string()).cloned()
+    });
+    (alert, pin.await)
 }
 
 /// Opens the links in the annotations of an alert, as the UI does.

@@ -104,6 +104,7 @@ async fn rules_wait_for_the_only_distributor() {
         json!({"resourceMetrics": [{"scopeMetrics": [{"metrics": [{"name": "load", "gauge": {"dataPoints": points}}]}]}]})
     };
     send_until_running(&ruler, &url, sample).await;
+    wait_for_evaluations(&ruler).await;
     door.kill();
     check_frozen(&ruler, promql("load"), "distributor", "the distributor on door").await;
     door.start().await;
