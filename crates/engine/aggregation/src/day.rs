@@ -38,11 +38,6 @@ impl Day {
         TimeRange::new(self.start_ns() + START_NS, self.end_ns() + START_NS)
     }
 
-    /// Times of this day, the one before and the one after.
-    pub fn with_neighbours(self) -> TimeRange {
-        TimeRange::new(self.range().start_ns - DAY_NS, self.range().end_ns + DAY_NS)
-    }
-
     /// Times of the rows that a sum needs, if they were downsampled to intervals of at most `sparse_ns`.
     pub fn read_range(self, sparse_ns: i64) -> TimeRange {
         let margin_ns = sparse_ns.saturating_mul(2).max(HOUR_NS);

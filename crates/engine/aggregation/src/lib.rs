@@ -9,7 +9,6 @@ mod coverage;
 mod day;
 mod downsample;
 mod metric_type;
-mod neighbours;
 mod rules;
 mod series;
 mod skip;
@@ -22,7 +21,6 @@ pub use coverage::{
 pub use day::Day;
 pub use downsample::{Resolution, downsample};
 pub use metric_type::{DeclaredTypes, MetricType, evident_type, is_companion_name};
-pub use neighbours::Neighbours;
 pub use rules::{Rules, Target};
 pub use skip::Skip;
 pub use sum::{BorderRows, Member, Sum, may_be_member, summed_days};

@@ -4,7 +4,7 @@ use crate::coverage::{Coverage, RECORD_NAME, Record, Stretch};
 use crate::metric_type::Changes;
 use crate::series::{LOOKBACK_NS, Point, Series};
 use crate::value::{Layout, Value};
-use crate::{Day, MetricType, Neighbours, Skip, Target};
+use crate::{Day, MetricType, Skip, Target};
 use base::unit::{DAY_NS, SECOND_NS};
 use model::day_border::{END_NS, MARKER_NS, START_NS, is_on_grid};
 use model::sample::{STALE_BITS, Sample};
@@ -26,8 +26,6 @@ pub struct Member<'a> {
     pub stream: &'a Stream,
     /// Its rows in [`Day::read_range`], sorted by time.
     pub rows: &'a RowColumns,
-    /// Its nearest samples outside the day, which `rows` lack after a long gap.
-    pub neighbours: &'a Neighbours,
     /// Interval to which the rows were downsampled without segments, or 0.
     pub sparse_ns: i64,
 }
@@ -53,7 +51,7 @@ pub struct Sum {
     coverage: Coverage,
     /// Fingerprints of the members on the day before.
     earlier_members: BTreeSet<u64>,
-    /// Number of counters that continue those, but whose increase across midnight is unknown, because their samples arrived too late.
+    /// Number of counters that continue those, but whose increase across midnight is unknown, because their samples are too far from it.
     pub interrupted_counters: usize,
     /// Whether a member has a sample in the day.
     has_samples: bool,
@@ -109,9 +107,6 @@ impl Sum {
         let Some(layout) = series.layout.clone() else { return Ok(BorderRows::default()) };
         let metric_type = self.check_kind(&series, &layout)?;
         self.has_samples |= series.points.iter().any(|point| range.contains(point.ts_ns));
-        if metric_type == MetricType::Counter && !is_sum && !is_target {
-            self.bridge_gaps(&mut series, fingerprint, member.neighbours.points(self.day, &layout));
-        }
         let stretches = match metric_type {
             MetricType::Counter => self.add_counter(&series, fingerprint)?,
             MetricType::Gauge if self.misses_slow_gauge(&series) => return Err(Skip::Sparse),
@@ -132,22 +127,6 @@ impl Sum {
         }
         let end = end_rows(&series, self.day.start_ns(), metric_type, &layout);
         Ok([end, start_rows(&series, self.day.end_ns(), metric_type, &layout)].map(encode))
-    }
-
-    /// Continues a counter at each midnight beyond which it has no sample.
-    fn bridge_gaps(&self, series: &mut Series, fingerprint: u64, [before, after]: [Option<Point>; 2]) {
-        let start_ns = self.day.start_ns();
-        if let Some(before) = before.filter(|_| series.count_until(start_ns) == 0) {
-            series.points.insert(0, before);
-        }
-        // If the sum has later samples, the next day must not start from this repeated one.
-        let ends_day = |last: &Point| {
-            last.ts_ns <= self.day.end_ns()
-                && !self.coverage.overlaps(fingerprint, (last.ts_ns - start_ns, DAY_NS))
-        };
-        if series.points.last().is_some_and(ends_day) {
-            series.points.extend(after);
-        }
     }
 
     /// Returns the type of the sum, if `series` fits it.

@@ -251,7 +251,6 @@ impl Engine {
         head: &'a Arc<Head>,
     ) -> BoxFuture<'a, Result<(Vec<BlockMeta>, u64)>> {
         Box::pin(async move {
-            let summed = self.summed_rows(tenant, head).await;
             let mut pacer = self.start_pacing(tenant, head);
             let received = head.log_extent().received_ns.unwrap_or_default();
             let limit_bytes = self.config.tuning.block_bytes.0;
@@ -260,7 +259,6 @@ impl Engine {
             let new =
                 move || HeadEncoder::new(name, signal, frozen, received.0..=received.1, limit_bytes, options);
             let mut encoder = self.pool.run(new).await?;
-            encoder.summed = summed;
             let (mut metas, raw_bytes) = (Vec::new(), self.bytes_with_keys(head).await?);
             encoder.next_keys = self.key_collector(raw_bytes, &metas);
             loop {
@@ -278,15 +276,7 @@ impl Engine {
                         metas.push(*meta);
                         next.next_keys = self.key_collector(raw_bytes, &metas);
                     }
-                    EncodeStep::End => {
-                        if next.summed_rows > 0 {
-                            tracing::warn!(
-                                %tenant, samples = next.summed_rows,
-                                "dropped repeated samples of aggregated series; queries have counted them twice until this flush"
-                            );
-                        }
-                        return Ok((metas, next.duplicates()));
-                    }
+                    EncodeStep::End => return Ok((metas, next.duplicates())),
                 }
                 encoder = next;
             }

@@ -8,10 +8,7 @@
 
 mod plan;
 mod read;
-mod repeats;
 mod write;
-
-pub use repeats::SummedRows;
 
 use crate::block::BlockMeta;
 use crate::compact::CompactionMode;
@@ -50,7 +47,7 @@ struct Job {
     conditions: Conditions,
     /// The groups are those whose fingerprint, divided by the second number, leaves the first.
     shard: (u64, u64),
-    /// Times of the rows that are read, and the blocks with them or with rows of the neighbouring days.
+    /// Times of the rows that are read, and the blocks with them.
     range: TimeRange,
     blocks: Vec<Arc<BlockMeta>>,
     mode: CompactionMode,
@@ -152,8 +149,7 @@ impl Engine {
                         Err(error)
                             if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Cancelled) =>
                         {
-                            let read = self.blocks_to_aggregate(tenant, day.with_neighbours()).await;
-                            if self.refused_block(&error, &read.unwrap_or(blocks)).await.is_some() {
+                            if self.refused_block(&error, &blocks).await.is_some() {
                                 continue;
                             }
                             tracing::warn!(%tenant, %error, "cannot aggregate labels now; will try again");
@@ -216,9 +212,7 @@ impl Engine {
             let interval_ns = |meta: &Arc<BlockMeta>| Some(meta.downsampled?.interval_ns);
             let longest_ns = state.blocks(tenant, day.range()).iter().filter_map(interval_ns).max();
             let range = day.read_range(longest_ns.unwrap_or(0));
-            let days = day.with_neighbours();
-            let searched = TimeRange::new(range.start_ns.min(days.start_ns), range.end_ns.max(days.end_ns));
-            let (blocks, conditions) = (state.blocks(tenant, searched), conditions.clone());
+            let (blocks, conditions) = (state.blocks(tenant, range), conditions.clone());
             let job = Arc::new(Job { tenant: tenant.clone(), day, conditions, shard, range, blocks, mode });
             match self.aggregate_shard(&job, now_ns, plan_bytes).await {
                 Err(error) if error.kind() == ErrorKind::Limit && count < SHARDS_MAX => {

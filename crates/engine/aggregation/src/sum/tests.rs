@@ -31,11 +31,7 @@ fn aggregate(
     let mut sum = Sum::new(target, Day(day));
     for (pod, rows) in stored.iter_mut() {
         let stream = Stream::new(labels(name, pod));
-        let (all, mut neighbours) = (encode(rows.clone()), Neighbours::default());
-        neighbours.add(Day(day), &all);
-        let read = RowColumns::from_rows(all.rows().filter(|row| Day(day).read_range(0).contains(row.ts_ns)));
-        let borders =
-            sum.add(Member { stream: &stream, rows: &read, neighbours: &neighbours, sparse_ns: 0 })?;
+        let borders = sum.add(Member { stream: &stream, rows: &encode(rows.clone()), sparse_ns: 0 })?;
         rows.retain(|row| !Day(day).range().contains(row.0));
         rows.extend(borders.iter().flat_map(decode));
     }
@@ -68,8 +64,8 @@ fn naive_sum(series: &[Vec<(i64, f64)>], ts_ns: i64) -> Option<f64> {
 
 /// Series around a midnight, with resets, gaps and staleness markers.
 fn series() -> impl Strategy<Value = RowsBySeries> {
-    let step = (prop_oneof![45 => Just(60i64), 5 => 1..600i64, 1 => 3600..10_000i64], 0..20u8, 0..100u8);
-    let start_s = prop_oneof![-2400..600i64, -7200..-3600i64, (-40..10i64).prop_map(|minutes| minutes * 60)];
+    let step = (prop_oneof![9 => Just(60i64), 1 => 1..600i64], 0..20u8, 0..100u8);
+    let start_s = prop_oneof![-2400..600i64, (-40..10i64).prop_map(|minutes| minutes * 60)];
     let one = (start_s, prop::collection::vec(step, 1..50)).prop_map(|(mut second, steps)| {
         let mut value = 1000.0;
         let row = |(gap_s, event, increase): (i64, u8, u8)| {
@@ -193,8 +189,7 @@ fn skip_reason(metric_type: MetricType, interval_ns: i64, members: &[&[i64]]) ->
         let row = |minute: &i64| (MIDNIGHT_NS + minute * MINUTE_NS, Sample::Float(1.0), Labels::default());
         let (stream, rows) =
             (Stream::new(labels("x", &pod.to_string())), encode(minutes.iter().map(row).collect()));
-        sum.add(Member { stream: &stream, rows: &rows, neighbours: &Neighbours::default(), sparse_ns: 0 })
-            .map(drop)
+        sum.add(Member { stream: &stream, rows: &rows, sparse_ns: 0 }).map(drop)
     });
     added.and_then(|()| sum.finish()).err().map(Skip::name)
 }
@@ -234,13 +229,7 @@ fn a_counter_whose_increase_across_midnight_is_lost_is_reported() {
         );
         for (pod, rows) in stored {
             let stream = Stream::new(labels("hits_total", &pod));
-            sum.add(Member {
-                stream: &stream,
-                rows: &encode(rows),
-                neighbours: &Neighbours::default(),
-                sparse_ns: 0,
-            })
-            .unwrap();
+            sum.add(Member { stream: &stream, rows: &encode(rows), sparse_ns: 0 }).unwrap();
         }
         assert_eq!(sum.interrupted_counters, count, "{last_minute} {next_minute}");
     }

@@ -5,7 +5,6 @@ mod slices;
 
 use crate::block::{BlockBuilder, BlockMeta, BlockOptions, LABEL_BYTES_MAX, Layout, SortedRows, sort_key};
 use crate::head::{Head, Run, StreamId};
-use crate::label_aggregation::SummedRows;
 use base::Result;
 use bytes::Bytes;
 use model::{RowColumns, Signal, Stream, Tenant};
@@ -46,9 +45,6 @@ pub struct HeadEncoder {
     builder: Option<BlockBuilder>,
     /// Collector for the keys of the next block that is begun.
     pub next_keys: Option<Box<BlockKeys>>,
-    /// Samples to leave out, and the number of those that were found so far.
-    pub summed: Option<SummedRows>,
-    pub summed_rows: usize,
     /// Approximate bytes of labels in the block that is being built.
     label_bytes: usize,
     duplicates: u64,
@@ -94,8 +90,6 @@ impl HeadEncoder {
             groups: None,
             builder: None,
             next_keys: None,
-            summed: None,
-            summed_rows: 0,
             label_bytes: 0,
             duplicates: 0,
             returned_bytes: 0,
@@ -131,9 +125,6 @@ impl HeadEncoder {
                 };
             };
             done_bytes += piece.held_bytes;
-            if piece.rows.is_empty() {
-                continue;
-            }
             let builder = self.builder.get_or_insert_with(|| {
                 BlockBuilder::with_options(
                     self.tenant.clone(),
@@ -167,21 +158,8 @@ impl HeadEncoder {
         }
         let (stream, groups) = self.next_groups()?;
         let held_bytes = groups.iter().flatten().map(|run| run.held_bytes).sum();
-        let rows = self
-            .without_summed(&stream, &groups)
-            .unwrap_or_else(|| groups.iter().map(|group| self.merge_group(group)).collect());
+        let rows = groups.iter().map(|group| self.merge_group(group)).collect();
         Some((Piece { stream, rows, held_bytes }, false))
-    }
-
-    /// Rows of `groups` that no sum has; `None` if `stream` is in no sum.
-    fn without_summed(&mut self, stream: &Stream, groups: &[RunGroup]) -> Option<Vec<SortedRows>> {
-        let summed = self.summed.as_ref().filter(|summed| summed.concerns(stream.fingerprint))?;
-        let runs: Vec<RowColumns> = groups.iter().flatten().map(|run| run.columns()).collect();
-        let (sorted, duplicates) = page::sort(&runs.iter().collect::<Vec<_>>());
-        let rows = summed.remaining(stream.fingerprint, &sorted);
-        self.duplicates += duplicates;
-        self.summed_rows += sorted.len() - rows.len();
-        Some(if rows.is_empty() { Vec::new() } else { vec![rows.into()] })
     }
 
     /// Returns the next groups of one stream, up to the size of one step. Passing many groups at once lets

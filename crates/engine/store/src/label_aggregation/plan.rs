@@ -8,7 +8,7 @@ use aggregation::{DeclaredTypes, Skip, Target, evident_type, is_companion_name};
 use base::{ByteBudget, Lease, Result};
 use hashbrown::{HashMap, HashSet};
 use model::stream::fingerprint;
-use model::{Labels, ScanStats, Stream, TimeRange};
+use model::{Labels, ScanStats, Stream};
 use std::sync::Arc;
 
 /// Memory for a series in the tables of a job, without its labels.
@@ -67,10 +67,8 @@ pub async fn plan(engine: &Engine, job: &Arc<Job>, limit_bytes: u64) -> Result<P
     let plan = Plan { targets: Vec::new(), series: Vec::new(), skipped: SkippedSeries::default(), lease };
     let (known, fingerprints, paired_names) = Default::default();
     let mut planner = Planner { job: job.clone(), plan, known, fingerprints, paired_names };
-    for (pass, range) in
-        [(Planner::find_series as Pass, job.day.range()), (Planner::find_places, TimeRange::ALL)]
-    {
-        for (at, meta) in job.blocks.iter().enumerate().filter(|(_, meta)| meta.overlaps(range)) {
+    for pass in [Planner::find_series as Pass, Planner::find_places] {
+        for (at, meta) in job.blocks.iter().enumerate() {
             let block = engine.block_cache.get(meta, &ScanStats::default(), &RoundTrips::default()).await?;
             planner = engine.pool.run(move || pass(&mut planner, at, &block).map(|()| planner)).await??;
         }
@@ -149,10 +147,7 @@ impl Planner {
                 let (series, runs) =
                     (&mut self.plan.series[*position], block.run_stats(ordinal, self.job.range));
                 let is_in_day = runs.iter().any(|run| self.job.day.range().overlaps(run.min_ns, run.max_ns));
-                let near = block.run_stats(ordinal, self.job.day.with_neighbours());
-                let is_read = !runs.is_empty() || !near.is_empty();
-                series.places.extend(is_read.then_some(Place { block: at, ordinal, is_in_day }));
-                series.bytes += 2 * near.iter().map(|run| run.bytes / run.rows.max(1)).max().unwrap_or(0);
+                series.places.extend((!runs.is_empty()).then_some(Place { block: at, ordinal, is_in_day }));
                 series.bytes += runs.iter().map(|run| run.bytes + ROW_BYTES * run.rows).sum::<u64>();
                 if let Some(legacy) =
                     self.job.blocks[at].downsampled.filter(|known| is_in_day && known.is_legacy())
