@@ -312,7 +312,7 @@ limits! {
         usage_team_label: String = "team".to_owned() => first,
         /// Accepted for compatibility and without effect: all aggregations are exact, `approx_topk` included.
         shard_aggregations: Vec<String> = Vec::new() => first,
-        /// LogQL queries to reject. Each rule can have a `pattern` (the whole query, or a regular expression with
+        /// LogQL and PromQL queries to reject. Each rule can have a `pattern` (the whole query, or a regular expression with
         /// `regex: true`), a `hash` (FNV-1 of the query) and `types` (`metric`, `filter`, `limited`).
         blocked_queries: Vec<BlockedQuery> = Vec::new() => joined,
         /// Labels that every stream selector must contain.
