@@ -470,7 +470,7 @@ def test_configuration_is_accepted(objects: list[Object], program: str, tmp_path
 def check_configuration(objects: list[Object], program: str, tmp_path: Path) -> None:
     data: dict[str, Any] = next(found["data"] for found in of_kind(objects, "ConfigMap") if "trefoil.yaml" in found["data"])
     config = yaml.safe_load(data["trefoil.yaml"])
-    if "alertmanager" in config:
+    if "fallback_config_file" in config.get("alertmanager", {}):
         (secret,) = [found for found in of_kind(objects, "Secret") if found["metadata"]["name"].endswith("-alertmanager")]
         (tmp_path / "alertmanager.yml").write_text(secret["stringData"]["alertmanager.yml"])
         config["alertmanager"]["fallback_config_file"] = str(tmp_path / "alertmanager.yml")
