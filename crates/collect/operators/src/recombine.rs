@@ -7,7 +7,7 @@ use crate::settings::{choice, is_set, optional, required};
 use crate::value::{Value, text};
 use config::keys::Keys;
 use std::collections::BTreeMap;
-use template::go::{parse_duration, parse_size};
+use template::go::{parse_duration_ns, parse_size};
 
 /// Memory at which a batch is passed on, whatever the settings say.
 const BATCH_BYTES_MAX: usize = 16 << 20;
@@ -77,7 +77,7 @@ impl<T> Recombine<T> {
             source: optional(keys, "source_identifier", Field::parse).unwrap_or(default.source),
             keeps_newest: choice(keys, "overwrite_with", &[("oldest", false), ("newest", true)])
                 .unwrap_or(false),
-            wait_ns: optional(keys, "force_flush_period", parse_duration).unwrap_or(default.wait_ns),
+            wait_ns: optional(keys, "force_flush_period", parse_duration_ns).unwrap_or(default.wait_ns),
             records_max: keys.read("max_batch_size").unwrap_or(1000),
             unmatched_max: keys.read("max_unmatched_batch_size").unwrap_or(100),
             sources_max: keys.read("max_sources").unwrap_or(default.sources_max),

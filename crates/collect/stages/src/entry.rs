@@ -233,7 +233,7 @@ impl Value {
 
 /// The number or duration that `text` holds.
 fn text_number(text: &str) -> Option<f64> {
-    let duration = || template::go::parse_duration(text).ok().map(template::go::seconds);
+    let duration = || template::go::parse_duration_ns(text).ok().map(template::go::seconds);
     text.trim().parse().ok().or_else(duration)
 }
 

@@ -9,7 +9,7 @@ mod size;
 
 pub use model::go_regex::decode_utf8;
 
-pub use duration::{parse_duration, seconds};
+pub use duration::{parse_duration_ns, seconds};
 pub use float::{format_float, format_g, max, min, parse_float};
 pub use integer::parse_int;
 pub use quote::{quote, unescape, unquote};

@@ -55,7 +55,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
 ];
 
 fn duration_seconds<'a>(_: &mut Context<'_, 'a>, args: &[Value<'a>]) -> Result<Value<'a>> {
-    go::parse_duration(super::functions::text(args, 0)).map(|ns| Value::Float(go::seconds(ns)))
+    go::parse_duration_ns(super::functions::text(args, 0)).map(|ns| Value::Float(go::seconds(ns)))
 }
 
 /// Converts an argument to an integer. Decimals are truncated.

@@ -49,7 +49,7 @@ impl FieldType {
             Self::Float
         } else if BOOLEANS.contains(&value) {
             Self::Boolean
-        } else if go::parse_duration(value).is_ok() {
+        } else if go::parse_duration_ns(value).is_ok() {
             Self::Duration
         } else if go::parse_size(value).is_ok() {
             Self::Bytes

@@ -194,7 +194,7 @@ fn is_called(rest: &str) -> bool {
 
 /// Parses a duration in Prometheus' form or in Go's.
 fn duration_ns(text: &str) -> Option<i64> {
-    duration::parse(text).or_else(|_| go::parse_duration(text)).ok()
+    duration::parse(text).or_else(|_| go::parse_duration_ns(text)).ok()
 }
 
 /// Parses a byte size with the precision that it has in Loki. The front end prints queries for the queriers,

@@ -80,7 +80,7 @@ impl<'t> Lexer<'t> {
         let rest = self.scanner.rest();
         let len = run_len(rest, |c| c.is_ascii_digit() || "nuµμmsh.".contains(c));
         if len > 0
-            && let Ok(ns) = go::parse_duration(&format!("{number}{}", &rest[..len]))
+            && let Ok(ns) = go::parse_duration_ns(&format!("{number}{}", &rest[..len]))
         {
             self.scanner.skip(len);
             return Ok(Token::Literal(Literal::Duration(ns)));

@@ -111,7 +111,7 @@ impl AccessLine {
 
 /// The seconds of a duration such as `1.5ms` or `1m30s`.
 fn written_seconds(text: &str) -> Option<f64> {
-    let ns = query_shared::go::parse_duration(text).ok().filter(|ns| *ns >= 0)?;
+    let ns = query_shared::go::parse_duration_ns(text).ok().filter(|ns| *ns >= 0)?;
     Some(ns as f64 / 1e9)
 }
 

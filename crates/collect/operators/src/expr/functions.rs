@@ -72,7 +72,7 @@ pub const FUNCTIONS: &[(&str, RangeInclusive<usize>, Function)] = &[
     }),
     ("values", 1..=1, |a| Ok(Array(a[0].pairs()?.iter().map(|pair| pair.value.clone()).collect()))),
     ("duration", 1..=1, |a| {
-        template::go::parse_duration(&a[0].string()?).map(Int).map_err(|_| unreadable("duration"))
+        template::go::parse_duration_ns(&a[0].string()?).map(Int).map_err(|_| unreadable("duration"))
     }),
     ("date", 1..=2, date),
     (".Format", 2..=2, |a| string(format_time(a[0].time_ns()?, &a[1].string()?))),

@@ -7,7 +7,7 @@ use std::fmt::Write;
 ///
 /// # Errors
 /// Texts of Go: `time: invalid duration "bad"`.
-pub fn parse_duration(text: &str) -> Result<i64> {
+pub fn parse_duration_ns(text: &str) -> Result<i64> {
     parse(text).map_err(|error| match error {
         DurationError::Invalid => Error::invalid(format!("time: invalid duration {}", quote(text))),
         DurationError::MissingUnit => {

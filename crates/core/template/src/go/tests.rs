@@ -2,7 +2,7 @@ use super::*;
 
 #[test]
 fn durations() {
-    let ok = |text: &str| parse_duration(text).ok();
+    let ok = |text: &str| parse_duration_ns(text).ok();
     assert_eq!(ok("1h2m3.5s"), Some(3_723_500_000_000));
     assert_eq!(ok("-5s"), Some(-5_000_000_000));
     assert_eq!(ok(".5s"), Some(500_000_000));
@@ -12,7 +12,7 @@ fn durations() {
     assert_eq!(ok("9223372036854775807ns"), Some(i64::MAX));
     assert_eq!(ok("-9223372036854775808ns"), Some(i64::MIN));
     assert_eq!(ok("9223372036854775808ns"), None);
-    let error = |text: &str| parse_duration(text).unwrap_err().to_string();
+    let error = |text: &str| parse_duration_ns(text).unwrap_err().to_string();
     assert_eq!(error("bad"), r#"time: invalid duration "bad""#);
     assert_eq!(error("42"), r#"time: missing unit in duration "42""#);
     assert_eq!(error("1d"), r#"time: unknown unit "d" in duration "1d""#);

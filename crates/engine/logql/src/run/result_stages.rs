@@ -83,7 +83,7 @@ impl Value {
             return Self::Missing;
         }
         let number = go::parse_float(text)
-            .or_else(|_| go::parse_duration(text).map(go::seconds))
+            .or_else(|_| go::parse_duration_ns(text).map(go::seconds))
             .or_else(|_| go::parse_size(text).map(|bytes| bytes as f64));
         number.map_or_else(
             |_| Self::Text(text.into()),

@@ -48,8 +48,8 @@ fn trace(body: &[&str]) -> Vec<(Span, Origin)> {
 /// `resource.a=1` or `a=1`.
 fn set_property(word: &str, span: &mut Span, origin: &mut Origin) {
     if let Some((start, end)) = word.split_once("..") {
-        span.start_ns = query::shared::go::parse_duration(start).unwrap();
-        span.duration_ns = query::shared::go::parse_duration(end).unwrap() - span.start_ns;
+        span.start_ns = query::shared::go::parse_duration_ns(start).unwrap();
+        span.duration_ns = query::shared::go::parse_duration_ns(end).unwrap() - span.start_ns;
         return;
     }
     let Some((name, text)) = word.split_once('=') else {

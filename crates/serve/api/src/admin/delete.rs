@@ -179,7 +179,7 @@ fn check_interval(text: &str, start_ns: i64, end_ns: i64) -> HttpResult<()> {
         return Ok(());
     }
     let invalid = |text: String| Err(HttpError::bad_request(text));
-    let Ok(interval_ns) = query::shared::go::parse_duration(text) else {
+    let Ok(interval_ns) = query::shared::go::parse_duration_ns(text) else {
         return invalid("invalid max_interval: valid time units are 's', 'm', 'h'".to_owned());
     };
     if interval_ns < SECOND_NS {

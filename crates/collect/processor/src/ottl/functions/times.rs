@@ -48,7 +48,7 @@ pub const FUNCTIONS: &[Function] = &[
     }),
     function("Duration", "duration", |call, ctx| {
         let text = call.text(0, ctx)?.replace(' ', "");
-        go::parse_duration(&text).map(Value::Duration)
+        go::parse_duration_ns(&text).map(Value::Duration)
     }),
     function("Nanoseconds", "value", |call, ctx| Ok(Value::int(duration(call, ctx)?))),
     function("Microseconds", "value", |call, ctx| Ok(Value::int(duration(call, ctx)? / 1_000))),

@@ -17,7 +17,7 @@ pub const DURATIONS: NumberReader = NumberReader {
     read: |value| {
         // Only zero needs no unit. It can be a number of JSON, which must not get one.
         let text = plain_text(value).filter(|text| *text != "0")?;
-        exact(go::parse_duration(text).ok()? as f64)
+        exact(go::parse_duration_ns(text).ok()? as f64)
     },
 };
 

@@ -61,7 +61,9 @@ impl SampleExtractor {
         let text = row.get(self.label.get()).filter(|text| !text.is_empty())?;
         let value = match self.conversion {
             Conversion::Number => go::parse_float(text),
-            Conversion::Duration | Conversion::DurationSeconds => go::parse_duration(text).map(go::seconds),
+            Conversion::Duration | Conversion::DurationSeconds => {
+                go::parse_duration_ns(text).map(go::seconds)
+            }
             Conversion::Bytes => go::parse_size(text).map(|bytes| bytes as f64),
             Conversion::Identity => Ok(identity(text)),
         };

@@ -88,7 +88,7 @@ fn quantity(text: &str) -> Option<f64> {
     let value = if text.ends_with(|last: char| last.is_ascii_digit() || last == '.') {
         go::parse_float(text).ok()
     } else {
-        go::parse_duration(text)
+        go::parse_duration_ns(text)
             .map(go::seconds)
             .or_else(|_| go::parse_size(text).map(|bytes| bytes as f64))
             .ok()

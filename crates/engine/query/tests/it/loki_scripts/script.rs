@@ -104,7 +104,7 @@ fn without_comment(line: &str) -> &str {
 fn duration(text: &str) -> Result<i64, String> {
     match text {
         "0" => Ok(0),
-        _ => go::parse_duration(text).map_err(|_| format!("{text:?} is no duration")),
+        _ => go::parse_duration_ns(text).map_err(|_| format!("{text:?} is no duration")),
     }
 }
 

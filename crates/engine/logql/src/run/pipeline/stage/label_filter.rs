@@ -163,7 +163,9 @@ fn compare_text(text: &str, op: CompareOp, quantity: Quantity) -> Result<bool> {
             let left = short_decimal(text.as_bytes()).map_or_else(|| go::parse_float(text), Ok)?;
             Ok(compare_values(op, left, right))
         }
-        Quantity::DurationNs(right) => go::parse_duration(text).map(|left| compare_values(op, left, right)),
+        Quantity::DurationNs(right) => {
+            go::parse_duration_ns(text).map(|left| compare_values(op, left, right))
+        }
         Quantity::Bytes(right) => go::parse_size(text).map(|left| compare_values(op, left, right)),
     }
 }
