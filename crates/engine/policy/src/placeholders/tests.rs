@@ -2,7 +2,7 @@ use super::*;
 use crate::PseudonymKey;
 use crate::tests::{SHOP, matchers, policy, selection};
 use model::memory_store::MemoryStore;
-use model::{Append as _, BatchBuilder, FieldValue, Labels, RowColumns, Tenant};
+use model::{Append as _, BatchBuilder, FieldValue, Labels, Reduction, RowColumns, SpanFields, Tenant};
 
 const TRACE_ID: [u8; 16] = [1; 16];
 
@@ -43,8 +43,14 @@ async fn spans_of_others_are_placeholders_only_when_a_trace_is_read_by_its_id() 
     let with = |predicates| Selection { predicates, ..selection(Signal::Span) };
     let by_id = || with(vec![Predicate::Key(TRACE_ID)]);
     let card = Predicate::Metadata(matchers(r#"{card="4111"}"#).remove(0));
+    let with_status = |status| {
+        let spans = Some(SpanFields { status, ..SpanFields::default() });
+        Selection { reduction: Some(Arc::new(Reduction { spans, ..Reduction::default() })), ..by_id() }
+    };
     for (selection, has_placeholder) in [
         (by_id(), true),
+        (with_status(None), true),
+        (with_status(Some(span().status)), false),
         (with(Vec::new()), false),
         (with(vec![Predicate::Key(TRACE_ID), card]), false),
         (Selection { matchers: matchers(r#"{"resource.team"=~".+"}"#), ..by_id() }, false),
