@@ -28,6 +28,5 @@ pub fn start(
     let followed = store.clone();
     task::spawn_restarting("ingest_rule_store", move || followed.clone().run());
     let rules = TenantRules::new(HashKey::of_config(config), Some(store.clone()), registry.clone());
-    let rules = if node.name_in_cluster().is_some() { rules.in_cluster(config) } else { rules };
-    Ok((store, Arc::new(rules)))
+    Ok((store, node.share_line_times(rules, config, &core.clock)))
 }

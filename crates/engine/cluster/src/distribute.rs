@@ -13,11 +13,13 @@
 mod ack;
 mod owner;
 mod part;
+mod relay;
 mod retry_budget;
 mod service;
 mod widths;
 
 pub use owner::OwnerAppend;
+pub use relay::Relay;
 pub use service::{AppendPartService, AppendService};
 
 use crate::ring::{Token, token};

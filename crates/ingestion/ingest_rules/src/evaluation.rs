@@ -3,7 +3,7 @@
 use crate::action::{Action, CompiledRule, RowChange, RowContext};
 use crate::checks::{self, LabelMeasures};
 use crate::plan::{Plan, PlanEnd};
-use crate::spacing::{LineSpacer, PushedLine, StreamSpacer};
+use crate::spacing::{Claim, LineSpacer, PushedLine, StreamSpacer};
 use base::pool::check_cancelled;
 use base::{Error, Result};
 use hidden_fields::renaming::Renaming;
@@ -27,6 +27,8 @@ pub struct RuleOutcome {
     pub effects: Vec<RuleEffect>,
     /// Rows whose result exceeds a limit.
     pub rejected: RejectedRows,
+    /// The lines whose times the cluster has yet to grant.
+    pub(crate) claims: Vec<Claim>,
 }
 
 /// Effect of one rule. Bytes are those of [`BatchStream::row_bytes`].
@@ -84,6 +86,7 @@ pub struct Evaluation<'a> {
     weights: SpanWeights,
     effects: Vec<RuleEffect>,
     rejected: RejectedRows,
+    claims: Vec<Claim>,
     /// `None` as long as the result is the first `unchanged_streams` of `batch`.
     output: Option<BatchBuilder>,
     unchanged_streams: usize,
@@ -120,6 +123,7 @@ impl<'a> Evaluation<'a> {
             weights: SpanWeights::new(limits),
             effects: vec![RuleEffect::default(); rule_count],
             rejected: RejectedRows::default(),
+            claims: Vec::new(),
             output: None,
             unchanged_streams: 0,
             pending: VecDeque::new(),
@@ -129,7 +133,7 @@ impl<'a> Evaluation<'a> {
 
     pub fn finish(self) -> RuleOutcome {
         let batch = self.output.map_or_else(|| self.batch.clone(), BatchBuilder::build);
-        RuleOutcome { batch, effects: self.effects, rejected: self.rejected }
+        RuleOutcome { batch, effects: self.effects, rejected: self.rejected, claims: self.claims }
     }
 
     /// Takes the next stream of the batch as it is.
@@ -225,11 +229,13 @@ impl<'a> Evaluation<'a> {
             self.output().copy_stream_as(stream, labels);
             return;
         }
+        let mut claims = std::mem::take(&mut self.claims);
         let rows = stream.rows().enumerate().map(|(at, row)| RowRef {
-            ts_ns: pushed.stream.time_ns((labels, loses_labels), row, pushed.line(at)),
+            ts_ns: pushed.stream.time_ns((labels, loses_labels), row, pushed.line(at), &mut claims),
             ..row
         });
         self.output().add_rows(labels, rows);
+        self.claims = claims;
     }
 
     /// Applies one rule to each row. Returns whether it had an effect, in which case the remaining rows are pending.

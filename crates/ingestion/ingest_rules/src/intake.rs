@@ -4,6 +4,7 @@
 //! that has no other access to a store can skip neither the checks nor the rules.
 
 use crate::evaluation::{RuleEffect, RuleOutcome};
+use crate::spacing::LineSpacer;
 use crate::tenant_rules::{ActiveRules, TenantRules};
 use base::{Pool, Result};
 use foldhash::HashSet;
@@ -102,14 +103,20 @@ impl Intake {
     pub fn admit(&self, rows: &impl CheckedRows, arrival: Arrival, limits: &Limits) -> Result<AdmittedBatch> {
         let batch = rows.batch().clone();
         let Some(rules) = self.rules() else {
-            let outcome =
-                RuleOutcome { batch, effects: Vec::new(), rejected: crate::RejectedRows::default() };
-            return Ok(AdmittedBatch { outcome, arrival });
+            let outcome = RuleOutcome {
+                batch,
+                effects: Vec::new(),
+                rejected: crate::RejectedRows::default(),
+                claims: Vec::new(),
+            };
+            return Ok(AdmittedBatch { outcome, arrival, spacer: None });
         };
         let renamings: &[Renaming<'_>] =
             if arrival.is_otlp && batch.signal() == Signal::Sample { &OTLP_METRICS } else { &[] };
         let batch = if arrival.is_backfill { batch.into_backfill() } else { batch };
-        Ok(AdmittedBatch { outcome: rules.apply(&batch, renamings, limits)?, arrival })
+        let outcome = rules.apply(&batch, renamings, limits)?;
+        let spacer = (!outcome.claims.is_empty()).then(|| rules.spacer.clone());
+        Ok(AdmittedBatch { outcome, arrival, spacer })
     }
 
     /// Counts the effects of the rules. Call it once the rows are stored, if their sender repeats a failed push.
@@ -125,6 +132,8 @@ impl Intake {
 pub struct AdmittedBatch {
     outcome: RuleOutcome,
     arrival: Arrival,
+    /// Present if the outcome has claims.
+    spacer: Option<Arc<LineSpacer>>,
 }
 
 impl AdmittedBatch {
@@ -173,6 +182,10 @@ impl AdmittedAppend {
         if batch.is_empty() {
             return Ok(Ack::default());
         }
+        let batch = match &admitted.spacer {
+            Some(spacer) => Box::pin(spacer.settle(batch, &admitted.outcome.claims)).await?,
+            None => batch,
+        };
         let batch = if arrival.is_backfill { batch.into_backfill() } else { batch };
         self.0.append(if arrival.is_import { batch.into_import() } else { batch }).await
     }

@@ -24,6 +24,7 @@ pub use hash_key::HashKey;
 pub use intake::{AdmittedAppend, AdmittedBatch, Arrival, CheckedRows, Intake, ScrapedSamples};
 pub use rule::{IngestRule, configured_rules};
 pub use rule_set::RuleSet;
+pub use spacing::SharedTimes;
 pub use tenant_rules::{ActiveRules, StoredRules, TenantRules};
 
 #[cfg(test)]

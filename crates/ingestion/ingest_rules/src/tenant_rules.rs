@@ -6,7 +6,7 @@ use crate::plan::PlanCache;
 use crate::rule::{IngestRule, configured_rules, rule_settings};
 use crate::rule_set::RuleSet;
 use crate::sample_rules::SampleRules;
-use crate::spacing::LineSpacer;
+use crate::spacing::{LineSpacer, SharedTimes};
 use base::metrics::{Counter, Metric, Registry};
 use base::{Error, Pool, Result};
 use config::Config;
@@ -78,7 +78,7 @@ pub struct ActiveRules {
     set: RuleSet,
     sample_rules: SampleRules,
     plans: Arc<PlanCache>,
-    spacer: Arc<LineSpacer>,
+    pub(crate) spacer: Arc<LineSpacer>,
     /// Signal and name of each rule.
     names: Vec<(String, String)>,
     counters: Vec<[Counter; 4]>,
@@ -98,14 +98,20 @@ impl TenantRules {
         }
     }
 
-    /// The same rules on a node of a cluster with `config`. Without a secret that the nodes share, each keeps only those lines apart that
-    /// it receives itself.
+    /// The same rules on a node of a cluster with `config`.
     #[must_use]
-    pub fn in_cluster(self, config: &Config) -> Self {
+    pub fn in_cluster(self, config: &Config, shared: Arc<dyn SharedTimes>) -> Self {
         let secrets = [&config.trefoil.cluster_secret, &config.distributor.ingest_rules_hash_key];
         let secret = secrets.into_iter().map(Secret::reveal).find(|secret| secret.len() >= SECRET_BYTES_MIN);
-        let spacer = secret.map_or_else(LineSpacer::in_cluster_without_secret, LineSpacer::in_cluster);
-        Self { spacer: Arc::new(spacer), ..self }
+        Self { spacer: Arc::new(LineSpacer::in_cluster(secret, shared)), ..self }
+    }
+
+    /// Answers a message that another node has given to its [`SharedTimes`].
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`] for a damaged message.
+    pub fn answer_claims(&self, message: &[u8], now_ns: i64) -> Result<Vec<u8>> {
+        self.spacer.answer(message, now_ns)
     }
 
     /// The key from which [`HashKey::for_tenant`] derives that of each tenant.

@@ -1,21 +1,37 @@
-//! Nodes of earlier releases ask for the stored ingest rules while the bucket is down.
+//! Nodes agree on the times of log lines that rules have changed. Nodes of earlier releases ask for the stored ingest rules
+//! while the bucket is down.
 
 use super::ClusterNode;
-use base::Result;
+use base::{Clock, Result};
 use bytes::Bytes;
+use cluster::distribute::Relay;
 use cluster::transport::Service;
+use config::Config;
 use futures_util::future::BoxFuture;
 use ingest_rule_store::IngestRuleStore;
+use ingest_rules::{SharedTimes, TenantRules};
+use model::Tenant;
 use std::sync::Arc;
 use std::time::Duration;
 
 const OPERATION: &str = "ingest_rules";
+const LINE_TIMES: &str = "line_times";
 
 impl ClusterNode {
     /// Lets `store` answer the other nodes.
     pub fn share_ingest_rules(&self, store: &Arc<IngestRuleStore>) {
         let Some(network) = &self.network else { return };
         network.services.add(OPERATION, Arc::new(RuleService(store.clone())));
+    }
+
+    /// Lets `rules` keep lines apart that they make equal on different nodes.
+    pub fn share_line_times(&self, rules: TenantRules, config: &Config, clock: &Clock) -> Arc<TenantRules> {
+        let Some(network) = &self.network else { return Arc::new(rules) };
+        let risk = "log lines that ingest rules make equal can be stored as one";
+        let relay = Relay::new(LINE_TIMES, risk, self.members.clone(), network.client.clone());
+        let rules = Arc::new(rules.in_cluster(config, Arc::new(TimeRelay(relay))));
+        network.services.add(LINE_TIMES, Arc::new(TimeService(rules.clone(), clock.clone())));
+        rules
     }
 }
 
@@ -25,5 +41,26 @@ impl Service for RuleService {
     fn answer(&self, body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
         let store = self.0.clone();
         Box::pin(task::run_blocking(move || store.answer_peer(&body).map(Bytes::from)))
+    }
+}
+
+struct TimeRelay(Relay);
+
+impl SharedTimes for TimeRelay {
+    fn relay<'a>(
+        &'a self,
+        tenant: &'a Tenant,
+        message: Vec<u8>,
+        local: &'a (dyn Fn(&[u8]) -> Result<Vec<u8>> + Sync),
+    ) -> BoxFuture<'a, Result<Vec<u8>>> {
+        self.0.pass(tenant, message, local)
+    }
+}
+
+struct TimeService(Arc<TenantRules>, Clock);
+
+impl Service for TimeService {
+    fn answer(&self, body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
+        Box::pin(async move { self.0.answer_claims(&body, self.1.now_ns()).map(Bytes::from) })
     }
 }

@@ -1,19 +1,38 @@
 use super::*;
 use crate::plan::PlanCache;
 use crate::{HashKey, IngestRule, RuleSet};
-use model::{BatchBuilder, Labels, Limits, Signal, Tenant};
+use base::Result;
+use model::{BatchBuilder, BoxFuture, Labels, Limits, Signal, Tenant};
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 const SECOND_NS: i64 = 1_800_000_000_000_000_000;
 const MASK: &str = "action: mask, values: [email]";
 const DROP_POD: &str = "action: relabel, relabel_configs: [{action: labeldrop, regex: pod}]";
+const REPLACE: &str = r"action: parse, stages: [{replace: {expression: '(\d+)', replace: N}}]";
+const TRANSFORM: &str = r#"action: transform, statements: ['set(log.body, "failed")']"#;
 
 /// Pod, nanoseconds after the whole second, and text.
 type Line = (String, i64, String);
 
 /// Labels, time and text, as a store tells rows apart.
 type StoredRows = BTreeSet<(String, i64, String)>;
+
+/// The two nodes with the tables of a cluster.
+#[derive(Default)]
+struct Tables(Mutex<[LineSpacer; 2]>);
+
+impl SharedTimes for Tables {
+    fn relay<'a>(
+        &'a self,
+        _: &'a Tenant,
+        message: Vec<u8>,
+        _: &'a (dyn Fn(&[u8]) -> Result<Vec<u8>> + Sync),
+    ) -> BoxFuture<'a, Result<Vec<u8>>> {
+        let answer = self.0.lock().iter().try_fold(message, |message, node| node.answer(&message, SECOND_NS));
+        Box::pin(std::future::ready(answer))
+    }
+}
 
 fn logins(users: std::ops::Range<usize>) -> Vec<Line> {
     users.map(|user| ("1".to_owned(), 0, format!("login failed for user{user}@example.com"))).collect()
@@ -39,7 +58,9 @@ fn push_at(spacer: &LineSpacer, rules: &RuleSet, lines: &[Line], received_ns: i6
         }
         batch.end_stream(Labels::from_pairs([("app", "a"), ("pod", stream[0].0.as_str())]).as_ref());
     }
-    let batch = rules.apply_cached(&batch.build(), &[], &Limits::default(), &PLANS, spacer).unwrap().batch;
+    let outcome = rules.apply_cached(&batch.build(), &[], &Limits::default(), &PLANS, spacer).unwrap();
+    let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+    let batch = runtime.block_on(spacer.settle(outcome.batch, &outcome.claims)).unwrap();
     let mut stored = StoredRows::new();
     for stream in batch.streams() {
         let key = |row: RowRef<'_>| {
@@ -60,25 +81,25 @@ fn distinct_lines_stay_distinct_and_retries_add_none_however_they_are_divided_am
     // Its sender has moved a repeated line by itself.
     let repeats: Vec<Line> =
         logins(0..50).into_iter().zip(0..).map(|((pod, _, text), at)| (pod, at % 3, text)).collect();
-    let replace = r"action: parse, stages: [{replace: {expression: '(\d+)', replace: N}}]";
-    for (actions, lines, node_counts) in [
-        (&[MASK][..], logins(0..50), &[1, 3][..]),
-        (&[MASK], repeats, &[1, 3]),
-        (&[DROP_POD], pods.clone(), &[1, 3]),
-        (&["action: mask, fields: [pod]"], pods.clone(), &[1, 3]),
-        (&[DROP_POD, MASK], [&pods[..25], &logins(0..25)[..]].concat(), &[1, 3]),
-        (&[replace, DROP_POD], logins(0..50), &[1]),
+    for (actions, lines) in [
+        (&[MASK][..], logins(0..50)),
+        (&[MASK], repeats.clone()),
+        (&[DROP_POD], pods.clone()),
+        (&["action: mask, fields: [pod]"], pods.clone()),
+        (&[DROP_POD, MASK], [&pods[..25], &logins(0..25)[..]].concat()),
+        (&[REPLACE, DROP_POD], logins(0..50)),
+        (&[REPLACE, MASK], logins(0..50)),
+        (&[REPLACE], repeats),
+        (&[TRANSFORM], logins(0..50)),
     ] {
         let rules = compile(actions);
-        for node_count in node_counts {
-            let node = |_| {
-                if *node_count == 1 {
-                    LineSpacer::default()
-                } else {
-                    LineSpacer::in_cluster("a shared secret!")
-                }
+        for (node_count, secret) in [(1, None), (3, None), (3, Some("a shared secret!"))] {
+            let tables = Arc::new(Tables::default());
+            let node = |_| match node_count {
+                1 => LineSpacer::default(),
+                _ => LineSpacer::in_cluster(secret, tables.clone()),
             };
-            let nodes: Vec<LineSpacer> = (0..*node_count).map(node).collect();
+            let nodes: Vec<LineSpacer> = (0..node_count).map(node).collect();
             let (mut stored, mut turns) = (StoredRows::new(), nodes.iter().cycle());
             for push_lines in [7, 1, 50] {
                 for part in lines.chunks(push_lines) {
@@ -97,7 +118,9 @@ fn times_tell_nothing_about_masked_values() {
     let alone = |users| push(&LineSpacer::default(), &rules, &logins(users));
     assert_eq!(alone(0..3), alone(7..10));
     assert_eq!(Vec::from_iter(alone(0..3).into_iter().map(|(_, offset_ns, _)| offset_ns)), [0, 1, 2]);
-    let in_cluster = |secret| push(&LineSpacer::in_cluster(secret), &rules, &logins(0..3));
+    let in_cluster = |secret| {
+        push(&LineSpacer::in_cluster(Some(secret), Arc::new(Tables::default())), &rules, &logins(0..3))
+    };
     assert!(in_cluster("one").is_disjoint(&in_cluster("another")));
 }
 
@@ -117,4 +140,34 @@ fn forgotten_lines_are_not_stored_twice_and_tables_are_bounded() {
     assert!(
         table.generations.iter().all(|one| one.places.len().max(one.moved_ns.len()) <= GENERATION_ENTRIES)
     );
+}
+
+#[test]
+fn parsed_lines_that_stay_distinct_keep_their_times_in_a_cluster() {
+    let spacer = LineSpacer::in_cluster(Some("a shared secret!"), Arc::new(Tables::default()));
+    let lines = ["open 1", "read 1", "close 1"].map(|text| ("1".to_owned(), 0, text.to_owned()));
+    let stored = push(&spacer, &compile(&[REPLACE]), &lines);
+    assert_eq!(Vec::from_iter(stored.into_iter().map(|(_, offset_ns, _)| offset_ns)), [0; 3]);
+    assert!((1..24).all(|bytes| spacer.answer(&vec![0; bytes], 0).is_err()));
+}
+
+proptest::proptest! {
+    #[test]
+    fn the_loss_of_one_shared_table_neither_merges_nor_repeats_lines(
+        pushes in proptest::collection::vec((0..20usize, 1..6usize), 1..12),
+        (lost_at, lost_table, returns) in (0..12usize, 0..2usize, proptest::bool::ANY),
+    ) {
+        static RULES: LazyLock<RuleSet> = LazyLock::new(|| compile(&[REPLACE]));
+        let (tables, mut stored, mut sent) = (Arc::new(Tables::default()), StoredRows::new(), BTreeSet::new());
+        for (at, (first, count)) in pushes.into_iter().enumerate() {
+            if at == lost_at {
+                let mut nodes = tables.0.lock();
+                nodes[lost_table] = LineSpacer::default();
+                nodes.rotate_left(usize::from(!returns));
+            }
+            stored.extend(push(&LineSpacer::in_cluster(None, tables.clone()), &RULES, &logins(first..first + count)));
+            sent.extend(first..first + count);
+            proptest::prop_assert_eq!(stored.len(), sent.len());
+        }
+    }
 }
