@@ -9,6 +9,8 @@
 //!
 //! The streams of an ingestion policy with a limit on their number are counted apart from the others.
 //!
+//! Series that have received only backfills get the room that live series leave, and lose it when those need it.
+//!
 //! If neither the number of streams nor their rate is limited, as for traces, no state is kept.
 
 use base::shares::{Shares, UsedBy};
@@ -55,6 +57,8 @@ struct ActiveStreams {
     /// The senders that the streams belong to.
     shares: Shares,
     spread: Spread,
+    /// The streams that have received only backfills. They count for no decision on the others.
+    backfilled: Option<Box<ActiveStreams>>,
     /// Lower bound for the time of the last row of every stream. No search for idle streams is needed until this time counts as
     /// idle.
     oldest_ns: i64,
@@ -163,6 +167,24 @@ impl StreamCounts {
         };
         shares.take(holder, 1, here).map(|()| holder.name).map_err(reason)
     }
+
+    /// Checks that a further backfilled stream of `owner` fits beside the `live` ones.
+    fn check_backfill(
+        &self,
+        [live, backfilled]: [&Shares; 2],
+        owner: Option<u32>,
+    ) -> Result<(), RejectReason> {
+        let [here, limit] = self.owner;
+        if here > 0 && owner.is_some_and(|owner| live.owned(owner) + backfilled.owned(owner) >= here) {
+            return Err(RejectReason::OwnerLimit { limit });
+        }
+        let [here, limit] = self.tenant;
+        // The reserve of a fifth need not be kept free, because live streams take it back.
+        if here > 0 && live.total() + backfilled.total() >= here.saturating_add(here / 10 * 2) {
+            return Err(RejectReason::StreamLimit { limit, used_by: UsedBy::All });
+        }
+        Ok(())
+    }
 }
 
 /// Result of checking a batch against the limits.
@@ -195,10 +217,13 @@ fn register<'s>(
     for (labels, fingerprint, last_ns) in
         streams.filter(|(labels, ..)| !signal.is_exempt_from_limits(*labels))
     {
-        let ActiveStreams { streams, shares, oldest_ns, .. } = group_of(groups, policies.of_stream(labels));
+        let ActiveStreams { streams, shares, oldest_ns, backfilled, .. } =
+            group_of(groups, policies.of_stream(labels));
         *oldest_ns = last_ns.min(*oldest_ns);
         match streams.entry(fingerprint) {
             Entry::Occupied(mut slot) => slot.get_mut().last_ns = last_ns.max(slot.get().last_ns),
+            Entry::Vacant(_)
+                if backfilled.as_ref().is_some_and(|old| old.streams.contains_key(&fingerprint)) => {}
             Entry::Vacant(slot) => {
                 let holder = StreamOwner::of(signal, labels).hashed();
                 shares.add(holder, 1);
@@ -251,9 +276,23 @@ impl Admission {
             return;
         }
         let mut groups = self.groups.lock();
-        let ActiveStreams { streams, shares, spread, oldest_ns } = group_of(&mut groups, policy);
+        let ActiveStreams { streams, shares, spread, oldest_ns, backfilled } = group_of(&mut groups, policy);
         *oldest_ns = now_ns.min(*oldest_ns);
         counts.add_moved(spread.observe(batch.leaders(), streams.len() as u64, now_ns));
+        // Agents send their backlog of log lines as a backfill, and those streams are live.
+        if batch.is_backfill() && signal.has_floats() {
+            let others = checked.into_iter().filter(|(_, stream)| {
+                !streams.contains_key(&stream.fingerprint()) && !signal.is_exempt_from_limits(stream.labels)
+            });
+            backfilled.get_or_insert_default().admit_backfill(
+                signal,
+                others,
+                (&counts, shares),
+                now_ns,
+                admitted,
+            );
+            return;
+        }
         for (position, stream) in checked {
             let slot = match streams.entry(stream.fingerprint()) {
                 Entry::Occupied(slot) => slot.into_mut(),
@@ -261,7 +300,10 @@ impl Admission {
                 Entry::Vacant(_) if signal.is_exempt_from_limits(stream.labels) => continue,
                 Entry::Vacant(slot) => match counts.take(shares, StreamOwner::of(signal, stream.labels)) {
                     Ok(holder) => {
-                        admitted.created += 1;
+                        let known = backfilled
+                            .as_mut()
+                            .map_or(0, |old| old.remove(&[stream.fingerprint()], i64::MAX));
+                        admitted.created += 1 - known;
                         slot.insert(ActiveStream { last_ns: now_ns, tokens: f32::MAX, holder })
                     }
                     Err(reason) => {
@@ -346,13 +388,43 @@ impl Admission {
 
     /// Number of active streams.
     pub fn len(&self) -> usize {
-        self.groups.lock().values().map(|group| group.streams.len()).sum()
+        self.groups.lock().values().map(ActiveStreams::len).sum()
     }
 }
 
 impl ActiveStreams {
+    fn len(&self) -> usize {
+        self.streams.len() + self.backfilled.as_ref().map_or(0, |old| old.len())
+    }
+
+    /// Checks streams for this group of backfilled ones. A known stream is rejected, too, once the `live` streams have taken its room,
+    /// or a tenant could use its limit twice.
+    fn admit_backfill<'b>(
+        &mut self,
+        signal: Signal,
+        checked: impl Iterator<Item = (usize, BatchStream<'b>)>,
+        (counts, live): (&StreamCounts, &Shares),
+        now_ns: i64,
+        admitted: &mut AdmissionResult,
+    ) {
+        self.oldest_ns = now_ns.min(self.oldest_ns);
+        for (position, stream) in checked {
+            let (fingerprint, holder) =
+                (stream.fingerprint(), StreamOwner::of(signal, stream.labels).hashed());
+            let known = self.remove(&[fingerprint], i64::MAX);
+            if let Err(reason) = counts.check_backfill([live, &self.shares], holder.owners[0]) {
+                admitted.refused.push(RejectedStream { stream: position, reason });
+                continue;
+            }
+            self.shares.add(holder, 1);
+            self.streams
+                .insert(fingerprint, ActiveStream { last_ns: now_ns, tokens: f32::MAX, holder: holder.name });
+            admitted.created += 1 - known;
+        }
+    }
+
     fn remove_idle(&mut self, since_ns: i64) -> u64 {
-        let Self { streams, shares, spread, oldest_ns } = self;
+        let Self { streams, shares, spread, oldest_ns, backfilled } = self;
         let before = streams.len();
         if *oldest_ns < since_ns {
             *oldest_ns = i64::MAX;
@@ -373,12 +445,12 @@ impl ActiveStreams {
         if since_ns > spread.changed_ns {
             spread.moved = 0;
         }
-        (before - streams.len()) as u64
+        (before - streams.len()) as u64 + backfilled.as_mut().map_or(0, |old| old.remove_idle(since_ns))
     }
 
     fn remove(&mut self, fingerprints: &[u64], until_ns: i64) -> u64 {
-        let Self { streams, shares, .. } = self;
-        let mut removed = 0;
+        let Self { streams, shares, backfilled, .. } = self;
+        let mut removed = backfilled.as_mut().map_or(0, |old| old.remove(fingerprints, until_ns));
         for fingerprint in fingerprints {
             if let Entry::Occupied(slot) = streams.entry(*fingerprint)
                 && slot.get().last_ns <= until_ns

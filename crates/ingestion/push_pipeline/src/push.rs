@@ -96,9 +96,10 @@ impl Push {
     /// The errors of [`Intake::admit`].
     pub fn admit(&self, rows: &impl CheckedRows) -> base::Result<AdmittedBatch> {
         let is_otlp = matches!(self.format.message, MessageFormat::OtlpProto | MessageFormat::OtlpJson);
-        // The store exempts imports from its limits, which needs the permission to backfill.
+        // The store exempts imports from its limits, which needs the permission to backfill. Without it, they get the room
+        // that live series leave.
         let is_import = self.is_import && self.is_backfill;
-        let arrival = Arrival { is_backfill: self.is_backfill, is_import, is_otlp };
+        let arrival = Arrival { is_backfill: self.is_backfill || self.is_import, is_import, is_otlp };
         let admitted = self.intake.admit(rows, arrival, &self.limits)?;
         Ok(match &self.deleted_rows {
             Some(deleted) => admitted.narrowed(|batch| deleted.remove_from(batch)),

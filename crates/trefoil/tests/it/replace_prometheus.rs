@@ -181,3 +181,21 @@ async fn imports_bypass_the_series_limit_and_the_election_of_replicas() {
     let counted = server.get("/prometheus/api/v1/query", &[("query", count), ("time", "1700005000")]).await;
     assert_eq!(counted["result"][0]["value"][1], "1048", "{counted}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_import_that_reaches_the_series_limit_locks_out_no_live_series() {
+    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("../collect/metricfile/golden");
+    let mut server = Server::new("");
+    let settings = ["backfill=never", "max_global_series_per_user=1"];
+    server.flags.extend(settings.map(|setting| format!("--set=limits_config.{setting}")));
+    server.start().await;
+    let mut command = trefoil(&["import", "--from", "2023-01-01", "--addr", &server.url()]);
+    command.env("XDG_STATE_HOME", server.dir()).arg(golden.join("victoriametrics/native.bin"));
+    let text = String::from_utf8(command.output().unwrap().stderr).unwrap();
+    assert!(text.contains("max_global_series_per_user (1)"), "{text}");
+    for (name, is_accepted) in [("first", true), ("second", false)] {
+        let request = crate::harness::http_client().post(format!("{}/influx/api/v2/write", server.url()));
+        let answer = request.body(format!("{name} value=1")).send().await.unwrap();
+        assert_eq!(answer.status().is_success(), is_accepted, "{answer:?}");
+    }
+}

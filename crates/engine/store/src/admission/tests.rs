@@ -216,3 +216,35 @@ fn series_of_one_metric_have_a_limit_of_their_own() {
         "a node that counts the series of others has the whole limit"
     );
 }
+
+proptest::proptest! {
+    #[test]
+    fn backfilled_series_neither_lock_out_live_ones_nor_evade_the_limit(
+        pushes in proptest::collection::vec((0..30u32, 1..15u32, proptest::bool::ANY), 1..8),
+        (of_tenant, of_metric, most) in proptest::sample::select(vec![(8, 0, 8), (10, 0, 12), (0, 9, 9)]),
+    ) {
+        let limits = Limits {
+            max_global_series_per_user: of_tenant,
+            max_global_series_per_metric: of_metric,
+            ..Limits::default()
+        };
+        let admit = |admission: &Admission, jobs: std::ops::Range<u32>, is_backfill| {
+            let (mut batch, body) = (BatchBuilder::new(Tenant::single(), Signal::Sample, 0), model::float_body(1.0));
+            for job in jobs {
+                let labels = Labels::from_pairs([("__name__", "up"), ("job", &job.to_string())]);
+                batch.add_rows(labels.as_ref(), [RowRef { ts_ns: 1, body: &body, metadata: LabelsRef::EMPTY }]);
+            }
+            let batch = if is_backfill { batch.build().into_backfill() } else { batch.build() };
+            admission.admit(&batch, &limits, &Default::default(), 0).refused
+        };
+        let (admission, only_live) = (Admission::default(), Admission::default());
+        for (first, count, is_backfill) in pushes {
+            let refused = admit(&admission, first..first + count, is_backfill);
+            if !is_backfill {
+                proptest::prop_assert_eq!(refused, admit(&only_live, first..first + count, false));
+            }
+        }
+        proptest::prop_assert_eq!(50 - admit(&admission, 0..50, true).len(), most);
+        proptest::prop_assert_eq!((admission.len(), admission.remove_idle(1)), (most, most as u64));
+    }
+}

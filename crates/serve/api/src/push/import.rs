@@ -58,8 +58,8 @@ pub async fn describe(State(context): State<Context>, tenants: Tenants, uri: Uri
     }
     let warning = (!push.is_backfill).then(|| {
         format!(
-            "the imported series count against the limits of the tenant {tenant}, and can make the server reject new live \
-             series; {}",
+            "the imported series count against the limits of the tenant {tenant}, so the server rejects those that do not \
+             fit beside the live series; {}",
             backfill_advice(&push)
         )
     });
