@@ -14,10 +14,12 @@ mod turns;
 use crate::delta::{Delta, DeltaId};
 use crate::samples::{SampleRejectReason, count_discarded};
 use base::metrics::Registry;
+use base::unit::{MINUTE_NS, MS_NS};
 use base::{ByteBudget, Error, OpaqueArc, Pool, Result};
 use hashbrown::HashMap;
 use model::{Ack, Append, Batch, BatchBuilder, BoxFuture, Labels, LabelsRef, RowRef, Select, TenantLimits};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use sum::{Outcome, Sum};
 use turns::Turns;
 
@@ -50,6 +52,8 @@ pub struct DeltaSums(OpaqueArc<Inner>);
 struct Inner {
     parts: DeltaSumParts,
     turns: Turns,
+    /// The Unix minute of the last warning of a conflict. Every push finds a conflict again for some minutes.
+    warned_minute: AtomicI64,
 }
 
 /// The deltas of a batch that were not added.
@@ -62,7 +66,22 @@ struct LateDeltas {
 impl DeltaSums {
     /// Creates the sums of a process.
     pub fn new(parts: DeltaSumParts) -> Self {
-        Self(OpaqueArc::new(Inner { parts, turns: Turns::default() }))
+        Self(OpaqueArc::new(Inner { parts, turns: Turns::default(), warned_minute: AtomicI64::new(0) }))
+    }
+
+    fn warn_of_conflict(&self, batch: &Batch, sums: &Sums) {
+        let minute = batch.received_ns() / MINUTE_NS;
+        if let Some((sum, ts_ms)) = sums.values().find_map(|sum| Some((sum, sum.conflict_ms?)))
+            && self.0.warned_minute.swap(minute, Ordering::Relaxed) != minute
+        {
+            let (metric, time) =
+                (sum.labels.get("__name__"), model::time::rfc3339(ts_ms.saturating_mul(MS_NS)));
+            tracing::warn!(
+                tenant = %batch.tenant(), metric, time,
+                "a sum of deltas has had two writers, such as two nodes during a failover; it lacks a delta, and its rate can show a \
+                 spike at that time; cumulative temporality avoids this"
+            );
+        }
     }
 
     async fn add_up(self, batch: Batch) -> Result<Ack> {
@@ -72,7 +91,12 @@ impl DeltaSums {
         let _turn = self.0.turns.wait(&tenant, sums.keys().copied()).await?;
         let _memory = stored::read(parts, &tenant, &mut sums).await?;
         let buckets_max = (parts.limits)(&tenant).max_native_histogram_buckets;
-        let add_up = move || with_sums(&batch, sums, buckets_max);
+        let process = self.clone();
+        let add_up = move || {
+            sums.values_mut().for_each(|sum| sum.add_all(buckets_max));
+            process.warn_of_conflict(&batch, &sums);
+            with_sums(&batch, &sums)
+        };
         let (batch, late) = parts.pool.run_unless_short(is_short, add_up).await?;
         let ack = if batch.is_empty() { Ack::default() } else { parts.append.append(batch.clone()).await? };
         if late.count == 0 {
@@ -113,8 +137,7 @@ fn sums_of(batch: &Batch) -> Sums {
 }
 
 /// Replaces each delta of `batch` by the rows of its sum. The streams keep their positions, unless some deltas are too late.
-fn with_sums(batch: &Batch, mut sums: Sums, buckets_max: usize) -> (Batch, LateDeltas) {
-    sums.values_mut().for_each(|sum| sum.add_all(buckets_max));
+fn with_sums(batch: &Batch, sums: &Sums) -> (Batch, LateDeltas) {
     let mut output = BatchBuilder::new(batch.tenant().clone(), batch.signal(), batch.received_ns());
     let mut late = LateDeltas::default();
     for stream in batch.streams() {

@@ -49,6 +49,8 @@ pub struct Sum {
     pub runs: Vec<RowColumns>,
     /// Whether stored samples may be missing from `runs`.
     pub may_lack_samples: bool,
+    /// Time of the last stored sample that shows a second writer, after [`Sum::add_all`].
+    pub conflict_ms: Option<i64>,
     pending: BTreeMap<DeltaId, Delta>,
     outcomes: BTreeMap<DeltaId, Outcome>,
     /// The newest sample, and the one before its time.
@@ -84,6 +86,17 @@ impl Point {
         RowRef { ts_ns: self.ts_ms.saturating_mul(MS_NS), body: &self.body, metadata: self.metadata.as_ref() }
     }
 
+    /// Whether this sample was written without knowledge of the `last` one. A single writer gives each time one sample, and lets a sum
+    /// fall only to 0 or with a mark.
+    fn contradicts(&self, last: &Self) -> bool {
+        let (new, old) = (count(&self.sample), count(&last.sample));
+        if self.ts_ms == last.ts_ms {
+            self.body != last.body
+        } else {
+            0.0 < new && new < old && self.metadata.get(MARK).is_none()
+        }
+    }
+
     /// Whether a sample for `delta` directly after this one needs no mark. An interval that begins earlier is a sign of several senders,
     /// whose deltas may be equal.
     fn precedes(&self, delta: &Delta) -> bool {
@@ -100,6 +113,7 @@ impl Sum {
             labels,
             runs,
             may_lack_samples: false,
+            conflict_ms: None,
             pending,
             outcomes,
             last,
@@ -128,6 +142,9 @@ impl Sum {
             if let Some(id) = self.delta_of(&point, buckets_max) {
                 self.pending.remove(&id);
                 self.outcomes.insert(id, Outcome::Rows(vec![point.clone()]));
+            }
+            if self.last.as_ref().is_some_and(|last| point.contradicts(last)) {
+                self.conflict_ms = Some(point.ts_ms);
             }
             self.push(point);
         }

@@ -1,6 +1,5 @@
 use super::*;
 use crate::samples::SampleAdmission;
-use base::unit::MS_NS;
 use futures_util::TryStreamExt as _;
 use model::memory_store::MemoryStore;
 use model::sample::{Histogram, Sample};
@@ -161,6 +160,18 @@ async fn a_sum_that_may_lack_a_sample_falls_only_to_zero() {
     assert_eq!(shown(&store).await, "0 0, 10000 100, 20000 109, 20001 0, 30000 1*");
 }
 
+#[tokio::test]
+async fn the_next_push_reports_a_sum_that_two_nodes_have_continued_at_once() {
+    for (other, is_conflict) in [((10, 20, 9.0), false), ((10, 20, 1.0), true), ((10, 21, 1.0), true)] {
+        let store = MemoryStore::new();
+        let sums = process(&store);
+        sums.append(floats(&[(0, 10, 100.0), (10, 20, 9.0)])).await.unwrap();
+        process_with(&store, TruncatedStore(store.clone(), 15)).append(floats(&[other])).await.unwrap();
+        sums.append(floats(&[(21, 30, 1.0)])).await.unwrap();
+        assert_eq!(sums.0.warned_minute.load(Ordering::Relaxed) != 0, is_conflict, "{other:?}");
+    }
+}
+
 /// A store that is at its limit on series, and never returns old rows.
 #[derive(Clone)]
 struct OverloadedStore;
@@ -245,7 +256,9 @@ proptest! {
         let (store, runtime) = (MemoryStore::new(), tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap());
         let samples = runtime.block_on(async {
             for push in &pushes {
-                process(&store).append(batch(&Vec::from_iter(push.iter().copied().map(delta)))).await.unwrap();
+                let sums = process(&store);
+                sums.append(batch(&Vec::from_iter(push.iter().copied().map(delta)))).await.unwrap();
+                assert_eq!(sums.0.warned_minute.load(Ordering::Relaxed), 0);
             }
             rows(&store).await
         });
