@@ -117,12 +117,8 @@ async fn count_in_metrics(context: &PushContext, batch: &Batch, ack: &Ack) -> Re
     };
     let rejected: Vec<_> = ack.rejected.iter().map(|rejected| rejected.stream).collect();
     let stored = if rejected.is_empty() { batch.clone() } else { batch.without_streams(&rejected) };
-    let is_new_tenant = if stored.bytes().len() <= INLINE_BYTES_MAX {
-        span_metrics.observe(&stored)
-    } else {
-        let span_metrics = span_metrics.clone();
-        context.pool().run(move || span_metrics.observe(&stored)).await?
-    };
+    let is_short = stored.bytes().len() <= INLINE_BYTES_MAX;
+    let is_new_tenant = span_metrics.clone().count(stored, context.pool().clone(), is_short).await?;
     if is_new_tenant {
         context.admission().metric_metadata.put(batch.tenant(), metric_metadata());
         span_metrics.update_crash_mark().await;

@@ -42,7 +42,7 @@ pub const COUNTERS: [(&str, &str); 6] = [
     (slo::BAD_REQUESTS, "Requests that failed, or took more seconds than the label latency says."),
     (
         spans::CALLS,
-        "Spans, by service, operation, kind and status. A push that is retried on another node or after a restart can count twice.",
+        "Spans, by service, operation, kind and status. A push that is retried after a restart can count twice.",
     ),
     (spans::SIZE, "Bytes of spans."),
     (graph::REQUESTS, "Requests from one service to another."),

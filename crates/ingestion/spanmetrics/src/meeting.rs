@@ -4,8 +4,8 @@ use crate::SpanMetrics;
 use crate::moving_spans::{MovingSpan, decode, encode};
 use base::Result;
 use futures_util::future::join_all;
-use model::BoxFuture;
 use model::span::TraceId;
+use model::{BoxFuture, Tenant};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,6 +26,14 @@ pub trait MeetingPlaces: Send + Sync {
 
     /// Sends a message to the node called `name`, which passes it to [`SpanMetrics::receive`].
     fn send<'a>(&'a self, name: &'a str, message: Vec<u8>) -> BoxFuture<'a, Result<()>>;
+
+    /// Passes `message` through [`SpanMetrics::answer_claim`] on the nodes of `tenant`. `local` answers for this node.
+    fn relay<'a>(
+        &'a self,
+        tenant: &'a Tenant,
+        message: Vec<u8>,
+        local: &'a (dyn Fn(&[u8]) -> Result<Vec<u8>> + Sync),
+    ) -> BoxFuture<'a, Result<Vec<u8>>>;
 }
 
 /// Group of a trace. The last byte of its id is random in all forms of ids.

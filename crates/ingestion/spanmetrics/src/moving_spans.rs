@@ -81,6 +81,7 @@ pub fn decode(mut message: &[u8]) -> Result<Vec<MovingSpan>> {
 /// Decodes a message, to test that damaged ones do no harm.
 pub fn decode_untrusted(message: &[u8]) {
     let _ = decode(message);
+    let _ = crate::repeats::Claim::decode(message);
 }
 
 /// Decodes one span. `last_tenant` is that of the span before, which most have too.

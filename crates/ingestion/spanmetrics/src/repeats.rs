@@ -1,21 +1,22 @@
 //! Recognises spans that a sender repeats, because it has missed the answer to their push.
 
 use base::unit::MINUTE_NS;
-use hashbrown::HashSet;
+use base::{Error, Result};
+use hashbrown::{HashMap, HashSet};
 use model::Batch;
 use model::stream::fingerprint;
 
 /// Time for which a stream of a push is remembered at least. Exporters of OpenTelemetry retry for this long.
 const GENERATION_NS: i64 = 5 * MINUTE_NS;
 
-/// Streams in each of the two generations. Both take about 5 MB when they are full.
+/// Streams in each of the two generations. Both take about 9 MB when they are full.
 const GENERATION_STREAMS: usize = 200_000;
 
-/// Hashes of the streams of recent pushes, for all tenants.
+/// Hashes of the streams of recent pushes, for all tenants, each with the attempt that counts it.
 #[derive(Default)]
 pub struct CountedStreams {
     /// The newer one first.
-    generations: [HashSet<u64>; 2],
+    generations: [HashMap<u64, u64>; 2],
     since_ns: i64,
 }
 
@@ -30,13 +31,43 @@ pub fn hashes(batch: &Batch) -> Vec<u64> {
     hashes.collect()
 }
 
+/// The streams that one attempt of a push wants to count. Between nodes, it is its numbers with eight little-endian bytes each.
+pub struct Claim {
+    /// Tells a message that arrives twice from a push that is sent twice.
+    pub attempt: u64,
+    pub hashes: Vec<u64>,
+}
+
+impl Claim {
+    pub fn encode(&self) -> Vec<u8> {
+        [&self.attempt].into_iter().chain(&self.hashes).flat_map(|number| number.to_le_bytes()).collect()
+    }
+
+    pub fn decode(message: &[u8]) -> Result<Self> {
+        let ([attempt, hashes @ ..], []) = message.as_chunks::<8>() else {
+            return Err(Error::corrupt("another node sent a damaged message with hashes of spans"));
+        };
+        let hashes = hashes.iter().copied().map(u64::from_le_bytes).collect();
+        Ok(Self { attempt: u64::from_le_bytes(*attempt), hashes })
+    }
+
+    /// The ascending positions of the streams that are not `granted`, or that repeat an earlier stream of the push.
+    pub fn repeated(&self, granted: Self) -> Vec<usize> {
+        let mut granted: HashSet<u64> = granted.hashes.into_iter().collect();
+        (0..self.hashes.len()).filter(|at| !granted.remove(&self.hashes[*at])).collect()
+    }
+}
+
 impl CountedStreams {
-    /// Adds `hashes`, and returns the ascending positions of those that were known.
-    pub fn add(&mut self, hashes: &[u64], monotonic_ns: i64) -> Vec<usize> {
-        let [newer, older] = &mut self.generations;
+    /// Notes `claim`, and returns it without the streams that other attempts count.
+    pub fn grant(&mut self, claim: &Claim, monotonic_ns: i64) -> Claim {
+        let ([newer, older], attempt) = (&mut self.generations, claim.attempt);
         if monotonic_ns.saturating_sub(self.since_ns) >= GENERATION_NS || newer.len() >= GENERATION_STREAMS {
             (*older, self.since_ns) = (std::mem::take(newer), monotonic_ns);
         }
-        (0..hashes.len()).filter(|at| !newer.insert(hashes[*at]) || older.contains(&hashes[*at])).collect()
+        let is_first = |hash: &u64| {
+            *newer.entry(*hash).or_insert_with(|| older.get(hash).copied().unwrap_or(attempt)) == attempt
+        };
+        Claim { attempt, hashes: claim.hashes.iter().copied().filter(is_first).collect() }
     }
 }

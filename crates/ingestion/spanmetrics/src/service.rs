@@ -2,21 +2,23 @@
 
 use crate::crash_mark::CrashMark;
 use crate::limit_watch::{LimitWatch, ReachedLimit};
-use crate::repeats::{self, CountedStreams};
+use crate::repeats::{self, Claim, CountedStreams};
 use crate::settings::Settings;
 use crate::slo::Thresholds;
 use crate::tenant::{TenantCounts, TenantMetrics};
 use crate::{AccessLabels, MeetingPlaces};
-use base::Clock;
 use base::metrics::{Metric, Registry};
+use base::{Clock, Error, Pool, Result};
 use futures_util::future::OptionFuture;
 use hashbrown::HashMap;
+use model::stream::fingerprint;
 use model::{Append, Batch, BoxFuture, Tenant, TenantLimits};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::future::ready;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tenant_state::{Erasure, Holder};
 
@@ -69,6 +71,8 @@ pub struct SpanMetrics {
     access: Mutex<HashMap<Option<Tenant>, Arc<AccessLabels>>>,
     limit_watch: Mutex<LimitWatch>,
     counted: Mutex<CountedStreams>,
+    /// The next [`Claim::attempt`]. Each process begins at another number.
+    attempt: AtomicU64,
     crash_mark: Option<CrashMark>,
     limits: TenantLimits,
     append: Arc<dyn Append>,
@@ -96,6 +100,7 @@ impl SpanMetrics {
             access: Mutex::default(),
             limit_watch: Mutex::default(),
             counted: Mutex::default(),
+            attempt: fingerprint(format!("{instance:?} {}", clock.now_ns()).as_bytes()).into(),
             crash_mark: None,
             limits,
             append,
@@ -150,10 +155,62 @@ impl SpanMetrics {
     }
 
     /// Counts the spans of a stored batch, unless it repeats a recent one. Returns whether they are the first of their tenant.
+    /// The work runs on `pool`, unless it `is_short`.
+    ///
+    /// # Errors
+    /// The work has panicked, or the answer of another node is damaged.
+    pub fn count(
+        self: Arc<Self>,
+        batch: Batch,
+        pool: Pool,
+        is_short: bool,
+    ) -> BoxFuture<'static, Result<bool>> {
+        Box::pin(async move {
+            let is_wanted = || !Settings::new(&(self.limits)(batch.tenant())).is_off();
+            let Some(places) = self.meeting_places.clone().filter(|_| is_wanted()) else {
+                return pool.run_unless_short(is_short, move || self.observe(&batch)).await;
+            };
+            // A task, because no retry counts the streams that were granted to this attempt, even if its client stops waiting.
+            let counting = task::spawn_job("span_metrics", async move {
+                let (metrics, pushed) = (self.clone(), batch.clone());
+                let claim = pool.run_unless_short(is_short, move || metrics.claim(&pushed)).await?;
+                let local = |message: &[u8]| self.answer_claim(message);
+                let answer = places.relay(batch.tenant(), claim.encode(), &local).await?;
+                let repeated = claim.repeated(Claim::decode(&answer)?);
+                pool.run_unless_short(is_short, move || self.observe_without(&batch, || repeated)).await
+            });
+            counting.await.map_err(|error| Error::bug("counting spans panicked").with_source(error))?
+        })
+    }
+
+    /// Answers a message that a node has given to [`MeetingPlaces::relay`].
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`] for a damaged message.
+    pub fn answer_claim(&self, message: &[u8]) -> Result<Vec<u8>> {
+        Ok(self.grant(&Claim::decode(message)?).encode())
+    }
+
+    fn claim(&self, batch: &Batch) -> Claim {
+        Claim { attempt: self.attempt.fetch_add(1, Ordering::Relaxed), hashes: repeats::hashes(batch) }
+    }
+
+    fn grant(&self, claim: &Claim) -> Claim {
+        self.counted.lock().grant(claim, self.clock.monotonic_ns())
+    }
+
+    /// Like [`SpanMetrics::count`], but asks no other node.
     pub fn observe(&self, batch: &Batch) -> bool {
+        self.observe_without(batch, || {
+            let claim = self.claim(batch);
+            claim.repeated(self.grant(&claim))
+        })
+    }
+
+    /// Counts `batch` without the streams at the positions that `repeated` returns.
+    fn observe_without(&self, batch: &Batch, repeated: impl FnOnce() -> Vec<usize>) -> bool {
         self.with_metrics(batch.tenant(), |metrics, now_ns| {
-            let hashes = repeats::hashes(batch);
-            let repeated = self.counted.lock().add(&hashes, self.clock.monotonic_ns());
+            let repeated = repeated();
             if repeated.is_empty() {
                 metrics.observe(batch, now_ns);
             } else {
@@ -283,7 +340,7 @@ impl SpanMetrics {
 }
 
 impl Holder for SpanMetrics {
-    fn erase<'a>(&'a self, erasure: &'a Erasure) -> BoxFuture<'a, base::Result<()>> {
+    fn erase<'a>(&'a self, erasure: &'a Erasure) -> BoxFuture<'a, Result<()>> {
         let metrics = self.tenants.lock().get(erasure.tenant()).cloned();
         if metrics.is_some_and(|metrics| metrics.lock().erase(erasure, self.clock.now_ns())) {
             tracing::warn!(

@@ -53,8 +53,14 @@ async fn start_cluster(bucket: &Path) -> [Server; 3] {
     let ports = free_ports::<3>();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
     let mut nodes = [0, 1, 2].map(|at| Server::node(NAMES[at], "all", bucket, ports[at], &join));
+    let stage = json!({"replace": {"expression": r"user (\d+)", "replace": "N"}});
+    let rule =
+        json!({"name": "users", "signal": "logs", "selector": "{}", "action": "parse", "stages": [stage]});
+    let limits = json!({
+        "max_global_streams_per_user": 3, "ingest_rules": [rule], "metrics_generator_ingestion_time_range_slack": "0s",
+    });
     for node in &mut nodes {
-        node.change_config(|config| config["limits_config"] = json!({"max_global_streams_per_user": 3}));
+        node.change_config(|config| config["limits_config"] = limits.clone());
         node.start().await;
     }
     for node in &nodes {
@@ -125,6 +131,34 @@ async fn all_nodes_continue_one_sum_and_keep_one_limit() {
         assert_eq!(push_lines(node, &["d", "a", "b", "c"]).await, [429, 204, 204, 204]);
         nodes[stopped].start().await;
     }
+}
+
+#[tokio::test]
+async fn all_nodes_tell_retries_from_new_spans_and_from_lines_that_a_rule_makes_equal() {
+    let (clock, bucket) = (TestClock::start(), tempfile::tempdir().unwrap());
+    let (nodes, second_ns) =
+        (start_cluster(bucket.path()).await, now_ns() / SECOND_NS * SECOND_NS - SECOND_NS);
+    for (number, node) in (1..=7).chain(1..=7).zip(nodes.iter().cycle()) {
+        let values = json!([[second_ns.to_string(), format!("user {number}")]]);
+        let body = json!({"streams": [{"stream": {"app": "shop"}, "values": values}]});
+        assert_eq!(post(node, "/loki/api/v1/push", &body).await, 204);
+        send_span(node, number, second_ns).await;
+    }
+    assert_eq!(nodes[0].lines_of(TENANT).await, ["user N"; 7]);
+    let counts = wait_for("the span metrics of all nodes", async || {
+        clock.advance(MINUTE / 12).await;
+        let answer = nodes[0]
+            .get_as(TENANT, "/prometheus/api/v1/query?query=traces_spanmetrics_calls_total")
+            .await
+            .ok()?;
+        let series = answer["data"]["result"].as_array().filter(|series| series.len() == 3)?;
+        series
+            .iter()
+            .map(|one| one["value"][1].as_str()?.parse().ok().filter(|count| *count > 0))
+            .collect::<Option<Vec<u32>>>()
+    })
+    .await;
+    assert_eq!(counts.iter().sum::<u32>(), 7);
 }
 
 /// Without a handler, the signal would kill the process, or be lost if that is process 1 of a container.

@@ -1,18 +1,23 @@
-//! The way of spans to the node that pairs them for the service graph.
+//! The way of spans to the node that pairs them for the service graph, and of their hashes to the nodes that recognise retries.
 
 use base::{Error, Result};
 use bytes::Bytes;
 use cluster::Members;
+use cluster::distribute::Relay;
 use cluster::member::Role;
 use cluster::rpc::{Client, Services, is_refused};
 use cluster::transport::{Request, Service, Transport as _};
 use futures_util::future::BoxFuture;
+use model::Tenant;
 use spanmetrics::{MeetingPlaces, SpanMetrics};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// Name of the operation that takes spans without a counterpart.
 const UNPAIRED_SPANS: &str = "unpaired_spans";
+
+/// Name of the operation that tells which spans of a push are not counted yet.
+const UNCOUNTED_SPANS: &str = "uncounted_spans";
 
 /// Time for an answer. Spans wait ten seconds for each other.
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -21,11 +26,13 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 pub struct PairingNodes {
     members: Members,
     client: Arc<Client>,
+    relay: Relay,
 }
 
 impl PairingNodes {
     pub(super) fn new(members: Members, client: Arc<Client>) -> Self {
-        Self { members, client }
+        let risk = "a repeated push can count twice in span metrics";
+        Self { relay: Relay::new(UNCOUNTED_SPANS, risk, members.clone(), client.clone()), members, client }
     }
 }
 
@@ -33,6 +40,15 @@ impl MeetingPlaces for PairingNodes {
     fn node(&self, group: usize) -> Option<Arc<str>> {
         let owner = self.members.owner(Role::Distributor, &format!("{UNPAIRED_SPANS};{group}"))?;
         (!self.members.view().is_own(&owner.name)).then(|| owner.name.clone())
+    }
+
+    fn relay<'a>(
+        &'a self,
+        tenant: &'a Tenant,
+        message: Vec<u8>,
+        local: &'a (dyn Fn(&[u8]) -> Result<Vec<u8>> + Sync),
+    ) -> BoxFuture<'a, Result<Vec<u8>>> {
+        self.relay.pass(tenant, message, local)
     }
 
     fn send<'a>(&'a self, name: &'a str, message: Vec<u8>) -> BoxFuture<'a, Result<()>> {
@@ -51,6 +67,7 @@ impl MeetingPlaces for PairingNodes {
 
 /// Lets other nodes send spans to `metrics`.
 pub(super) fn serve(services: &Services, metrics: Arc<SpanMetrics>) {
+    services.add(UNCOUNTED_SPANS, Arc::new(RepeatService(metrics.clone())));
     services.add(UNPAIRED_SPANS, Arc::new(PairingService(metrics)));
 }
 
@@ -60,5 +77,14 @@ struct PairingService(Arc<SpanMetrics>);
 impl Service for PairingService {
     fn answer(&self, body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
         Box::pin(async move { self.0.receive(&body).map(|()| Bytes::new()) })
+    }
+}
+
+/// Answers the operation [`UNCOUNTED_SPANS`].
+struct RepeatService(Arc<SpanMetrics>);
+
+impl Service for RepeatService {
+    fn answer(&self, body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
+        Box::pin(async move { self.0.answer_claim(&body).map(Bytes::from) })
     }
 }

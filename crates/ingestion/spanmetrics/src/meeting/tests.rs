@@ -29,6 +29,21 @@ impl MeetingPlaces for PlacesOf {
         (!self.is_first).then(|| "first".into())
     }
 
+    fn relay<'a>(
+        &'a self,
+        _: &'a Tenant,
+        message: Vec<u8>,
+        _: &'a (dyn Fn(&[u8]) -> Result<Vec<u8>> + Sync),
+    ) -> BoxFuture<'a, Result<Vec<u8>>> {
+        let first = self.nodes.0.lock()[0].clone();
+        Box::pin(async move {
+            // The network delivers each message twice.
+            first.answer_claim(&message)?;
+            tokio::task::yield_now().await;
+            first.answer_claim(&message)
+        })
+    }
+
     fn send<'a>(&'a self, _name: &'a str, message: Vec<u8>) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             let first = self.nodes.0.lock()[0].clone();
@@ -163,4 +178,20 @@ fn a_moving_span_keeps_its_weight_and_its_access_labels() {
         let spans = [MovingSpan { tenant: Tenant::single(), key: ([1; 16], [2; 8]), span }];
         assert_eq!(decode(&encode(&spans)).unwrap(), spans);
     }
+}
+
+#[tokio::test]
+async fn one_node_counts_a_push_that_is_repeated_to_all_even_if_its_client_has_left() {
+    use futures_util::FutureExt as _;
+    let nodes = nodes(3, &MemoryStore::new(), false);
+    for batch in [sent("web", CLIENT, 1, 9), sent("shop", SERVER, 2, 1)] {
+        let count = |at: usize| nodes[at].clone().count(batch.clone(), base::Pool::inline(), true);
+        assert!(count(1).now_or_never().is_none());
+        for at in [2, 0] {
+            count(at).await.unwrap();
+        }
+    }
+    assert_eq!(requests(&nodes[1]).await, ["web>shop eu"]);
+    assert!(requests(&nodes[0]).await.is_empty() && requests(&nodes[2]).await.is_empty());
+    assert!([0, 7, 9].iter().all(|bytes| nodes[0].answer_claim(&vec![0; *bytes]).is_err()));
 }
