@@ -240,10 +240,12 @@ proptest! {
     /// Up to three senders share a series. Their deltas come in any order and any number of times, in pushes of any size.
     #[test]
     fn each_delta_counts_once(
-        observations in prop::collection::vec((prop::collection::vec(-900..900i64, 1..4), 5..9i32), 45),
+        mut observations in prop::collection::vec((prop::collection::vec(-900..900i64, 1..4), 5..9i32), 45),
         pushes in prop::collection::vec(prop::collection::vec(0..45usize, 1..4), 1..40),
         (senders, period_s, is_histogram) in (1..4i64, prop::sample::select(vec![15, 60, 1000]), any::<bool>()),
     ) {
+        // Equal deltas of one interval count as one, so each sender has a bucket of its own.
+        observations.iter_mut().zip(0..).for_each(|((values, _), number)| values.push(1000 + 100 * (number % senders)));
         let delta = |number: usize| {
             let (end_s, (values, schema)) = ((number as i64 / senders + 1) * period_s, &observations[number]);
             let sample = match is_histogram {
