@@ -19,6 +19,7 @@ mod join;
 mod long_traces;
 mod metrics;
 mod needed_columns;
+mod note;
 pub mod pipeline;
 mod run_filter;
 mod scan;
@@ -33,6 +34,7 @@ pub use long_traces::{Extents, Side};
 pub use metrics::NIL;
 pub use metrics::aggregates;
 pub use metrics::{ChartOptions, SpanMetricsOutcome, SpanMetricsRequest};
+pub use note::{NoteLevel, NoteSink};
 pub use scan::{SpanMatches, SpanScan};
 pub use search::{EarlyResults, SearchOutcome, SearchRequest};
 pub use tags::{TagScope, TagsRequest};
@@ -66,6 +68,7 @@ pub struct TraceEngine {
     memory: Option<ByteBudget>,
     joins: Joins,
     lookups_max: usize,
+    notes: NoteSink,
 }
 
 /// Statistics of one query.
@@ -115,7 +118,20 @@ pub struct TraceOutcome {
 impl TraceEngine {
     /// Creates an engine that reads from `select` and computes on `pool`.
     pub fn new(select: Arc<dyn Select>, pool: Pool) -> Self {
-        Self { select, pool, memory: None, joins: Joins::default(), lookups_max: LOOKUPS_MAX }
+        Self {
+            select,
+            pool,
+            memory: None,
+            joins: Joins::default(),
+            lookups_max: LOOKUPS_MAX,
+            notes: Arc::new(|_, _| {}),
+        }
+    }
+
+    /// Passes the limits of each result to `notes`.
+    #[must_use]
+    pub fn with_notes(self, notes: NoteSink) -> Self {
+        Self { notes, ..self }
     }
 
     /// Lets the queries of the engine join others.
@@ -191,6 +207,7 @@ impl TraceEngine {
             limits,
             tenants,
             lookups_max: self.lookups_max,
+            notes: &self.notes,
             running_at_ns: None,
             budget: memory(self.memory.as_ref(), limits),
             scan_stats: self.joins.scan_stats(),

@@ -2,7 +2,7 @@
 
 use super::needed_columns::NeededColumns;
 use super::trace_batch::{FoundRuns, TraceBatch};
-use super::{TraceQueryStats, surroundings};
+use super::{NoteLevel, NoteSink, TraceQueryStats, surroundings};
 use base::{ByteBudget, Error, ErrorKind, Lease, Pool, Result};
 use futures_util::stream::SelectAll;
 use futures_util::{FutureExt as _, StreamExt as _};
@@ -40,6 +40,7 @@ pub(super) struct SpanFetcher<'a> {
     pub budget: ByteBudget,
     pub scan_stats: Arc<ScanStats>,
     pub completeness: Completeness,
+    pub notes: &'a NoteSink,
 }
 
 /// Spans of one stream.
@@ -109,6 +110,16 @@ impl SpanFetcher<'_> {
     pub fn tolerant(&self) -> (Self, PartialResponse) {
         let missing = PartialResponse::default();
         (Self { completeness: missing.completeness(), ..self.clone() }, missing)
+    }
+
+    /// Adds a note if a tolerant fetcher has skipped the data in `missing`.
+    pub fn note_skipped(&self, missing: &PartialResponse) {
+        if !missing.reasons().is_empty() {
+            (self.notes)(
+                NoteLevel::Info,
+                "some stored spans cannot be read, so traces may lack spans outside the time range",
+            );
+        }
     }
 
     /// Selects spans in `range` that pass any of `prefilters`. A span that passes several is returned several times. The
@@ -226,6 +237,12 @@ impl SpanFetcher<'_> {
                 if missing.reasons().is_empty() {
                     return self.batch(ids, found).await;
                 }
+            } else {
+                let text = format!(
+                    "more than {} traces were read, so spans that start over an hour before their root may be left out",
+                    self.lookups_max
+                );
+                (self.notes)(NoteLevel::Scope, &text);
             }
             // The clock of a child may be behind that of its root.
             let (border_ns, mut found) = (surroundings(range).start_ns, FoundRuns::default());
@@ -239,6 +256,7 @@ impl SpanFetcher<'_> {
                     fetcher.read_traces(ids, past, columns, &mut older).await?;
                 }
             }
+            self.note_skipped(&missing);
             match &older.partial {
                 // The caller divides the batch.
                 Some(reason) if ids.len() > 1 => Err(Error::limit(reason.clone())),

@@ -45,7 +45,12 @@ impl TraceEngine {
     /// Returns the extents of those of the traces `ids` that have stored spans.
     pub fn extents<'a>(&'a self, ids: KeySet, scope: &'a JoinScope<'a>) -> BoxFuture<'a, Result<Extents>> {
         let prefilter = Prefilter { predicates: vec![Predicate::Keys(ids)], ..Prefilter::default() };
-        Box::pin(extents(self.fetcher(scope.tenants, scope.limits).tolerant().0, prefilter, TimeRange::ALL))
+        Box::pin(async move {
+            let (tolerant, missing) = self.fetcher(scope.tenants, scope.limits).tolerant();
+            let found = extents(tolerant.clone(), prefilter, TimeRange::ALL).await?;
+            tolerant.note_skipped(&missing);
+            Ok(found)
+        })
     }
 }
 
@@ -74,7 +79,7 @@ pub(super) fn long_candidates<'a>(
     [past, future]: [Side; 2],
 ) -> BoxFuture<'a, Result<Vec<TraceId>>> {
     Box::pin(async move {
-        let (tolerant, mut ids) = (fetcher.tolerant().0, Vec::new());
+        let ((tolerant, missing), mut ids) = (fetcher.tolerant(), Vec::new());
         // Most ranges end in the present, and the durations of their own spans need not be read.
         let has_future = {
             let columns = NeededColumns::of_any_span(&[]);
@@ -99,6 +104,7 @@ pub(super) fn long_candidates<'a>(
                     .await?,
             );
         }
+        fetcher.note_skipped(&missing);
         Ok(ids)
     })
 }

@@ -6,11 +6,14 @@ use super::long_traces::{Side, long_candidates};
 use super::needed_columns::NeededColumns;
 use super::pipeline::{FieldUses, OriginSpan, Spanset, Trace, Value};
 use super::trace_reader::TraceReader;
-use super::{TraceEngine, TraceQueryStats, overlaps, root_service_name, service_name, surroundings};
+use super::{
+    NoteLevel, TraceEngine, TraceQueryStats, overlaps, root_service_name, service_name, surroundings,
+};
 use base::unit::go_duration_text;
 use base::{Error, Lease, Result};
 use model::attribute;
 use model::span::TraceId;
+use model::time::rfc3339;
 use model::trace::{ServiceCounts, SpanMatch, SpansetMatch, TraceMatch};
 use model::{BoxFuture, Completeness, Limits, Tenant, TimeRange};
 use std::cmp::Reverse;
@@ -101,6 +104,7 @@ impl TraceEngine {
                 let count = probable_need(request.limit, matched, evaluated).max(since_match);
                 let Some(batch) = reader.next_batch(count).await? else {
                     let Some(sides) = sides.take() else { break };
+                    (self.notes)(NoteLevel::Scope, &request.searched_times());
                     reader.add(long_candidates(&fetcher, &request.pipeline, sides).await?)?;
                     continue;
                 };
@@ -130,6 +134,17 @@ impl TraceEngine {
 }
 
 impl SearchRequest {
+    /// The note for a search that has run out of candidates.
+    fn searched_times(&self) -> String {
+        let near = surroundings(self.range);
+        format!(
+            "the search covers spans that start from {} to {}, and traces in which one span reaches from the time range beyond \
+             these times",
+            rfc3339(near.start_ns),
+            rfc3339(near.end_ns)
+        )
+    }
+
     /// First come the traces in which a returned span may start in the range. Then come those with a span of any operand in or near it,
     /// such as a job that began before.
     fn passes(&self, is_sliced: bool) -> Vec<Pass> {

@@ -74,6 +74,15 @@ pub(super) fn engine(store: &MemoryStore) -> TraceEngine {
     TraceEngine::new(Arc::new(store.clone()), Pool::new(2).unwrap())
 }
 
+/// Returns `engine` and the notes that its queries make.
+pub(super) fn noting(engine: TraceEngine) -> (TraceEngine, std::sync::mpsc::Receiver<(NoteLevel, String)>) {
+    let (sender, notes) = std::sync::mpsc::sync_channel(100);
+    (
+        engine.with_notes(Arc::new(move |level, text| sender.try_send((level, text.to_owned())).unwrap())),
+        notes,
+    )
+}
+
 pub(super) fn tenants() -> Vec<Tenant> {
     vec![Tenant::single()]
 }

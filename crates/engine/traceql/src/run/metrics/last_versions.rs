@@ -4,6 +4,7 @@
 //! in which several runs may have versions of a span, spans wait until all runs of their time slice were read.
 
 use super::version_finder::{RunVersions, VersionFinder};
+use crate::run::NoteLevel;
 use crate::run::fetch::{JOB_SPANS, PrefilteredRun, PrefilteredRuns, SpanFetcher, SpanRun};
 use crate::run::needed_columns::NeededColumns;
 use crate::run::run_filter::{RunFilter, RunTester};
@@ -96,7 +97,14 @@ pub(in crate::run) async fn read_last_versions<S: SpanSink>(
         };
         read_slice(fetcher, reading, filter, sink.clone(), &mut merge).await?;
     }
-    Ok(versions.uncertainty())
+    let uncertainty = versions.uncertainty();
+    // Without a sign that a client moves starts, the number of spans alone must not fail a rule.
+    if uncertainty.is_none() && versions.has_gaps() {
+        let text = "there are too many spans to compare their ids, so a span that was sent again with another start would count \
+                    twice; select fewer spans";
+        (fetcher.notes)(NoteLevel::Warning, text);
+    }
+    Ok(uncertainty)
 }
 
 /// Reads the spans of one slice. Many runs share a job, because most are short.

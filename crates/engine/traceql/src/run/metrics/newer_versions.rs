@@ -5,7 +5,7 @@
 //! other, the first one that is read counts as the latest version.
 
 use crate::run::fetch::SpanRun;
-use base::Lease;
+use base::{ByteBudget, Lease, Result};
 use hashbrown::{DefaultHashBuilder, HashSet, HashTable};
 use model::span::VERSION_DISTANCE_NS;
 use std::hash::BuildHasher as _;
@@ -16,7 +16,7 @@ const FORGETTING_LEN_MIN: usize = 4096;
 /// Estimated memory of a remembered span.
 const SPAN_BYTES: u64 = 32;
 
-/// Maximum memory of all remembered spans. Beyond it all are forgotten.
+/// Maximum memory of all remembered spans. Beyond it all are forgotten. An eighth of the memory of the query stays free for runs.
 const HELD_BYTES_MAX: u64 = 16 << 20;
 
 /// Identity and start of a span. The identity is a seeded hash of stream, trace id, span id and kind, which takes a quarter of
@@ -30,20 +30,22 @@ pub struct NewerVersions {
     forgetting_len: usize,
     hasher: DefaultHashBuilder,
     lease: Lease,
+    held_bytes_max: u64,
     /// Whether spans were forgotten early.
     pub has_gaps: bool,
 }
 
 impl NewerVersions {
-    /// No spans yet. `lease` grows with them.
-    pub fn new(lease: Lease) -> Self {
-        Self {
+    /// No spans yet. They are counted on `budget`.
+    pub fn new(budget: &ByteBudget) -> Result<Self> {
+        Ok(Self {
             spans: HashTable::new(),
             forgetting_len: 0,
             hasher: DefaultHashBuilder::default(),
-            lease,
+            lease: budget.lease(0)?,
+            held_bytes_max: HELD_BYTES_MAX.min(budget.limit_bytes() / 8 * 7),
             has_gaps: false,
-        }
+        })
     }
 
     /// Rows of `run` of which a newer version was read. Remembers the others.
@@ -64,7 +66,7 @@ impl NewerVersions {
         }
         let held_bytes = self.spans.len() as u64 * SPAN_BYTES;
         // Counting such a span twice is better than no answer.
-        if held_bytes > HELD_BYTES_MAX || self.lease.resize(held_bytes).is_err() {
+        if held_bytes > self.held_bytes_max || self.lease.resize(held_bytes).is_err() {
             (self.spans, self.forgetting_len, self.has_gaps) = (HashTable::new(), 0, true);
             self.lease.shrink(self.lease.bytes());
         }

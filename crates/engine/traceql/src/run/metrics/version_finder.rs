@@ -55,7 +55,7 @@ impl VersionFinder {
             held_bytes_max: HELD_BYTES_MAX.min(budget.limit_bytes() / HELD_BYTES_PARTS),
             lease: budget.lease(0)?,
         };
-        Ok(Self { recent: Some(recent), table: NewerVersions::new(budget.lease(0)?), has_moved_spans: false })
+        Ok(Self { recent: Some(recent), table: NewerVersions::new(budget)?, has_moved_spans: false })
     }
 
     /// Finds the versions in `run`, which takes `held_bytes` of memory, and remembers its other spans.
@@ -63,6 +63,11 @@ impl VersionFinder {
         let versions = self.search(run, held_bytes);
         self.has_moved_spans |= !versions.replaced.is_empty();
         versions
+    }
+
+    /// Whether there were too many spans to compare them all.
+    pub fn has_gaps(&self) -> bool {
+        self.table.has_gaps
     }
 
     /// Reason why versions were probably missed: a client moves the starts of its spans, and not all spans were compared.

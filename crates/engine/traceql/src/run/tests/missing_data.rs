@@ -51,3 +51,25 @@ async fn unreadable_old_spans_matter_only_to_traces_that_lack_a_parent() {
     let unknown = engine.trace_by_id(&tenants(), [5; 16], Some(range), &limits).await.map(drop);
     assert_eq!(unknown.unwrap_err().kind(), ErrorKind::Unavailable);
 }
+
+#[tokio::test]
+async fn a_search_notes_each_limit_that_can_hide_a_span() {
+    let store = MemoryStore::new();
+    // The child starts ten hours before its root.
+    let spans = vec![span(1, 2, 1, -600, &[]), span(1, 1, 0, 1, &[]), span(2, 1, 0, 1, &[])];
+    push(&store, &Tenant::single(), &[group("ci", spans)]).await;
+    let damaged = TraceEngine::new(Arc::new(DamagedPast(store.clone())), Pool::inline());
+    for (engine, query, expected) in [
+        (engine(&store), "{ traceDuration > 5h }", None),
+        (engine(&store).with_lookups_max(1), "{ traceDuration > 5h }", Some("before their root")),
+        (engine(&store), r#"{ name = "op2" }"#, Some("from 2025-03-10T20:00:00Z to 2025-03-10T22:05:00Z")),
+        (damaged, r#"{ name = "op2" }"#, Some("cannot be read")),
+    ] {
+        let ((engine, notes), range) = (noting(engine), TimeRange::new(BASE_NS, BASE_NS + 5 * MINUTE_NS));
+        let request = SearchRequest { range, limit: 1, ..search_request(query) };
+        let found = engine.search(&request, &Limits::default()).await.unwrap().traces;
+        let notes: String = notes.try_iter().map(|(_, text)| text).collect();
+        assert_eq!(found.is_empty(), expected.is_some(), "{query}");
+        assert!(expected.map_or(notes.is_empty(), |text| notes.contains(text)), "{query}: {notes}");
+    }
+}

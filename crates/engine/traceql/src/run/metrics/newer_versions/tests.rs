@@ -1,5 +1,4 @@
 use super::*;
-use base::ByteBudget;
 use base::unit::SECOND_NS;
 use model::span::Origin;
 use model::{Labels, SpanColumns, SpanRows, Stream};
@@ -24,7 +23,7 @@ fn versions_within_the_distance_are_found_while_others_are_forgotten() {
     let versions = |id: u64| [(id as i64 * step_ns - distance_ns(id), id), (id as i64 * step_ns, id)];
     let mut spans: Vec<(i64, u64)> = (0..count).flat_map(versions).collect();
     spans.sort_unstable();
-    let mut newer = NewerVersions::new(ByteBudget::unbounded("test").lease(0).unwrap());
+    let mut newer = NewerVersions::new(&ByteBudget::unbounded("test")).unwrap();
     let (mut replaced, mut most_known) = (Vec::new(), 0);
     for part in spans.rchunks(300) {
         replaced.extend(newer.replaced(&run_of("a", part)).into_iter().map(|row| part[row]));

@@ -166,3 +166,25 @@ proptest! {
         }
     }
 }
+
+#[tokio::test]
+async fn too_many_spans_to_compare_cause_a_warning_but_fail_no_rule() {
+    let store = MemoryStore::new();
+    for service in 0..200u64 {
+        let numbered = |at: u64| Span {
+            span_id: at.to_be_bytes(),
+            start_ns: BASE_NS + at as i64,
+            ..span(1, 1, 0, 0, &[])
+        };
+        push(&store, &Tenant::single(), &[group(&service.to_string(), (1..=100).map(numbered).collect())])
+            .await;
+    }
+    for (bytes, is_given_up) in [(1 << 30, false), (512 << 10, true)] {
+        let (engine, notes) =
+            noting(TraceEngine::new(std::sync::Arc::new(store.clone()), base::Pool::inline()));
+        let limits = Limits { max_query_memory: ByteSize(bytes), ..Limits::default() };
+        let outcome = engine.metrics(request("{} | count_over_time()", 4, 1), &limits).await.unwrap();
+        assert_eq!(series_texts(&outcome), ["__name__=count_over_time: 0 20000 0 0 0"]);
+        assert_eq!(notes.try_iter().any(|(level, _)| level == crate::run::NoteLevel::Warning), is_given_up);
+    }
+}

@@ -53,7 +53,7 @@ fn last_ns(run: &SpanRun) -> i64 {
 /// the most recent runs that were held, and whether the table has taken over.
 fn compare(runs: &[SpanRun], limit_bytes: u64, searched_runs: usize) -> (usize, bool) {
     let mut finder = VersionFinder::new(&ByteBudget::new("query", limit_bytes)).unwrap();
-    let mut table = NewerVersions::new(ByteBudget::unbounded("twin").lease(0).unwrap());
+    let mut table = NewerVersions::new(&ByteBudget::unbounded("twin")).unwrap();
     let (mut most_runs, mut replaced) = (0, 0);
     for (at, run) in runs.iter().enumerate() {
         if let Some(recent) = &mut finder.recent {
