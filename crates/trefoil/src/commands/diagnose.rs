@@ -89,6 +89,7 @@ fn report(answer: &Value, colors: Colors) -> String {
     }
     let notes: Vec<_> = items(&answer["notes"]).iter().map(|note| format!("Note: {}", text(note))).collect();
     paragraphs.extend((!notes.is_empty()).then(|| notes.join("\n")));
+    paragraphs.extend(answer.get("limits").map(|limits| colors.dim(&text(limits))));
     paragraphs.join("\n\n")
 }
 

@@ -17,7 +17,7 @@ const QUERY_BYTES_MAX: usize = 600;
 
 pub const TOOL: Tool = Tool {
     name: "findings",
-    description: "Tells what is wrong and which service is the cause: the server's diagnosis of a range, \
+    description: "Estimates what is wrong and which service is the cause: the server's diagnosis of a range, \
          ranked, with the evidence and the queries behind each finding. Ongoing findings come before ended \
          ones.",
     parameters: &[

@@ -25,6 +25,11 @@ use std::sync::Arc;
 /// Longest name of a service, environment or namespace, and longest search text, in bytes.
 const FILTER_BYTES_MAX: usize = 2048;
 
+/// The limits of every diagnosis. They are not among the notes, which mean that this diagnosis lacked something.
+const LIMITS: &str = "Findings are estimates from a comparison with earlier data, and weak signs can be misjudged. A new log \
+    line without a level or words of failure is found for about two hours. A rarely used service may have to be ten times slower \
+    to count as an incident. Without measured requests, a growing cache can count as one.";
+
 /// Body of the response. Findings are JSON, because those of an incident file take their place.
 #[derive(Clone, Serialize)]
 pub(super) struct Answer {
@@ -34,6 +39,7 @@ pub(super) struct Answer {
     recent_seconds: f64,
     pub notes: Vec<String>,
     unexamined: Vec<DataGap>,
+    limits: &'static str,
     environments: Vec<String>,
     namespaces: Vec<String>,
 }
@@ -203,6 +209,7 @@ async fn answer_of(reader: &Reader, subject: &Request) -> base::Result<(Answer, 
         recent_seconds: report.recent_seconds,
         notes: report.notes,
         unexamined: report.unexamined,
+        limits: LIMITS,
         environments,
         namespaces,
     };

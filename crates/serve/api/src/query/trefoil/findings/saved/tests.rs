@@ -19,6 +19,7 @@ fn opened(diagnosis: String, start_ms: i64) -> Answer {
         services: Vec::new(),
         notes: Vec::new(),
         unexamined: Vec::new(),
+        limits: "",
         environments: Vec::new(),
         namespaces: Vec::new(),
     };
