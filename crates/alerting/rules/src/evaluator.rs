@@ -452,7 +452,8 @@ impl GroupEvaluator {
                 .or_else(|| self.interval_warning())
                 .or_else(|| self.share.records.shared_budget_warning(&rule.definition))
                 .or_else(|| self.blind.warning(at))
-                .or(estimate),
+                .or(estimate)
+                .or_else(|| query::logql::parse::size_warning(&rule.expression.text)),
             blind: self.blind.of_rule(at),
             frozen_since_ns: state.and_then(|state| Some(state.freeze?.since_ns)),
             alerts: state.iter().flat_map(|state| state.alerts.active()).cloned().collect(),

@@ -10,6 +10,9 @@ use query_shared::go;
 use query_shared::syntax::scanner::{Lexeme, Scanner};
 use query_shared::syntax::{Position, byte_size, duration, parse_error};
 
+/// The letters of the units of sizes.
+pub const SIZE_LETTERS: &str = "BikKMGTP";
+
 /// Reader of tokens.
 #[derive(Clone, Debug)]
 pub struct Lexer<'t> {
@@ -18,12 +21,26 @@ pub struct Lexer<'t> {
     position: Position,
     /// Whether the last token was `)`. Every expression that a subquery can aggregate ends with one.
     follows_parenthesis: bool,
+    /// The first size so far that rounding has changed.
+    pub rounded_size: Option<RoundedSize>,
+}
+
+/// A size in bytes, as the query has it and as filters use it.
+#[derive(Clone, Copy, Debug)]
+pub struct RoundedSize {
+    pub written: u64,
+    pub used: u64,
 }
 
 impl<'t> Lexer<'t> {
     /// A lexer at the start of `text`.
     pub fn new(text: &'t str) -> Self {
-        Self { scanner: Scanner::new(text), position: Position::NOWHERE, follows_parenthesis: false }
+        Self {
+            scanner: Scanner::new(text),
+            position: Position::NOWHERE,
+            follows_parenthesis: false,
+            rounded_size: None,
+        }
     }
 
     /// Start of the last token. As in Loki, it has no line if the token is longer than a lexeme of the
@@ -93,14 +110,18 @@ impl<'t> Lexer<'t> {
             self.skip(len);
             return Ok(Token::Duration(ns));
         }
-        let len = prefix_len(rest, |c| c.is_numeric() || ".BikKMGTP".contains(c));
+        let len = prefix_len(rest, |c| c.is_numeric() || c == '.' || SIZE_LETTERS.contains(c));
         match (len > 0).then(|| rounded_bytes(&format!("{number}{}", &rest[..len]))).flatten() {
             None => Ok(Token::Number(number)),
             // Loki prints it as `0B`, and its scanner then expects a binary number.
-            Some(0) => Err(parse_error(self.position, "decimal literal has no digits")),
-            Some(bytes) => {
+            Some(RoundedSize { used: 0, .. }) => {
+                Err(parse_error(self.position, "decimal literal has no digits"))
+            }
+            Some(size) => {
                 self.skip(len);
-                Ok(Token::Bytes(bytes))
+                let is_changed = size.written != size.used;
+                self.rounded_size = self.rounded_size.or(is_changed.then_some(size));
+                Ok(Token::Bytes(size.used))
             }
         }
     }
@@ -199,9 +220,9 @@ fn duration_ns(text: &str) -> Option<i64> {
 
 /// Parses a byte size with the precision that it has in Loki. The front end prints queries for the queriers,
 /// and byte sizes with two digits, so `1KiB` is 1000 there.
-fn rounded_bytes(text: &str) -> Option<u64> {
-    let bytes = go::parse_size(text).ok()?;
-    go::parse_size(&byte_size::write(bytes)).ok()
+fn rounded_bytes(text: &str) -> Option<RoundedSize> {
+    let written = go::parse_size(text).ok()?;
+    Some(RoundedSize { written, used: go::parse_size(&byte_size::write(written)).ok()? })
 }
 
 #[cfg(test)]

@@ -19,7 +19,7 @@ use base::{Error, Result};
 use model::{Matcher, RowSelector};
 use query_shared::join::JoinedQuery;
 
-pub use parser::concrete_tree;
+pub use parser::{concrete_tree, size_warning};
 pub use pretty::pretty;
 pub use print::grouping_text;
 

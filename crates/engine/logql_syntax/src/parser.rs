@@ -15,7 +15,7 @@ mod subquery;
 mod table;
 
 use super::ast::Expr;
-use super::lexer::Lexer;
+use super::lexer::{Lexer, RoundedSize, SIZE_LETTERS};
 use super::token::{Token, Word};
 use base::{Error, Result};
 use query_shared::join::JoinedQueries;
@@ -59,6 +59,22 @@ pub fn parse_with_joins(text: &str) -> Result<(ParsedExpr, JoinedQueries)> {
 /// [`base::ErrorKind::Invalid`] for a syntax error.
 pub fn concrete_tree(text: &str) -> Result<Vec<Node>> {
     Ok(read(text, Recorder::enabled())?.1.tree.finish())
+}
+
+/// A warning about the first size in the query `text` that rounding changes. Joined queries are not examined.
+pub fn size_warning(text: &str) -> Option<String> {
+    // Few queries have a size, and the others need not be parsed once more.
+    let begins_unit =
+        |[last, next]: &[u8; 2]| matches!(last, b'0'..=b'9' | b'.') && SIZE_LETTERS.as_bytes().contains(next);
+    if !text.as_bytes().array_windows().any(begins_unit) {
+        return None;
+    }
+    let RoundedSize { written, used } = read(text, Recorder::default()).ok()?.1.lexer.rounded_size?;
+    Some(format!(
+        "a filter compares with {used} bytes instead of {written}, because sizes are rounded as in Loki's queries; write a size \
+         such as {}, or the number {written} if the values have no unit",
+        syntax::byte_size::write(written)
+    ))
 }
 
 fn read(text: &str, tree: Recorder) -> Result<(ParsedExpr, Parser<'_>)> {

@@ -31,7 +31,7 @@ use traceql::parse::ast::{
     Comparison, Expr as TraceExpr, Field, FieldBinary, FieldExpr, FieldOp, FirstStage, Intrinsic, Literal,
     MetricsAggregate, MetricsExpr, Pipeline, RangeFunction, SpansetExpr, Stage,
 };
-use traceql::run::{NIL, SpanMetricsOutcome, SpanMetricsRequest, TraceEngine};
+use traceql::run::{NIL, NoteLevel, NoteSink, SpanMetricsOutcome, SpanMetricsRequest, TraceEngine};
 
 /// Shortest window of joined TraceQL metrics, which name none. It is the step if that is longer.
 const SPAN_WINDOW_NS_MIN: i64 = MINUTE_NS;
@@ -43,6 +43,7 @@ pub struct Stores {
     pool: Pool,
     clock: Clock,
     completeness: Option<Completeness>,
+    notes: NoteSink,
 }
 
 /// Checks the queries that `text` joins, and those that they join. Parsers leave that to the evaluation.
@@ -81,7 +82,18 @@ pub fn joined_queries(language: Language, text: &str) -> Result<Vec<JoinedQuery>
 impl Stores {
     /// Creates engines that read from `stores` and compute on `pool`.
     pub fn new(stores: PerSignal<Arc<dyn Select>>, pool: Pool, clock: Clock) -> Self {
-        Self { stores, pool, clock, completeness: None }
+        let notes: NoteSink = Arc::new(|level, reason| {
+            if level == NoteLevel::Warning {
+                tracing::warn!(reason, "the result of a rule may be approximate");
+            }
+        });
+        Self { stores, pool, clock, completeness: None, notes }
+    }
+
+    /// Passes the limits of each result to `notes`. Without this, only warnings are logged.
+    #[must_use]
+    pub fn with_notes(self, notes: NoteSink) -> Self {
+        Self { notes, ..self }
     }
 
     /// Makes joins report the traces that they could not follow. Rules only log them, because one long trace would freeze a rule.
@@ -102,7 +114,17 @@ impl Stores {
 
     /// Engine for TraceQL.
     pub fn traces(&self) -> TraceEngine {
-        TraceEngine::new(self.stores.traces.clone(), self.pool.clone()).with_joins(self.joins(None))
+        TraceEngine::new(self.stores.traces.clone(), self.pool.clone())
+            .with_joins(self.joins(None))
+            .with_notes(self.notes.clone())
+    }
+
+    fn warn_of_sizes(&self, query: &JoinedQuery) {
+        if query.language == Language::LogQl
+            && let Some(warning) = logql::parse::size_warning(&query.text)
+        {
+            (self.notes)(NoteLevel::Warning, &warning);
+        }
     }
 
     fn joins(&self, outer: Option<&JoinScope<'_>>) -> Joins {
@@ -345,6 +367,7 @@ impl Joiner for Stores {
     ) -> BoxFuture<'a, Result<Keys>> {
         Box::pin(async move {
             check_joined(&join.query)?;
+            self.warn_of_sizes(&join.query);
             self.evaluate_keys(join, range, tested, &scope).await.map_err(|error| join.query.explain(&error))
         })
     }
@@ -357,6 +380,7 @@ impl Joiner for Stores {
     ) -> BoxFuture<'a, Result<JoinedSeries>> {
         Box::pin(async move {
             check_joined(query)?;
+            self.warn_of_sizes(query);
             let range = TimeRange::new(steps.start_ns, steps.end_ns);
             check_range(query, range, scope.limits).map_err(|error| query.explain(&error))?;
             self.evaluate_series(query, steps, &scope).await.map_err(|error| query.explain(&error))

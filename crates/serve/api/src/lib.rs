@@ -29,6 +29,7 @@ mod ownership;
 pub mod params;
 pub mod push;
 mod query;
+mod query_notes;
 pub mod reports;
 mod request_resources;
 mod router;

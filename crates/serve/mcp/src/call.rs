@@ -171,11 +171,11 @@ impl<'a> Call<'a> {
         self.notes.into_inner().unwrap_or_default()
     }
 
-    /// Queries the API. Its warnings become notes, except for those about missing data.
+    /// Queries the API. Its warnings and infos become notes, except for those about missing data.
     pub async fn get(&self, path: &str, params: &[(&str, String)]) -> ToolResult {
         let ApiAnswer { json, missing } = self.api.get(path, params).await?;
         missing.iter().for_each(|reason| add_text(&self.missing, REASONS_MAX, reason));
-        let warnings = items(&json["warnings"]).iter().map(text_of);
+        let warnings = items(&json["warnings"]).iter().chain(items(&json["infos"])).map(text_of);
         warnings.filter(|text| !missing.iter().any(|reason| reason == text)).for_each(|text| self.note(text));
         Ok(json)
     }

@@ -6,10 +6,11 @@ use base::{ErrorKind, Result};
 use logql::parse::ast::LogExpr;
 use logql::run::limits::clip_to_lookback;
 use model::TimeRange;
+use model::filter::KeySet;
 use model::span::TraceId;
 use query_shared::join::{Join, JoinScope, Keys, TestedTraces};
 use traceql::parse::ast::Pipeline;
-use traceql::run::Side;
+use traceql::run::{Extents, NoteLevel, Side};
 
 /// Lines are read this far beyond the margin, or as far as the range is long. One span with a wrong time must not make a join read
 /// all stored lines.
@@ -33,6 +34,11 @@ impl Stores {
             }
             sampled.extend(exact.ids().iter().copied());
         }
+        match tested {
+            Some(tested) if tested.is_sample => self.note_many_traces(),
+            Some(_) => self.note_margin("some traces are too large or cannot be read"),
+            None => {}
+        }
         let keys =
             engine.trace_keys(spans, (near, Side::both(range, join.query.range(range))), scope).await?;
         self.report_missed(join, &keys, sampled, scope)?;
@@ -55,8 +61,7 @@ impl Stores {
             now_ns,
         );
         let readable = near.widened(range.length_ns().max(DISTANCE_NS_MIN));
-        let undecided = tested.ids.iter().copied().filter(|id| !keys.contains_id(*id)).collect();
-        let (extents, _lease) = self.traces_within(scope).extents(undecided, scope).await?;
+        let (extents, _lease) = self.extents_of_unmatched(tested, &keys, scope).await?;
         let (mut found, mut unread) = (Vec::new(), Vec::new());
         for side in Side::both(range, near).iter().filter_map(|side| side.times.intersection(stored)) {
             let part_of =
@@ -96,11 +101,44 @@ impl Stores {
         scope: &JoinScope<'_>,
         keys: &Keys,
     ) -> Result<()> {
-        let undecided = tested.ids.iter().copied().filter(|id| !keys.contains_id(*id)).collect();
-        let (extents, _lease) = self.traces_within(scope).extents(undecided, scope).await?;
+        let (extents, _lease) = self.extents_of_unmatched(tested, keys, scope).await?;
         let near = join.query.range(range);
         let distant = extents.into_iter().filter(|(_, extent)| near.hull(*extent) != near);
         self.report_missed(join, keys, distant.map(|(id, _)| id).collect(), scope)
+    }
+
+    /// The extents of the `tested` traces that `keys` lacks. Notes where extents cannot tell how far the traces reach.
+    async fn extents_of_unmatched(
+        &self,
+        tested: &TestedTraces,
+        keys: &Keys,
+        scope: &JoinScope<'_>,
+    ) -> Result<Extents> {
+        let unmatched: KeySet = tested.ids.iter().copied().filter(|id| !keys.contains_id(*id)).collect();
+        let count = unmatched.len();
+        let (extents, lease) = self.traces_within(scope).extents(unmatched, scope).await?;
+        if tested.is_sample {
+            self.note_many_traces();
+        } else if extents.len() < count {
+            self.note_margin("some traces have no stored spans");
+        } else if count > 0 {
+            let text = "a join by trace covers five minutes around the time range, and more only where the trace has spans";
+            (self.notes)(NoteLevel::Scope, text);
+        }
+        Ok((extents, lease))
+    }
+
+    fn note_many_traces(&self) {
+        self.note_margin(&format!("more than {} traces reach it", TestedTraces::LEN_MAX));
+    }
+
+    /// Notes that traces were not followed. Few traces are delayed, so that alone is no reason for a warning.
+    fn note_margin(&self, reason: &str) {
+        let text = format!(
+            "a join by trace covers five minutes around the time range, and may miss data beyond that, because {reason}; widen \
+             the range if your traces take longer"
+        );
+        (self.notes)(NoteLevel::Info, &text);
     }
 
     /// Warns if `keys` lacks one of the traces `ids`, which match or may match.

@@ -17,7 +17,7 @@ use query::promql::run::MetricAnswer;
 use query::shared::eval::window::Steps;
 use query::shared::join::trace_id;
 use query::traceql::parse::ast::Expr;
-use query::traceql::run::SearchRequest;
+use query::traceql::run::{NoteLevel, SearchRequest};
 use query::{logql, promql, traceql};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -468,6 +468,30 @@ fn joins_follow_delayed_messages_or_say_so() {
                 );
             }
         });
+    }
+}
+
+#[test]
+fn a_join_that_cannot_see_a_delay_notes_its_margin() {
+    let lines = r#"{service_name="web"} | trace in logql({service_name="pay"})"#;
+    for (query, count, has_spans, span_minutes, expected) in [
+        (lines, 3, true, 30, None),
+        (lines, 3, true, 0, Some(NoteLevel::Scope)),
+        (lines, 3, false, 30, Some(NoteLevel::Info)),
+        (lines, 1001, true, 30, Some(NoteLevel::Info)),
+        (r#"{service_name="web"} | trace.service = "pay""#, 3, true, 30, None),
+        (r#"{service_name="web"} | trace.service = "pay""#, 1001, true, 30, Some(NoteLevel::Info)),
+    ] {
+        let (mut all, (sender, notes)) = (slow_requests(count), std::sync::mpsc::sync_channel(100));
+        let last = all.last_mut().unwrap();
+        (last.has_spans, last.pay_delays_ns) = (has_spans, (span_minutes * MINUTE_NS, 30 * MINUTE_NS));
+        let found = block_on(async {
+            let stores =
+                stores(&all, 0).await.with_notes(Arc::new(move |level, _| sender.try_send(level).unwrap()));
+            line_times(&stores, query, 2000).await.len()
+        });
+        let level = notes.try_iter().min().filter(|level| *level != NoteLevel::Scope || found < all.len());
+        assert_eq!((found == all.len(), level), (expected.is_none(), expected), "{count} {query}");
     }
 }
 

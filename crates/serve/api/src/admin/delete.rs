@@ -53,7 +53,7 @@ pub async fn add(State(context): State<Context>, tenants: Tenants, params: Param
     check_tenant(&context, &tenants)?;
     let now_ns = context.clock().now_ns();
     let (range, params) = compile_in_turn(tenants.single()?, move || {
-        query_memory_bytes(params.get("query"))?;
+        check_log_query(params.get("query"))?;
         Ok::<_, HttpError>((check(&params, now_ns)?, params))
     })
     .await?;
@@ -131,6 +131,18 @@ pub fn check_tenant(context: &Context, tenants: &Tenants) -> HttpResult<()> {
         return Err(HttpError::new(StatusCode::FORBIDDEN, "deletion is not available for this tenant"));
     }
     Ok(())
+}
+
+/// Rejects a query that takes too much memory, or whose rounded size would delete other lines than it names.
+///
+/// # Errors
+/// 400 with the reason.
+pub fn check_log_query(text: &str) -> HttpResult<()> {
+    query_memory_bytes(text)?;
+    match query::logql::parse::size_warning(text) {
+        Some(warning) => Err(HttpError::bad_request(format!("nothing was deleted: {warning}"))),
+        None => Ok(()),
+    }
 }
 
 /// Checks a request in the order of Loki, so that the first error is the same. Returns its time range.

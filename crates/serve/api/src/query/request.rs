@@ -6,6 +6,7 @@ use crate::missing_data::MissingData;
 use crate::params::Params;
 use crate::query::resources::QueryResources;
 use crate::query::{json_response, limits, reader, reply};
+use crate::query_notes::QueryNotes;
 use crate::slow_queries::QueryTimer;
 use crate::tenant::Tenants;
 use axum::extract::{FromRequest, FromRequestParts as _, OriginalUri, Request};
@@ -21,6 +22,7 @@ use model::{
 };
 use policy::{Policy, TenantViews};
 use query::join::Stores;
+use query::traceql::run::NoteLevel;
 use std::hash::{BuildHasher as _, RandomState};
 use std::ops::{Deref, DerefMut};
 use std::sync::{Arc, LazyLock};
@@ -43,6 +45,8 @@ pub struct QueryRequest {
     /// Reasons why data may be missing in what was read from [`QueryRequest::store`]. The request fails unless its handler tells
     /// them.
     pub missing: MissingData,
+    /// Limits of the result that do not make it incomplete.
+    pub notes: QueryNotes,
     /// The kind of reader in usage reports; `None` if the request does not count as a read.
     reader: Option<usage::Reader>,
     /// Notes the query when it ends, if it was slow.
@@ -99,6 +103,7 @@ impl FromRequest<Context> for QueryRequest {
         let (mut parts, body) = request.into_parts();
         let tenants = Tenants::from_request_parts(&mut parts, context).await?;
         let Ok(missing) = MissingData::from_request_parts(&mut parts, context).await;
+        let notes: QueryNotes = parts.extensions.remove().unwrap_or_default();
         let headers = parts.headers.clone();
         let reader = reader::of_request(parts.uri.path(), &headers);
         let resources = parts.extensions.remove().unwrap_or_else(|| {
@@ -109,6 +114,9 @@ impl FromRequest<Context> for QueryRequest {
         let params = Params::from_request(Request::from_parts(parts, body), context).await?;
         let now_ns = context.clock().now_ns();
         let text = [params.get("query"), params.get("q")].into_iter().find(|text| !text.is_empty());
+        if let Some(warning) = text.and_then(query::logql::parse::size_warning) {
+            notes.add(NoteLevel::Warning, &warning);
+        }
         let timer = QueryTimer {
             queries: context.slow_queries().clone(),
             tenants: tenants.all().to_vec(),
@@ -127,6 +135,7 @@ impl FromRequest<Context> for QueryRequest {
             now_ns,
             resources,
             missing,
+            notes,
             reader,
             _timer: timer,
         })
@@ -202,6 +211,7 @@ impl QueryRequest {
         let stores = PerSignal::new(|signal| self.store(signal));
         Stores::new(stores, self.resources.pool.clone(), self.context.clock().clone())
             .reporting_to(self.missing.completeness())
+            .with_notes(self.notes.sink())
     }
 
     /// Encodes a reply, as [`QueryResources::encode`] does.

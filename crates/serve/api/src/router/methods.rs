@@ -43,7 +43,11 @@ impl Handler<(), Context> for Endpoint {
         request.extensions_mut().insert(RequiredPermission(effect.permission()));
         request.extensions_mut().get_or_insert_default::<Audience>();
         if effect == Effect::Reads {
-            let answer = |request| missing_data::answer(request, |request| handler(request, context.clone()));
+            let answer = |request| {
+                missing_data::answer(request, |request| {
+                    crate::query_notes::answer(request, &|request| handler(request, context.clone()))
+                })
+            };
             return audit_middleware::read(request, &context, answer);
         }
         Box::pin(async move {
@@ -63,7 +67,11 @@ impl Handler<(), Context> for Endpoint {
                 .audit_kind()
                 .map(|kind| audit_middleware::entry(&parts, &context, kind, effect.permission()));
             let request = Request::from_parts(parts, body);
-            let answer = |request| missing_data::answer(request, |request| handler(request, context.clone()));
+            let answer = |request| {
+                missing_data::answer(request, |request| {
+                    crate::query_notes::answer(request, &|request| handler(request, context.clone()))
+                })
+            };
             // A preview that shows stored rows is audited as a query.
             let response = match effect {
                 Effect::Tries(_) => audit_middleware::read(request, &context, answer),

@@ -135,12 +135,21 @@ pub async fn response(request: &QueryRequest, outcome: QueryOutcome, categorize:
     let stats = response_stats(&outcome.stats, request.resources.queue_time);
     let metadata = ResponseMetadata {
         is_categorized: categorize,
-        warnings: [outcome.warnings, request.missing.tell()].concat(),
+        warnings: [outcome.warnings, request.notes.warnings(), request.missing.tell()].concat(),
         cursor: outcome.next_cursor.map(pagination::cursor_text),
         columns: outcome.columns,
         stats,
     };
     let answer_bytes = outcome.memory.bytes();
-    let encode = move || wire::response::result::query(&outcome.answer, &metadata);
+    let infos = request.notes.infos();
+    let encode = move || {
+        let mut body = wire::response::result::query(&outcome.answer, &metadata);
+        if !infos.is_empty() {
+            // The field takes the place of the closing brace.
+            body.truncate(body.trim_ascii_end().len().saturating_sub(1));
+            body.extend(format!(",\"infos\":{}}}\n", serde_json::Value::from(infos)).bytes());
+        }
+        body
+    };
     Ok(json_response(request.encode(answer_bytes, encode).await?))
 }

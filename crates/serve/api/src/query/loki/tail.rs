@@ -180,7 +180,11 @@ async fn start_session(
         delay: query.delay,
         duration_max: request.context.config().querier.tail_max_duration.duration(),
     };
-    Ok(TailSession::new(config, single_lines(streams), request.missing.tell()))
+    Ok(TailSession::new(
+        config,
+        single_lines(streams),
+        [request.notes.warnings(), request.missing.tell()].concat(),
+    ))
 }
 
 fn is_grafana(request: &QueryRequest) -> bool {

@@ -162,6 +162,8 @@ async fn run(request: &QueryRequest, parsed: ParsedQuery, steps: Steps, instant:
     };
     let mut outcome = result.map_err(evaluation_error)?;
     outcome.annotations.warnings.extend(request.missing.tell());
+    outcome.annotations.warnings.extend(request.notes.warnings());
+    outcome.annotations.infos.extend(request.notes.infos());
     log(request, &outcome, steps);
     let stats = match request.params.get("stats") {
         "" => None,

@@ -88,7 +88,7 @@ async fn run(
     if counts_nothing || reader::is_grafana_alert(&request.headers) {
         request.missing.require_none()?;
     }
-    let reasons = request.missing.tell();
+    let reasons = [request.missing.tell(), request.notes.warnings()].concat();
     let partial = (!reasons.is_empty()).then(|| reasons.join("; "));
     let status = ResponseStatus {
         metrics: response_metrics(&result.stats),

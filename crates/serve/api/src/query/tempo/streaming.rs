@@ -13,6 +13,7 @@ use crate::context::Context;
 use crate::long_query::put_long_query;
 use crate::push::{PushError, body};
 use crate::query::tempo::reply_format::PROTOBUF;
+use crate::query_notes::NOTES_HEADER;
 use crate::shutdown::ShutdownSignal;
 use auth::Principal;
 use axum::Router;
@@ -112,11 +113,12 @@ async fn answer(
         Err(never) => match never {},
     };
     let (status, missing) = (response.status(), response.headers().get(missing_data::HEADER).cloned());
+    let notes = response.headers().get(NOTES_HEADER).cloned();
     let body = response.into_body().collect().await;
     let body =
         body.map_err(|error| PushError::new(http::StatusCode::BAD_GATEWAY, error.to_string()))?.to_bytes();
     if status.is_success() {
-        Ok(Reply { message: body, missing })
+        Ok(Reply { message: body, missing, notes })
     } else {
         Err(PushError::new(status, body.trim_ascii_end()))
     }

@@ -1,6 +1,8 @@
 //! Deletion of rows of all signals with one request.
 
-use crate::admin::delete::{REQUEST_ID, cancel_request, check_tenant, list_requests, requests, rows};
+use crate::admin::delete::{
+    REQUEST_ID, cancel_request, check_log_query, check_tenant, list_requests, requests, rows,
+};
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::params::{Params, timestamp_ns};
@@ -29,8 +31,11 @@ pub async fn add(State(context): State<Context>, tenants: Tenants, params: Param
         ));
     }
     let selectors: Vec<String> = params.all(Signal::Sample.name()).map(str::to_owned).collect();
-    let check =
-        move || selectors.iter().filter(|text| !text.is_empty()).try_for_each(|text| check_selector(text));
+    let logs: Vec<String> = params.all(Signal::Line.name()).map(str::to_owned).collect();
+    let check = move || {
+        logs.iter().try_for_each(|text| check_log_query(text))?;
+        selectors.iter().filter(|text| !text.is_empty()).try_for_each(|text| check_selector(text))
+    };
     compile_in_turn(tenants.single()?, check).await?;
     let time = |name: &str, default_ns: i64| {
         timestamp_ns(params.get(name), default_ns)

@@ -1,6 +1,7 @@
 //! The messages of a streaming call: any number of early replies, and then the last reply or an error.
 
 use crate::push::{self, PushError};
+use crate::query_notes::NOTES_HEADER;
 use axum::body::Body;
 use axum::response::Response;
 use bytes::Bytes;
@@ -23,6 +24,8 @@ pub(super) struct Reply {
     pub message: Bytes,
     /// Value of the header that says why data may be missing.
     pub missing: Option<HeaderValue>,
+    /// Value of [`NOTES_HEADER`].
+    pub notes: Option<HeaderValue>,
 }
 
 enum Step {
@@ -41,7 +44,7 @@ impl EarlyReplies {
     pub fn send(&self, message: Bytes, missing: &[String]) {
         let missing = (!missing.is_empty()).then(|| missing_data::header_value(missing));
         // If the client has left, the query is being aborted.
-        let _ = self.0.send(Step::Early(Reply { message, missing }));
+        let _ = self.0.send(Step::Early(Reply { message, missing, notes: None }));
     }
 }
 
@@ -90,9 +93,10 @@ where
 
 /// The answer to a call that has only `reply`. It has no trailers if it is a refusal.
 fn encode(reply: Result<Reply, PushError>, message_bytes_max: usize) -> Answer {
-    let answer = reply.and_then(|Reply { message, missing }| {
+    let answer = reply.and_then(|Reply { message, missing, notes }| {
         let mut answer = grpc::answer(Ok(&split(&message, message_bytes_max)?));
         answer.headers.extend(missing.map(|reasons| (missing_data::HEADER, reasons)));
+        answer.headers.extend(notes.map(|notes| (NOTES_HEADER, notes)));
         Ok(answer)
     });
     answer.unwrap_or_else(|error| grpc::refusal(&error))

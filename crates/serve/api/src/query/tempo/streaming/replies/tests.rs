@@ -29,7 +29,9 @@ async fn rest_after(last: Result<Reply, PushError>) -> (HeaderMap, Bytes) {
 #[tokio::test]
 async fn missing_data_after_an_early_reply_is_told_in_the_trailers() {
     let missing = Some(missing_data::header_value(&["a node is down".to_owned()]));
-    let (trailers, rest) = rest_after(Ok(Reply { message: MESSAGE, missing })).await;
+    let notes = Some(HeaderValue::from_static("scope: an hour"));
+    let (trailers, rest) = rest_after(Ok(Reply { message: MESSAGE, missing, notes })).await;
+    assert_eq!(trailers[NOTES_HEADER], "scope: an hour");
     assert_eq!((trailers["grpc-status"].as_bytes(), &rest[..]), (&b"0"[..], FRAMED));
     assert_eq!(missing_data::reasons(&trailers), ["a node is down"]);
 }
