@@ -5,6 +5,8 @@
 
 use crate::{Day, MetricType};
 use base::unit::{DAY_NS, HOUR_NS};
+use model::sample::{Sample, is_stale};
+use model::{RowColumns, RowRef};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
@@ -67,7 +69,7 @@ impl Coverage {
 }
 
 /// The times of the `rows` of a series that are samples, and not exemplars.
-pub fn sample_times_ns(rows: &model::RowColumns) -> impl Iterator<Item = i64> {
+pub fn sample_times_ns(rows: &RowColumns) -> impl Iterator<Item = i64> {
     rows.rows().filter(|row| !model::sample::is_exemplar(row.body)).map(|row| row.ts_ns)
 }
 
@@ -90,6 +92,28 @@ pub fn repeated_samples<'r>(
     let is_repeated =
         |at: usize| types[at].is_some_and(|known| known == MetricType::Gauge || !has_new_neighbour(at));
     (0..types.len()).map(is_repeated).collect()
+}
+
+/// Returns the sorted `rows` of a series without those that the sum with `record` has on `day`.
+pub fn without_repeats(fingerprint: u64, rows: &RowColumns, day: Day, record: &Record) -> RowColumns {
+    // Markers, exemplars and the cuts on other days continue no counter, so they must not keep their neighbours.
+    let samples = rows.rows().filter(|row| day.range().contains(row.ts_ns) && has_value(row));
+    let times_ns: Vec<i64> = samples.map(|row| row.ts_ns).collect();
+    let are_repeated = repeated_samples(fingerprint, &times_ns, |_| Some(record));
+    let is_repeated = |ts_ns: i64| match times_ns.binary_search(&ts_ns) {
+        Ok(at) => are_repeated[at],
+        Err(_) => day.range().contains(ts_ns) && record.contains(fingerprint, ts_ns - day.start_ns()),
+    };
+    RowColumns::from_rows(rows.rows().filter(|row| !is_repeated(row.ts_ns)))
+}
+
+/// Whether a row is a sample, and no staleness marker or exemplar.
+pub(crate) fn has_value(row: &RowRef<'_>) -> bool {
+    match Sample::decode(row.body) {
+        Some(Sample::Float(value)) => !is_stale(value),
+        Some(Sample::Histogram(histogram)) => !is_stale(histogram.sum),
+        Some(Sample::Exemplar(_)) | None => false,
+    }
 }
 
 impl Record {

@@ -2,10 +2,12 @@
 
 use base::unit::{DAY_NS, HOUR_NS};
 use model::TimeRange;
-use model::day_border::START_NS;
+use model::day_border::{MARKER_NS, START_NS};
 
 /// The last day, near the year 2200. Later ones and those before 1970 are not aggregated, so that no time overflows.
 const NUMBER_MAX: i64 = 84_000;
+/// Days on each side of a day in which a counter is looked for after a gap. A longer gap fits into no window of a month.
+const GAP_DAYS: i64 = 31;
 
 /// A day, counted from 1970. Like a window of PromQL, it includes the midnight at its end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -36,6 +38,21 @@ impl Day {
     /// Times of the rows that a sum replaces.
     pub fn range(self) -> TimeRange {
         TimeRange::new(self.start_ns() + START_NS, self.end_ns() + START_NS)
+    }
+
+    /// Time of the row with the [`crate::Record`] of a sum.
+    pub fn record_range(self) -> TimeRange {
+        TimeRange::new(self.end_ns() + MARKER_NS, self.end_ns() + MARKER_NS + 1)
+    }
+
+    /// Times in which a counter of this day is looked for after a gap.
+    pub fn search_range(self) -> TimeRange {
+        self.range().widened(GAP_DAYS * DAY_NS)
+    }
+
+    /// Times of this day, the one before and the one after.
+    pub fn with_neighbours(self) -> TimeRange {
+        TimeRange::new(self.range().start_ns - DAY_NS, self.range().end_ns + DAY_NS)
     }
 
     /// Times of the rows that a sum needs, if they were downsampled to intervals of at most `sparse_ns`.

@@ -9,6 +9,7 @@ mod coverage;
 mod day;
 mod downsample;
 mod metric_type;
+mod neighbours;
 mod rules;
 mod series;
 mod skip;
@@ -17,10 +18,12 @@ mod value;
 
 pub use coverage::{
     Coverage, RECORD_NAME, Record, Stretch, decode_untrusted, repeated_samples, sample_times_ns,
+    without_repeats,
 };
 pub use day::Day;
 pub use downsample::{Resolution, downsample};
 pub use metric_type::{DeclaredTypes, MetricType, evident_type, is_companion_name};
+pub use neighbours::{DistantRows, Neighbours};
 pub use rules::{Rules, Target};
 pub use skip::Skip;
 pub use sum::{BorderRows, Member, Sum, may_be_member, summed_days};

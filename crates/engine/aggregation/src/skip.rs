@@ -10,6 +10,8 @@ pub enum Skip {
     Collision,
     TooLarge,
     Sparse,
+    Gap,
+    OtherSum,
     Pinned,
     Retention,
     AccessPolicy,
@@ -26,6 +28,8 @@ impl Skip {
             Self::Collision => "collision",
             Self::TooLarge => "too_large",
             Self::Sparse => "sparse",
+            Self::Gap => "gap",
+            Self::OtherSum => "other_sum",
             Self::Pinned => "pinned",
             Self::Retention => "retention",
             Self::AccessPolicy => "access_policy",
@@ -46,6 +50,8 @@ impl Skip {
             Self::Sparse => {
                 "they have so few samples that the sum would miss them; for gauges, use an interval of at most 5m"
             }
+            Self::Gap => "they are counters next to a gap of whole days, whose increase a sum would lack",
+            Self::OtherSum => "a sum with other labels already contains them on this day",
             Self::Pinned => "they are pinned",
             Self::Retention => "a rule of retention_stream selects them by a label that would be removed",
             Self::AccessPolicy => "an access policy uses a label that would be removed",

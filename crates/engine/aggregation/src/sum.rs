@@ -4,7 +4,7 @@ use crate::coverage::{Coverage, RECORD_NAME, Record, Stretch};
 use crate::metric_type::Changes;
 use crate::series::{LOOKBACK_NS, Point, Series};
 use crate::value::{Layout, Value};
-use crate::{Day, MetricType, Skip, Target};
+use crate::{Day, DistantRows, MetricType, Neighbours, Skip, Target};
 use base::unit::{DAY_NS, SECOND_NS};
 use model::day_border::{END_NS, MARKER_NS, START_NS, is_on_grid};
 use model::sample::{STALE_BITS, Sample};
@@ -26,6 +26,10 @@ pub struct Member<'a> {
     pub stream: &'a Stream,
     /// Its rows in [`Day::read_range`], sorted by time.
     pub rows: &'a RowColumns,
+    /// Its nearest samples outside the day, which `rows` lack after a long gap.
+    pub neighbours: &'a Neighbours,
+    /// Its rows beyond those.
+    pub distant: DistantRows,
     /// Interval to which the rows were downsampled without segments, or 0.
     pub sparse_ns: i64,
 }
@@ -51,7 +55,7 @@ pub struct Sum {
     coverage: Coverage,
     /// Fingerprints of the members on the day before.
     earlier_members: BTreeSet<u64>,
-    /// Number of counters that continue those, but whose increase across midnight is unknown, because their samples are too far from it.
+    /// Number of counters that continue those, but whose increase across midnight is unknown, because their samples arrived too late.
     pub interrupted_counters: usize,
     /// Whether a member has a sample in the day.
     has_samples: bool,
@@ -82,7 +86,7 @@ impl Sum {
     /// already counted. The series with the labels of the sum is a member, too.
     ///
     /// # Errors
-    /// The reason to leave the whole group as it is.
+    /// The reason to leave the whole group as it is. [`Skip::Gap`] concerns only this series, and the sum remains valid.
     pub fn add(&mut self, member: Member<'_>) -> Result<BorderRows, Skip> {
         let (range, fingerprint) = (self.day.range(), member.stream.fingerprint);
         let mut series = Series::decode(member.rows, self.day, member.sparse_ns)?;
@@ -100,13 +104,23 @@ impl Sum {
         if !member.rows.ts_ns.iter().any(|ts_ns| range.contains(*ts_ns)) {
             return Ok(BorderRows::default());
         }
-        self.add_exemplars(&series, member.rows);
         if is_sum || is_target {
             series.points.retain(|point| range.contains(point.ts_ns));
         }
-        let Some(layout) = series.layout.clone() else { return Ok(BorderRows::default()) };
+        let Some(layout) = series.layout.clone() else {
+            self.add_exemplars(&series, member.rows);
+            return Ok(BorderRows::default());
+        };
         let metric_type = self.check_kind(&series, &layout)?;
-        self.has_samples |= series.points.iter().any(|point| range.contains(point.ts_ns));
+        let has_samples = series.points.iter().any(|point| range.contains(point.ts_ns));
+        if metric_type == MetricType::Counter && !is_sum && !is_target {
+            self.bridge_gaps(&mut series, fingerprint, member.neighbours.points(self.day, &layout));
+            if has_samples && self.borders_on_gap(&series, member) {
+                return Err(Skip::Gap);
+            }
+        }
+        self.has_samples |= has_samples;
+        self.add_exemplars(&series, member.rows);
         let stretches = match metric_type {
             MetricType::Counter => self.add_counter(&series, fingerprint)?,
             MetricType::Gauge if self.misses_slow_gauge(&series) => return Err(Skip::Sparse),
@@ -127,6 +141,32 @@ impl Sum {
         }
         let end = end_rows(&series, self.day.start_ns(), metric_type, &layout);
         Ok([end, start_rows(&series, self.day.end_ns(), metric_type, &layout)].map(encode))
+    }
+
+    /// Continues a counter at each midnight beyond which it has no sample.
+    fn bridge_gaps(&self, series: &mut Series, fingerprint: u64, [before, after]: [Option<Point>; 2]) {
+        let start_ns = self.day.start_ns();
+        if let Some(before) = before.filter(|_| series.count_until(start_ns) == 0) {
+            series.points.insert(0, before);
+        }
+        // If the sum has later samples, the next day must not start from this repeated one.
+        let ends_day = |last: &Point| {
+            last.ts_ns <= self.day.end_ns()
+                && !self.coverage.overlaps(fingerprint, (last.ts_ns - start_ns, DAY_NS))
+        };
+        if series.points.last().is_some_and(ends_day) {
+            series.points.extend(after);
+        }
+    }
+
+    /// Whether a counter that is new to the sum goes on beyond a whole day without samples. Only its own samples on both sides of
+    /// that gap have the increase during it.
+    fn borders_on_gap(&self, series: &Series, member: Member<'_>) -> bool {
+        let (start_ns, end_ns) = (self.day.start_ns(), self.day.end_ns());
+        let begins = series.count_until(start_ns) == 0 && !series.is_cut(start_ns);
+        let ends = series.count_until(end_ns) == series.points.len() && !series.is_cut(end_ns);
+        (begins && member.distant.has_earlier || ends && member.distant.has_later())
+            && !self.coverage.overlaps(member.stream.fingerprint, (0, DAY_NS))
     }
 
     /// Returns the type of the sum, if `series` fits it.

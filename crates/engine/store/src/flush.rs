@@ -239,7 +239,6 @@ impl Engine {
                 return Ok(false);
             }
         }
-        self.warn_of_aggregated_times(&change.added).await;
         self.catalogue.commit_flush(change).await
     }
 

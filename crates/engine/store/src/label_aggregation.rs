@@ -6,6 +6,7 @@
 //!
 //! An interrupted run changes nothing. The stored series show what is left to do, so the catalogue has no record of it.
 
+mod other_sums;
 mod plan;
 mod read;
 mod write;
@@ -47,7 +48,7 @@ struct Job {
     conditions: Conditions,
     /// The groups are those whose fingerprint, divided by the second number, leaves the first.
     shard: (u64, u64),
-    /// Times of the rows that are read, and the blocks with them.
+    /// Times of the rows that are read, and the blocks with them or with rows in [`Day::search_range`].
     range: TimeRange,
     blocks: Vec<Arc<BlockMeta>>,
     mode: CompactionMode,
@@ -149,7 +150,8 @@ impl Engine {
                         Err(error)
                             if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Cancelled) =>
                         {
-                            if self.refused_block(&error, &blocks).await.is_some() {
+                            let read = self.blocks_to_aggregate(tenant, day.search_range()).await;
+                            if self.refused_block(&error, &read.unwrap_or(blocks)).await.is_some() {
                                 continue;
                             }
                             tracing::warn!(%tenant, %error, "cannot aggregate labels now; will try again");
@@ -212,7 +214,8 @@ impl Engine {
             let interval_ns = |meta: &Arc<BlockMeta>| Some(meta.downsampled?.interval_ns);
             let longest_ns = state.blocks(tenant, day.range()).iter().filter_map(interval_ns).max();
             let range = day.read_range(longest_ns.unwrap_or(0));
-            let (blocks, conditions) = (state.blocks(tenant, range), conditions.clone());
+            let searched = range.hull(day.search_range());
+            let (blocks, conditions) = (state.blocks(tenant, searched), conditions.clone());
             let job = Arc::new(Job { tenant: tenant.clone(), day, conditions, shard, range, blocks, mode });
             match self.aggregate_shard(&job, now_ns, plan_bytes).await {
                 Err(error) if error.kind() == ErrorKind::Limit && count < SHARDS_MAX => {
@@ -226,7 +229,8 @@ impl Engine {
 
     async fn aggregate_shard(&self, job: &Arc<Job>, now_ns: i64, plan_bytes: u64) -> Result<usize> {
         let (tenant, day) = (&job.tenant, model::time::rfc3339(job.day.start_ns()));
-        let output = write::write(self, job, plan::plan(self, job, plan_bytes).await?).await?;
+        let plan = other_sums::skip_members(self, job, plan::plan(self, job, plan_bytes).await?).await?;
+        let output = write::write(self, job, plan).await?;
         if output.replaced > 0 {
             let current = self.aggregation_conditions(tenant, now_ns).await;
             let is_same =

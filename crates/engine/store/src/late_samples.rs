@@ -3,16 +3,14 @@
 //! Elsewhere a repeated row equals a stored one, and counts once. Downsampling and label aggregation remove that stored row, and
 //! record instead which times of which series their results stand for. Samples at all other times are stored, and rewritten later.
 
-use crate::block::BlockMeta;
 use crate::engine::Engine;
 use crate::select;
 use aggregation::{Day, RECORD_NAME, Record, may_be_member};
-use base::unit::{DAY_NS, HOUR_NS};
+use base::unit::HOUR_NS;
 use base::{ByteBudget, Error, Result};
 use futures_util::TryStreamExt as _;
 use hashbrown::{HashMap, HashSet};
 use model::batch::BatchStream;
-use model::day_border::MARKER_NS;
 use model::segment::Segment;
 use model::{
     Batch, BatchBuilder, Completeness, Deletions, Labels, MatchOp, Matcher, PartialResponse, Selection,
@@ -90,7 +88,7 @@ impl Engine {
         let days = late.iter().flat_map(times_ns).filter(|ts_ns| *ts_ns <= until_ns).filter_map(Day::of);
         let days = BTreeSet::from_iter(days);
         for &day in &days {
-            let marker = TimeRange::new(day.end_ns() + MARKER_NS, day.end_ns() + MARKER_NS + 1);
+            let marker = day.record_range();
             substitutes
                 .read_sums(self, self.late_selection(&batch, marker, &completeness), day, &late)
                 .await?;
@@ -103,25 +101,6 @@ impl Engine {
             return Ok((batch, None));
         }
         self.pool.run(move || substitutes.remove_from(&batch)).await
-    }
-
-    /// Warns if the samples of the new blocks `metas` have waited in a write-ahead log while their time was aggregated. They were checked
-    /// before that, and the sums may have them from another copy.
-    pub async fn warn_of_aggregated_times(&self, metas: &[BlockMeta]) {
-        let old_ns = self.clock.now_ns().saturating_sub(DAY_NS);
-        for meta in metas.iter().filter(|meta| self.signal.has_floats() && meta.received_min_ns <= old_ns) {
-            let (tenant, range) = (&meta.tenant, TimeRange::new(meta.min_ns, meta.max_ns.saturating_add(1)));
-            let is_rewritten = |other: &Arc<BlockMeta>| other.downsampled.is_some();
-            // The flush must not depend on older parts of the catalogue.
-            let state = self.catalogue.state_of(tenant, range).await;
-            if state.is_ok_and(|state| state.blocks(tenant, range).iter().any(is_rewritten)) {
-                tracing::warn!(
-                    %tenant, from = model::time::rfc3339(meta.min_ns),
-                    "an old write-ahead log has samples of a downsampled or aggregated time; aggregated series may count twice until \
-                     label aggregation has processed them, so keep or restore their rule in label_aggregation"
-                );
-            }
-        }
     }
 
     fn late_selection(&self, batch: &Batch, range: TimeRange, completeness: &Completeness) -> Selection {

@@ -94,6 +94,7 @@ mod retention_rules;
 pub mod sample_log;
 mod select;
 mod store;
+mod summed_rows;
 mod sync_points;
 mod takeover;
 mod tenant;

@@ -12,6 +12,7 @@ use crate::log_files::LogFiles;
 use crate::resources::SharedResources;
 use crate::retention::RetentionStats;
 use crate::sample_log;
+use crate::summed_rows::select_once;
 use crate::validate::{validate, wal_sync};
 use crate::{disk_space, select, writer_name};
 use base::{Error, Result};
@@ -366,7 +367,7 @@ impl Append for Store {
 
 impl Select for Store {
     fn select(&self, selection: Selection) -> RunStream {
-        select::select(self.engine.clone(), selection, Deletions::default())
+        select_once(self.engine.clone(), selection, Deletions::default())
     }
 
     fn streams(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>> {
@@ -374,7 +375,7 @@ impl Select for Store {
     }
 
     fn select_remaining(&self, selection: Selection, deletions: Deletions) -> RunStream {
-        select::select(self.engine.clone(), selection, deletions)
+        select_once(self.engine.clone(), selection, deletions)
     }
 
     fn remaining_streams(

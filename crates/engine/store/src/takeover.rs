@@ -82,7 +82,6 @@ impl Engine {
             for (tenant, head) in &part.heads {
                 added.extend(self.write_blocks(tenant, head).await?.0);
             }
-            self.warn_of_aggregated_times(&added).await;
             let rows: u64 = added.iter().map(|meta| meta.rows).sum();
             let change = Change { added, taken: taken.clone(), ..Change::default() };
             if self.catalogue.commit_when(&change, |_| true).await? {

@@ -2,6 +2,7 @@
 
 use super::*;
 use base::unit::{HOUR_NS, MINUTE_NS, SECOND_NS};
+use model::day_border::{is_end, is_start};
 use model::sample::{Buckets, Histogram, decode_float, is_stale};
 use proptest::prelude::*;
 
@@ -31,7 +32,16 @@ fn aggregate(
     let mut sum = Sum::new(target, Day(day));
     for (pod, rows) in stored.iter_mut() {
         let stream = Stream::new(labels(name, pod));
-        let borders = sum.add(Member { stream: &stream, rows: &encode(rows.clone()), sparse_ns: 0 })?;
+        let (all, mut neighbours) = (encode(rows.clone()), Neighbours::default());
+        neighbours.add(Day(day), &all);
+        let read = RowColumns::from_rows(all.rows().filter(|row| Day(day).read_range(0).contains(row.ts_ns)));
+        let mut distant = DistantRows::default();
+        all.ts_ns.iter().for_each(|ts_ns| distant.add(Day(day), *ts_ns, *ts_ns));
+        let member = Member { stream: &stream, rows: &read, neighbours: &neighbours, distant, sparse_ns: 0 };
+        let borders = match sum.add(member) {
+            Err(Skip::Gap) => continue,
+            added => added?,
+        };
         rows.retain(|row| !Day(day).range().contains(row.0));
         rows.extend(borders.iter().flat_map(decode));
     }
@@ -64,8 +74,8 @@ fn naive_sum(series: &[Vec<(i64, f64)>], ts_ns: i64) -> Option<f64> {
 
 /// Series around a midnight, with resets, gaps and staleness markers.
 fn series() -> impl Strategy<Value = RowsBySeries> {
-    let step = (prop_oneof![9 => Just(60i64), 1 => 1..600i64], 0..20u8, 0..100u8);
-    let start_s = prop_oneof![-2400..600i64, (-40..10i64).prop_map(|minutes| minutes * 60)];
+    let step = (prop_oneof![45 => Just(60i64), 5 => 1..600i64, 1 => 3600..10_000i64], 0..20u8, 0..100u8);
+    let start_s = prop_oneof![-2400..600i64, -7200..-3600i64, (-40..10i64).prop_map(|minutes| minutes * 60)];
     let one = (start_s, prop::collection::vec(step, 1..50)).prop_map(|(mut second, steps)| {
         let mut value = 1000.0;
         let row = |(gap_s, event, increase): (i64, u8, u8)| {
@@ -98,6 +108,40 @@ fn check(original: &RowsBySeries, stored: &RowsBySeries, metric_type: MetricType
 }
 
 proptest! {
+    #[test]
+    fn a_counter_keeps_its_increase_with_any_gaps_and_pinned_days(
+        gaps_hours in prop::collection::vec(prop_oneof![3 => 1..24i64, 1 => 24..90i64], 2..12),
+        is_pinned in prop::collection::vec(prop::bool::weighted(0.2), 50),
+    ) {
+        let (mut rows, mut hour) = (Vec::new(), 0);
+        for gap_hours in gaps_hours {
+            hour += gap_hours;
+            let row = |minute: i64| (MIDNIGHT_NS + minute * MINUTE_NS, Sample::Float(minute as f64), Labels::default());
+            rows.extend([60 * hour + 1, 60 * hour + 2].map(row));
+        }
+        let before = naive_increase(&[floats(&rows)], i64::MAX);
+        let mut stored = RowsBySeries::from([("a".to_owned(), rows)]);
+        for day in (0..=hour / 24).filter(|day| !is_pinned[*day as usize]) {
+            let mut changed = stored.clone();
+            match aggregate(&mut changed, "x", Some(MetricType::Counter), 101 + day) {
+                Ok(()) => stored = changed,
+                Err(reason) => prop_assert_eq!(reason, Skip::Sparse),
+            }
+        }
+        // Like PromQL, this takes no increase from the days between two cuts.
+        let mut parts = Vec::new();
+        for rows in stored.values() {
+            let mut samples = floats(rows);
+            samples.retain(|sample| !is_stale(sample.1));
+            let is_joined = |one: &(i64, f64), next: &(i64, f64)| {
+                next.0 - one.0 <= DAY_NS || !is_start(next.0) && !is_end(one.0)
+            };
+            parts.extend(samples.chunk_by(is_joined).map(<[_]>::to_vec));
+        }
+        let after = naive_increase(&parts, i64::MAX);
+        prop_assert!((before - after).abs() < 1e-4, "{before} became {after}");
+    }
+
     #[test]
     fn sums_agree_in_any_order_of_days_and_with_late_and_repeated_series(
         mut original in series(),
@@ -189,7 +233,14 @@ fn skip_reason(metric_type: MetricType, interval_ns: i64, members: &[&[i64]]) ->
         let row = |minute: &i64| (MIDNIGHT_NS + minute * MINUTE_NS, Sample::Float(1.0), Labels::default());
         let (stream, rows) =
             (Stream::new(labels("x", &pod.to_string())), encode(minutes.iter().map(row).collect()));
-        sum.add(Member { stream: &stream, rows: &rows, sparse_ns: 0 }).map(drop)
+        sum.add(Member {
+            stream: &stream,
+            rows: &rows,
+            neighbours: &Neighbours::default(),
+            distant: DistantRows::default(),
+            sparse_ns: 0,
+        })
+        .map(drop)
     });
     added.and_then(|()| sum.finish()).err().map(Skip::name)
 }
@@ -229,7 +280,14 @@ fn a_counter_whose_increase_across_midnight_is_lost_is_reported() {
         );
         for (pod, rows) in stored {
             let stream = Stream::new(labels("hits_total", &pod));
-            sum.add(Member { stream: &stream, rows: &encode(rows), sparse_ns: 0 }).unwrap();
+            sum.add(Member {
+                stream: &stream,
+                rows: &encode(rows),
+                neighbours: &Neighbours::default(),
+                distant: DistantRows::default(),
+                sparse_ns: 0,
+            })
+            .unwrap();
         }
         assert_eq!(sum.interrupted_counters, count, "{last_minute} {next_minute}");
     }

@@ -4,11 +4,11 @@ use super::{Job, SkippedSeries};
 use crate::block::{Block, sort_key};
 use crate::block_cache::RoundTrips;
 use crate::engine::Engine;
-use aggregation::{DeclaredTypes, Skip, Target, evident_type, is_companion_name};
+use aggregation::{DeclaredTypes, DistantRows, Skip, Target, evident_type, is_companion_name};
 use base::{ByteBudget, Lease, Result};
 use hashbrown::{HashMap, HashSet};
 use model::stream::fingerprint;
-use model::{Labels, ScanStats, Stream};
+use model::{Labels, ScanStats, Stream, TimeRange};
 use std::sync::Arc;
 
 /// Memory for a series in the tables of a job, without its labels.
@@ -32,6 +32,7 @@ pub struct PlannedSeries {
     /// Position of its sum in [`Plan::targets`].
     pub group: usize,
     pub places: Vec<Place>,
+    pub distant: DistantRows,
     /// Upper estimate of the memory of its rows.
     pub bytes: u64,
     /// Longest interval to which one of its blocks was downsampled without segments.
@@ -67,8 +68,10 @@ pub async fn plan(engine: &Engine, job: &Arc<Job>, limit_bytes: u64) -> Result<P
     let plan = Plan { targets: Vec::new(), series: Vec::new(), skipped: SkippedSeries::default(), lease };
     let (known, fingerprints, paired_names) = Default::default();
     let mut planner = Planner { job: job.clone(), plan, known, fingerprints, paired_names };
-    for pass in [Planner::find_series as Pass, Planner::find_places] {
-        for (at, meta) in job.blocks.iter().enumerate() {
+    for (pass, range) in
+        [(Planner::find_series as Pass, job.day.range()), (Planner::find_places, TimeRange::ALL)]
+    {
+        for (at, meta) in job.blocks.iter().enumerate().filter(|(_, meta)| meta.overlaps(range)) {
             let block = engine.block_cache.get(meta, &ScanStats::default(), &RoundTrips::default()).await?;
             planner = engine.pool.run(move || pass(&mut planner, at, &block).map(|()| planner)).await??;
         }
@@ -131,11 +134,19 @@ impl Planner {
     fn push(&mut self, stream: Arc<Stream>, group: usize) {
         self.known.insert(stream.labels.clone(), Some(self.plan.series.len()));
         self.fingerprints.insert(stream.fingerprint);
-        self.plan.series.push(PlannedSeries { stream, group, places: Vec::new(), bytes: 0, sparse_ns: 0 });
+        self.plan.series.push(PlannedSeries {
+            stream,
+            group,
+            places: Vec::new(),
+            distant: DistantRows::default(),
+            bytes: 0,
+            sparse_ns: 0,
+        });
     }
 
     fn find_places(&mut self, at: usize, block: &Block) -> Result<()> {
-        for name in block.index().values("__name__").filter(|name| is_companion_name(name)) {
+        let is_near = block.meta().overlaps(self.job.range);
+        for name in block.index().values("__name__").filter(|name| is_near && is_companion_name(name)) {
             if self.paired_names.insert(name.to_owned()) {
                 self.plan.lease.grow((size_of::<String>() + name.len()) as u64)?;
             }
@@ -147,7 +158,15 @@ impl Planner {
                 let (series, runs) =
                     (&mut self.plan.series[*position], block.run_stats(ordinal, self.job.range));
                 let is_in_day = runs.iter().any(|run| self.job.day.range().overlaps(run.min_ns, run.max_ns));
-                series.places.extend((!runs.is_empty()).then_some(Place { block: at, ordinal, is_in_day }));
+                for run in block.run_stats(ordinal, self.job.day.search_range()) {
+                    series.distant.add(self.job.day, run.min_ns, run.max_ns);
+                }
+                let near = block.run_stats(ordinal, self.job.day.with_neighbours());
+                if runs.is_empty() && near.is_empty() {
+                    continue;
+                }
+                series.places.push(Place { block: at, ordinal, is_in_day });
+                series.bytes += 2 * near.iter().map(|run| run.bytes / run.rows.max(1)).max().unwrap_or(0);
                 series.bytes += runs.iter().map(|run| run.bytes + ROW_BYTES * run.rows).sum::<u64>();
                 if let Some(legacy) =
                     self.job.blocks[at].downsampled.filter(|known| is_in_day && known.is_legacy())

@@ -2,19 +2,34 @@
 
 use super::Job;
 use super::plan::PlannedSeries;
+use crate::block::Block;
 use crate::block_cache::RoundTrips;
 use crate::compact::BlockCursor;
 use crate::engine::Engine;
-use base::{Error, Result};
+use aggregation::Neighbours;
+use base::{ByteBudget, Error, Result};
 use hashbrown::HashMap;
 use model::{Labels, RowColumns, ScanStats, TimeRange};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// Maximum number of bytes of rows of one series. Decoded histograms take up to 16 times as much.
 const SERIES_BYTES_MAX: u64 = 6 << 20;
 
-/// Rows of each series without duplicates; `None` if there are too many.
-pub type RowsBySeries = HashMap<Labels, Option<RowColumns>>;
+/// The rows of one series.
+pub struct SeriesRows {
+    /// Rows in the range of the job, without duplicates; `None` if there are too many.
+    pub rows: Option<RowColumns>,
+    pub neighbours: Neighbours,
+}
+
+impl Default for SeriesRows {
+    fn default() -> Self {
+        Self { rows: Some(RowColumns::default()), neighbours: Neighbours::default() }
+    }
+}
+
+pub type RowsBySeries = HashMap<Labels, SeriesRows>;
 
 /// Reads the rows of `batch` in the range of `job`.
 ///
@@ -25,36 +40,57 @@ pub async fn read(engine: &Engine, job: &Job, batch: &[PlannedSeries]) -> Result
     for place in batch.iter().flat_map(|series| &series.places) {
         by_block.entry(place.block).or_default().push(place.ordinal);
     }
-    let (mut rows, range) = (RowsBySeries::new(), job.range);
-    let (stats, round_trips) = (ScanStats::default(), RoundTrips::default());
+    let (mut rows, range, day) = (RowsBySeries::new(), job.range, job.day);
+    let add_run = move |rows: &mut RowsBySeries, labels: Labels, run: &RowColumns| {
+        let series = rows.entry(labels).or_default();
+        add(&mut series.rows, run, range);
+        series.neighbours.add(day, run);
+        Ok(())
+    };
     for (at, mut ordinals) in by_block {
         ordinals.sort_unstable();
-        let (meta, budget) = (&job.blocks[at], engine.compaction_memory.clone());
-        let block = engine.block_cache.get(meta, &stats, &round_trips).await?;
-        let mut cursor = engine.pool.run(move || BlockCursor::new(block, &ordinals, &budget)).await??;
-        let mut ranges = cursor.ranges_to_fetch()?;
-        while !ranges.is_empty() {
-            cursor.add_fetched(
-                engine.block_cache.fetch_ranges(meta, &ranges, &stats, &round_trips).await?.into(),
-            );
-            let decode = move || {
-                loop {
-                    cursor.decode_next()?;
-                    let labels = cursor.next_stream().map(|(stream, _)| stream.labels.clone());
-                    let Some((labels, run)) = labels.zip(cursor.next_run()) else {
-                        return Ok::<_, Error>((cursor, rows, Vec::new()));
-                    };
-                    add(rows.entry(labels).or_insert_with(|| Some(RowColumns::default())), &run, range);
-                    let ranges = cursor.ranges_to_fetch()?;
-                    if !ranges.is_empty() {
-                        return Ok((cursor, rows, ranges));
-                    }
-                }
-            };
-            (cursor, rows, ranges) = engine.pool.run(decode).await??;
-        }
+        let block =
+            engine.block_cache.get(&job.blocks[at], &ScanStats::default(), &RoundTrips::default()).await?;
+        rows = fold_runs(engine, (block, ordinals), engine.compaction_memory.clone(), rows, add_run).await?;
     }
     Ok(rows)
+}
+
+/// Adds each run of the series with the ascending `ordinals` to `state`, on the compute threads.
+///
+/// # Errors
+/// Errors of reading the block, and of `add_run`.
+pub async fn fold_runs<S: Send + 'static>(
+    engine: &Engine,
+    (block, ordinals): (Arc<Block>, Vec<u32>),
+    budget: ByteBudget,
+    mut state: S,
+    add_run: impl Fn(&mut S, Labels, &RowColumns) -> Result<()> + Copy + Send + 'static,
+) -> Result<S> {
+    let (stats, round_trips, read) = (ScanStats::default(), RoundTrips::default(), block.clone());
+    let mut cursor = engine.pool.run(move || BlockCursor::new(read, &ordinals, &budget)).await??;
+    let mut ranges = cursor.ranges_to_fetch()?;
+    while !ranges.is_empty() {
+        cursor.add_fetched(
+            engine.block_cache.fetch_ranges(block.meta(), &ranges, &stats, &round_trips).await?.into(),
+        );
+        let decode = move || {
+            loop {
+                cursor.decode_next()?;
+                let labels = cursor.next_stream().map(|(stream, _)| stream.labels.clone());
+                let Some((labels, run)) = labels.zip(cursor.next_run()) else {
+                    return Ok::<_, Error>((cursor, state, Vec::new()));
+                };
+                add_run(&mut state, labels, &run)?;
+                let ranges = cursor.ranges_to_fetch()?;
+                if !ranges.is_empty() {
+                    return Ok((cursor, state, ranges));
+                }
+            }
+        };
+        (cursor, state, ranges) = engine.pool.run(decode).await??;
+    }
+    Ok(state)
 }
 
 fn add(known: &mut Option<RowColumns>, run: &RowColumns, range: TimeRange) {

@@ -1,7 +1,7 @@
 //! Adds up the groups of a plan, and puts the blocks that replace their series.
 
 use super::plan::{Plan, PlannedSeries};
-use super::read::read;
+use super::read::{SeriesRows, read};
 use super::{Job, SkippedSeries};
 use crate::block::{BlockBuilder, BlockMeta, Downsampling, LABEL_BYTES_MAX, build};
 use crate::compact::MergeError;
@@ -77,7 +77,7 @@ pub async fn write(engine: &Engine, job: &Arc<Job>, mut plan: Plan) -> Result<Ou
         }
         let mut rows = read(engine, job, &batch).await?;
         for series in batch {
-            let rows = rows.remove(&series.stream.labels).unwrap_or_else(|| Some(RowColumns::default()));
+            let rows = rows.remove(&series.stream.labels).unwrap_or_default();
             writer = engine.pool.run(move || writer.add(series, rows).map(|()| writer)).await??;
             put(engine, std::mem::take(&mut writer.finished), &mut output).await?;
         }
@@ -88,7 +88,8 @@ pub async fn write(engine: &Engine, job: &Arc<Job>, mut plan: Plan) -> Result<Ou
     if let Some((series, example)) = writer.interrupted {
         tracing::warn!(
             tenant = %job.tenant, midnight = model::time::rfc3339(job.day.start_ns()), series, %example,
-            "sums lack the increase of counters during a gap that lasts over an hour beyond midnight"
+            "sums lack the increase of counters across midnight, because their later samples were stored after the day before was \
+             aggregated; raise `after` in label_aggregation"
         );
     }
     let removed: Arc<dyn Deletion> = Arc::new(AggregatedRows { job: job.clone(), series: writer.removed });
@@ -121,8 +122,9 @@ async fn put(engine: &Engine, blocks: Vec<(BlockMeta, Bytes)>, output: &mut Outp
 
 impl Writer {
     fn new(engine: &Engine, job: &Arc<Job>, plan: Plan) -> Self {
-        let first_ns = job.blocks.iter().map(|meta| meta.received_min_ns).min().unwrap_or_default();
-        let last_ns = job.blocks.iter().map(|meta| meta.received_max_ns).max().unwrap_or_default();
+        let blocks = || job.blocks.iter().filter(|meta| meta.overlaps(job.range));
+        let first_ns = blocks().map(|meta| meta.received_min_ns).min().unwrap_or_default();
+        let last_ns = blocks().map(|meta| meta.received_max_ns).max().unwrap_or_default();
         Self {
             job: job.clone(),
             plan,
@@ -142,7 +144,7 @@ impl Writer {
         }
     }
 
-    fn add(&mut self, series: PlannedSeries, rows: Option<RowColumns>) -> Result<()> {
+    fn add(&mut self, series: PlannedSeries, SeriesRows { rows, neighbours }: SeriesRows) -> Result<()> {
         let (number, day) = (series.group, self.job.day);
         if let Some(group) = self.group.take_if(|group| group.number != number) {
             self.finish_group(group)?;
@@ -153,12 +155,20 @@ impl Writer {
             members: Vec::new(),
         });
         let added = match (&mut group.sum, &rows) {
-            (Ok(sum), Some(rows)) => {
-                sum.add(Member { stream: &series.stream, rows, sparse_ns: series.sparse_ns })
-            }
+            (Ok(sum), Some(rows)) => sum.add(Member {
+                stream: &series.stream,
+                rows,
+                neighbours: &neighbours,
+                distant: series.distant,
+                sparse_ns: series.sparse_ns,
+            }),
             (Ok(_), None) => Err(Skip::TooLarge),
             (Err(reason), _) => Err(*reason),
         };
+        if matches!(added, Err(Skip::Gap)) {
+            self.plan.skipped.add(Skip::Gap, 1, &series.stream.labels);
+            return Ok(());
+        }
         let borders = added.inspect_err(|reason| group.sum = Err(*reason)).unwrap_or_default();
         self.plan.lease.grow(borders.iter().map(RowColumns::held_bytes).sum())?;
         if rows.is_none_or(|rows| rows.ts_ns.iter().any(|ts_ns| day.range().contains(*ts_ns))) {

@@ -1,8 +1,10 @@
 //! Label aggregation: sums over the removed labels answer nearly as before.
 
+mod repeats;
 mod restore;
 
 use super::*;
+use crate::catalogue::Change;
 use crate::label_aggregation::PLAN_BYTES;
 use crate::sync_points::SyncPoint;
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS};
@@ -96,9 +98,23 @@ impl Metrics {
         metrics
     }
 
-    /// Writes a block without the check for late samples, as the log of a node that was down does.
+    /// Writes a block without any check for late samples, as a rebuilt catalogue can list one.
     async fn write(&self, pod: i64, scrapes: Range<i64>) {
-        write_unchecked(&self.store, Self::batch(pod, scrapes)).await;
+        self.write_block(&Self::batch(pod, scrapes)).await;
+    }
+
+    async fn write_block(&self, batch: &Batch) {
+        let streams = batch.streams().map(|stream| {
+            (
+                Arc::new(model::Stream::new(stream.labels.to_owned())),
+                model::RowColumns::from_rows(stream.rows()),
+            )
+        });
+        let (engine, received_ns) = (&self.store.engine, batch.received_ns()..=batch.received_ns());
+        let (meta, bytes) =
+            crate::block::build(Tenant::single(), Signal::Sample, streams.collect(), received_ns).unwrap();
+        engine.put_block(&meta, bytes).await.unwrap();
+        engine.catalogue.commit(&Change { added: vec![meta], ..Change::default() }).await.unwrap();
     }
 
     fn batch(pod: i64, scrapes: Range<i64>) -> Batch {
@@ -248,6 +264,17 @@ async fn repeated_samples_are_rejected_even_without_the_rule_and_new_ones_are_st
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_counter_keeps_its_labels_on_both_sides_of_a_gap_of_whole_days() {
+    let metrics = Metrics::new().await;
+    metrics.write(1, 4 * 5760 + 1000..4 * 5760 + 1100).await;
+    let text = "sum(increase(requests_total[7d] anchored offset -5d))";
+    let before = metrics.points(text, 0, 1).await;
+    metrics.aggregate(NOW_NS).await;
+    compare(text, &before, &metrics.points(text, 0, 1).await, -1e-6..=1e-6);
+    assert_eq!((metrics.pods().await.as_str(), metrics.skipped("gap")), ("1", 8.0));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_crash_changes_nothing_and_little_memory_suffices() {
     let mut metrics = Metrics::new().await;
     let (before, engine) = (metrics.answers().await, metrics.store.engine.clone());
@@ -270,6 +297,7 @@ async fn blocks_that_a_rebuilt_catalogue_lists_again_do_not_count_twice() {
     let before = metrics.answers().await;
     metrics.aggregate(NOW_NS).await;
     metrics.store.rebuild_catalogue().await.unwrap();
+    metrics.check(&before).await;
     metrics.aggregate(NOW_NS).await;
     assert_eq!(metrics.pods().await, "");
     metrics.check(&before).await;
@@ -346,7 +374,7 @@ async fn a_sum_remembers_thousands_of_members() {
                 );
             }
         }
-        write_unchecked(&metrics.store, batch.build()).await;
+        metrics.write_block(&batch.build()).await;
         metrics.limits.lock().label_aggregation[0].interval = Period(HOUR_NS);
         metrics.aggregate(FIRST_DAY_DUE_NS).await;
         assert_eq!(Vec::from_iter(metrics.points("up offset 1h", 0, 1).await.into_values()), [2500.0]);
@@ -431,12 +459,17 @@ async fn an_aggregated_day_between_a_pinned_and_a_recent_one_counts_once() {
         _ => f64::from_bits(STALE_BITS),
     };
     write_days(&metrics, "paused_total", |at| Sample::Float(paused(at))).await;
+    // It goes on counting while it is absent for three hours on both sides of both midnights.
+    let is_absent = |at: f64| (126.0..162.0).contains(&at) || (270.0..306.0).contains(&at);
+    let unreachable = |at: f64| Sample::Float(if is_absent(at) { f64::from_bits(STALE_BITS) } else { at });
+    write_days(&metrics, "unreachable_total", unreachable).await;
     metrics.store.flush(None).await.unwrap();
     let queries = [
         "sum(increase(steady_total[2d] offset -36h))",
         "sum(increase(steady_total[2d] anchored offset -36h))",
         "sum(increase(restarted_total[2d] smoothed offset -36h))",
         "sum(increase(paused_total[2d] offset -36h))",
+        "sum(increase(unreachable_total[2d] offset -36h))",
         "sum(rate(restarted_total[2d] offset -36h))",
         "histogram_count(sum(increase(sizes[2d] offset -36h)))",
     ];
