@@ -6,6 +6,7 @@ use bytes::Bytes;
 use std::cell::RefCell;
 use std::io::{self, Cursor};
 use zstd::bulk::{Compressor, Decompressor};
+use zstd::zstd_safe::ResetDirective;
 
 pub const COMPRESSED_VERSION: u8 = 3;
 
@@ -59,6 +60,9 @@ pub fn compress(header: &[u8], streams: &[u8], compression: Compression) -> Opti
     out[VERSION_AT] = COMPRESSED_VERSION;
     let written = COMPRESSOR.with_borrow_mut(|context| {
         let context = context.get_or_insert_default();
+        // A frame that did not fit leaves the context in its middle, where zstd rejects new settings.
+        let reset = context.context_mut().reset(ResetDirective::SessionOnly);
+        reset.map_err(|code| io::Error::other(zstd::zstd_safe::get_error_name(code)))?;
         context.set_compression_level(compression.zstd_level())?;
         context.compress_to_buffer(streams, &mut at_end(&mut out))
     });
@@ -113,4 +117,19 @@ fn at_end(buffer: &mut Vec<u8>) -> Cursor<&mut Vec<u8>> {
     let mut cursor = Cursor::new(buffer);
     cursor.set_position(end);
     cursor
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_thread_compresses_again_after_a_batch_that_was_incompressible() {
+        let hashes = (0..1000_u32).map(|at| crate::stream::fingerprint(&at.to_le_bytes()));
+        let noise: Vec<u8> = hashes.flat_map(u64::to_le_bytes).collect();
+        for compression in [Compression::Fast, Compression::Small] {
+            assert!(compress(&[0; 16], &noise, compression).is_none());
+            assert!(compress(&[0; 16], &[7; 8000], compression).is_some());
+        }
+    }
 }
