@@ -52,6 +52,7 @@ test('the navigation has an entry for pods, targets and agents only when there a
   await button(page, 'Agents 1').click()
   expect(await entries(page)).toBe(all)
   await page.getByRole('cell', { name: 'web-1' }).waitFor()
+  await page.getByText('agents that write only to Kafka or by OTLP').waitFor()
   expect(await violations(page)).toEqual([])
 
   await button(page, 'Storage and cardinality').click()

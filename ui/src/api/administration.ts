@@ -24,8 +24,15 @@ export interface AgentReport {
   errors: string[]
 }
 
-export const fetchAgents = async (signal?: AbortSignal): Promise<AgentReport[]> =>
-  (await getJson<{ agents: AgentReport[] }>(`${API}agents`, {}, { signal })).agents
+export interface AgentList {
+  agents: AgentReport[]
+  /** The kinds of agents that the list never has. */
+  infos?: string[]
+  warnings?: string[]
+}
+
+export const fetchAgents = (signal?: AbortSignal): Promise<AgentList> =>
+  getJson<AgentList>(`${API}agents`, {}, { signal })
 
 export interface SlowQuery {
   language: 'logql' | 'promql' | 'traceql'

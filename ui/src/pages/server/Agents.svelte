@@ -1,6 +1,6 @@
 <!-- Agents that send to this server: what they read, how far they are behind, and what is wrong with them. -->
 <script lang="ts">
-  import type { AgentReport } from '../../api/administration'
+  import type { AgentList, AgentReport } from '../../api/administration'
   import type { Query } from '../../api/query.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import { copyText } from '../../state/notice.svelte'
@@ -8,14 +8,20 @@
   import { agoText } from '../../state/time'
   import { bytesText, fullCount, shortCount } from '../../state/units'
 
-  let { agents }: { agents: Query<AgentReport[]> } = $props()
+  let { agents }: { agents: Query<AgentList> } = $props()
 
   const command = `trefoil agent --server ${location.origin}${serverPath.replace(/\/$/, '')}`
   const rank = (one: AgentReport) => (one.isSilent ? 0 : one.errors.length > 0 ? 1 : 2)
-  const sorted = $derived((agents.data ?? []).toSorted((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name)))
+  const sorted = $derived(
+    (agents.data?.agents ?? []).toSorted((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name)),
+  )
 </script>
 
 {#if agents.error}<ErrorBox error={agents.error} retry={() => agents.again()} />{/if}
+{#each agents.data?.warnings ?? [] as warning, at (at)}
+  <p class="level-warn note" role="status">Incomplete: {warning}.</p>
+{/each}
+{#each agents.data?.infos ?? [] as info, at (at)}<p class="dim note">Note: {info}.</p>{/each}
 {#if sorted.length > 0}
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
   <div class="scroll" role="region" aria-label="Agents" tabindex="0">

@@ -44,7 +44,7 @@
   const agents = ask((signal) => (void route.nowMs, 'agents' in VIEWS ? fetchAgents(signal) : undefined))
   const cluster = ask((signal) => (void route.nowMs, isServerAdmin ? fetchClusterStatus(signal) : undefined))
   const disks = ask((signal) => (void route.nowMs, isServerAdmin ? fetchDisks(signal) : undefined))
-  const hasAgents = $derived(Boolean(agents.data?.length) || agents.error !== undefined)
+  const hasAgents = $derived(Boolean(agents.data?.agents.length) || agents.error !== undefined)
   const tabs = $derived(Object.entries(VIEWS).filter(([name]) => name !== 'agents' || hasAgents || view === name))
   const text = ask((signal) => {
     if (view === 'limits') return fetchTenantLimits(signal)
@@ -57,7 +57,7 @@
   })
   const problems = $derived([
     ...diskFindings(disks.data?.disks ?? []),
-    ...findings(readings.at(-1)?.samples ?? [], agents.data ?? [], fault, cluster.data),
+    ...findings(readings.at(-1)?.samples ?? [], agents.data?.agents ?? [], fault, cluster.data),
   ])
 
   async function read(): Promise<void> {
@@ -111,7 +111,7 @@
     {/if}
     {#each tabs as [name, title] (name)}
       <button class="button small" aria-pressed={view === name} onclick={() => go({ view: name || null })}>
-        {title}{name === 'agents' && agents.data ? ` ${agents.data.length}` : ''}
+        {title}{name === 'agents' && agents.data ? ` ${agents.data.agents.length}` : ''}
       </button>
     {/each}
     <span class="gap"></span>
