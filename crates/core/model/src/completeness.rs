@@ -31,19 +31,36 @@ impl Completeness {
     /// [`base::ErrorKind::Unavailable`] with the reason, if the caller takes no partial response.
     pub fn report_missing(&self, reason: String) -> Result<()> {
         let Some(partial) = &self.0 else { return Err(Error::unavailable(reason)) };
-        let mut reasons = partial.0.lock();
-        if reasons.len() < REASONS_MAX {
-            reasons.insert(reason);
-        }
+        insert_bounded(&mut partial.0.lock().reasons, reason);
         Ok(())
     }
+
+    /// Reports that data is missing only if a silent node is cut off instead of dead, which this node cannot find out. It fails no
+    /// read, because rules must go on when a node and the bucket fail together.
+    pub fn report_doubt(&self, reason: String) {
+        if let Some(partial) = &self.0 {
+            insert_bounded(&mut partial.0.lock().doubts, reason);
+        }
+    }
+}
+
+fn insert_bounded(reasons: &mut BTreeSet<String>, reason: String) {
+    if reasons.len() < REASONS_MAX {
+        reasons.insert(reason);
+    }
+}
+
+#[derive(Debug, Default)]
+struct Reports {
+    reasons: BTreeSet<String>,
+    doubts: BTreeSet<String>,
 }
 
 /// Allows reads to return incomplete data, and collects the reasons why they did. Its creator must pass
 /// [`PartialResponse::reasons`] on with any result that may depend on the missing data. Clones share the reasons.
 #[derive(Clone, Debug, Default)]
 #[must_use]
-pub struct PartialResponse(Arc<Mutex<BTreeSet<String>>>);
+pub struct PartialResponse(Arc<Mutex<Reports>>);
 
 impl PartialResponse {
     /// Returns a [`Completeness`] that allows incomplete results and reports the reasons to this response.
@@ -53,7 +70,12 @@ impl PartialResponse {
 
     /// Reasons why data may be missing, sorted and without duplicates. Empty if all reads so far were complete.
     pub fn reasons(&self) -> Vec<String> {
-        self.0.lock().iter().cloned().collect()
+        self.0.lock().reasons.iter().cloned().collect()
+    }
+
+    /// The reasons of [`Completeness::report_doubt`]. A response shows them as warnings, and nothing else depends on them.
+    pub fn doubts(&self) -> Vec<String> {
+        self.0.lock().doubts.iter().cloned().collect()
     }
 }
 

@@ -293,8 +293,8 @@ impl DiskList {
     }
 
     /// Like [`DiskList::find_missing`] for a query, which needs only the disks that `members` have never heard of. Calls that wait
-    /// together share the next listing.
-    pub(crate) fn find_strangers<'a>(&'a self, members: &'a Members) -> BoxFuture<'a, ()> {
+    /// together share the next listing. Returns whether the list was read.
+    pub(crate) fn find_strangers<'a>(&'a self, members: &'a Members) -> BoxFuture<'a, bool> {
         let finding = async move {
             let before = self.searches.load(Ordering::Acquire);
             let mut finished = self.finished_search.lock().await;
@@ -315,8 +315,9 @@ impl DiskList {
             Ok(())
         };
         Box::pin(async move {
-            // The periodic reading reports a list that cannot be read, and queries go on without it as in any outage.
-            let _ = timeout(READ_TIMEOUT, self.bucket.unless_folder_away(PREFIX, Box::pin(finding))).await;
+            // The periodic reading reports why the list cannot be read.
+            let read = timeout(READ_TIMEOUT, self.bucket.unless_folder_away(PREFIX, Box::pin(finding))).await;
+            matches!(read, Ok(Ok(())))
         })
     }
 

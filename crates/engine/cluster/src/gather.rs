@@ -187,7 +187,7 @@ impl Peers for Gatherer {
                 }
                 return Ok(found);
             };
-            let mut targets = peer_query.ingesters().await;
+            let mut targets = peer_query.ingesters(&query.completeness).await;
             while !targets.is_empty() {
                 let answers =
                     join_all(targets.iter().map(|target| peer_query.fetch_streams(target, &query))).await;

@@ -14,6 +14,9 @@ use model::{BoxFuture, Completeness, NewerEntries, Tenant, TimeRange};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+const UNREPORTED_BLOCKS: &str = "the newest data may be missing if an ingester is cut off from this node and still accepts pushes, \
+    because its blocks cannot be listed while the object store is down";
+
 impl Engine {
     /// Newest state of the catalogue that this node knows, for reads.
     pub fn known_state(&self) -> Arc<State> {
@@ -82,7 +85,9 @@ impl Engine {
             let report = |error| self.report_outage(error, "the list of the newest blocks", completeness);
             if newer != NewerEntries::Unneeded {
                 match self.catalogue.unless_away(self.catalogue.refresh_for_query()).await {
-                    Err(error) if newer == NewerEntries::Optional && self.catalogue.is_outage(&error) => {}
+                    Err(error) if newer == NewerEntries::Optional && self.catalogue.is_outage(&error) => {
+                        completeness.report_doubt(UNREPORTED_BLOCKS.to_owned());
+                    }
                     refreshed => refreshed.or_else(report)?,
                 }
             }

@@ -34,12 +34,13 @@ impl MissingData {
         self.0.as_ref().map_or(Completeness::REQUIRED, |reasons| reasons.partial.completeness())
     }
 
-    /// Returns the reasons so far, which the caller puts into the body of its answer.
+    /// Returns the reasons and the doubts so far, which the caller puts into the body of its answer.
     #[must_use]
     pub fn tell(&self) -> Vec<String> {
-        let texts = self.texts();
+        let mut texts = self.texts();
         if let Some(reasons) = &self.0 {
             reasons.told.store(texts.len(), Ordering::Relaxed);
+            texts.extend(reasons.partial.doubts());
         }
         texts
     }
@@ -77,7 +78,8 @@ fn refusal(reasons: &[String]) -> Error {
 }
 
 /// Answers `request` with `handler`. A response that may lack data gets the header with the reasons. It becomes a 503 if the
-/// handler has not reported all of them. A 404 also becomes a 503, because the requested object may exist.
+/// handler has not reported all of them. A 404 also becomes a 503, because the requested object may exist. A doubt is in the
+/// header too, but changes no status.
 pub fn answer(
     mut request: Request,
     handler: impl FnOnce(Request) -> BoxFuture<'static, Response>,
@@ -89,15 +91,20 @@ pub fn answer(
 }
 
 fn checked(mut response: Response, reasons: &Reasons) -> Response {
-    let (texts, status) = (reasons.partial.reasons(), response.status());
+    let (mut texts, status) = (reasons.partial.reasons(), response.status());
     let is_failure = status.as_u16() >= 400 && status != StatusCode::NOT_FOUND;
-    if texts.is_empty() || is_failure {
+    if is_failure {
         return response;
     }
-    if status == StatusCode::NOT_FOUND || reasons.told.load(Ordering::Relaxed) < texts.len() {
+    if status == StatusCode::NOT_FOUND && !texts.is_empty()
+        || reasons.told.load(Ordering::Relaxed) < texts.len()
+    {
         return HttpError::from(refusal(&texts)).into_response();
     }
-    response.headers_mut().insert(HEADER, header_value(&texts));
+    texts.extend(reasons.partial.doubts());
+    if !texts.is_empty() {
+        response.headers_mut().insert(HEADER, header_value(&texts));
+    }
     response
 }
 

@@ -9,8 +9,8 @@ use crate::transport::Request;
 use crate::view::View;
 use base::{ErrorKind, Result};
 use model::{
-    NewerEntries, Recent, RecentLogs, RecentQuery, RecentRows, RecentSource, RecentStreams, StreamQuery,
-    Tenant, TimeRange, UNCONFIRMED_ENTRY,
+    Completeness, NewerEntries, Recent, RecentLogs, RecentQuery, RecentRows, RecentSource, RecentStreams,
+    StreamQuery, Tenant, TimeRange, UNCONFIRMED_ENTRY,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -25,6 +25,9 @@ const SMALL_CLUSTER: usize = 3;
 /// End of a warning on one side of a partition. It also reaches the receivers of the alert about frozen rules.
 const PARTITION_HINT: &str =
     "; this node is cut off from nodes that are still running, where queries and rules may work";
+
+const UNKNOWN_INGESTERS: &str = "the newest data may be missing if ingesters are running that this node has never reached, because \
+    their list cannot be read from the object store";
 
 /// Node that is queried, and the rows that are requested from it.
 #[derive(Clone, Debug)]
@@ -84,10 +87,12 @@ impl PeerQuery {
 
     /// All other ingesters, to be queried for their own rows. Nodes that are known not to answer are left out
     /// at first, if others have copies.
-    pub async fn ingesters(&mut self) -> Vec<Target> {
+    pub async fn ingesters(&mut self, completeness: &Completeness) -> Vec<Target> {
         if self.view.may_have_strangers() {
             // An ingester lists its disk in the bucket before it acknowledges its first row.
-            self.network.disks.find_strangers(&self.network.members).await;
+            if !self.network.disks.find_strangers(&self.network.members).await {
+                completeness.report_doubt(UNKNOWN_INGESTERS.to_owned());
+            }
             self.view = self.network.members.view();
         }
         let others = self.view.ingesters().filter(|status| !self.view.is_own(&status.member.name));

@@ -84,7 +84,7 @@ impl Reader {
 
     async fn read_part(&mut self) -> Result<PeerRows> {
         if !self.has_begun {
-            let targets = self.peer_query.ingesters().await;
+            let targets = self.peer_query.ingesters(&self.completeness).await;
             self.add(targets);
             self.has_begun = true;
         }

@@ -42,3 +42,20 @@ async fn reads_outside_of_the_table_must_be_complete() {
     let Ok(missing) = MissingData::from_request_parts(&mut parts, &()).await;
     assert!(missing.completeness().report_missing("a".to_owned()).is_err());
 }
+
+#[tokio::test]
+async fn a_doubt_is_a_warning_that_fails_no_request() {
+    fn doubt(missing: &MissingData) {
+        missing.completeness().report_doubt("d".to_owned());
+        missing.require_none().unwrap();
+    }
+    for status in [200, 404] {
+        assert_eq!(outcome(status, doubt).await, (status, Some("d".to_owned())));
+    }
+    let read_after_telling = |missing: &MissingData| {
+        doubt(missing);
+        assert_eq!(missing.tell(), ["d"]);
+        read(missing, "a");
+    };
+    assert_eq!(outcome(200, read_after_telling).await, (503, None));
+}

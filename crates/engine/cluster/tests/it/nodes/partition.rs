@@ -1,7 +1,10 @@
 //! Nodes that are cut off from the others, and still reach the bucket.
 
-use super::cluster::Cluster;
+use super::cluster::{Cluster, selection};
+use bucket::Connection;
 use cluster::memory_network::Fault;
+use futures_util::TryStreamExt as _;
+use model::{Direction, PartialResponse, Run, Select as _, Selection};
 
 async fn start_in_zones(zones: &[&str]) -> Cluster {
     let cluster = Cluster::start(zones.len(), 3).await;
@@ -66,4 +69,44 @@ async fn the_first_row_of_an_ingester_that_was_never_reached_gives_a_warning() {
     cluster.push_to(0, "a", &[(1, "alone")]).await;
     let (_, warnings) = cluster.texts(1).await;
     assert!(matches!(&warnings[..], [text] if text.contains("do not answer: node-0")), "{warnings:?}");
+}
+
+/// The doubts of a node, which must be the same for rows and for streams, and must not fail the read of a rule.
+async fn doubts(cluster: &Cluster, number: usize) -> String {
+    let (store, of_rule) = (&cluster.process(number).store, selection(Direction::Forward));
+    let (rows, streams) = (PartialResponse::default(), PartialResponse::default());
+    let reporting_to =
+        |partial: &PartialResponse| Selection { completeness: partial.completeness(), ..of_rule.clone() };
+    for selection in [of_rule.clone(), reporting_to(&rows)] {
+        store.select(selection).try_collect::<Vec<Run>>().await.unwrap();
+    }
+    store.streams(reporting_to(&streams).stream_query()).await.unwrap();
+    assert_eq!(rows.doubts(), streams.doubts());
+    rows.doubts().concat()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_warns_only_if_it_reaches_neither_an_ingester_nor_the_bucket() {
+    for (is_cut_off, lacks_bucket) in [(true, false), (false, true), (true, true)] {
+        let cluster = Cluster::start_with_caches(3, 3).await;
+        cluster.push_to(0, "a", &[(1, "copied")]).await;
+        if lacks_bucket {
+            cluster.nodes[1..].iter().for_each(|node| node.bucket.set_connection(Connection::Refuses));
+        }
+        for (from, to) in [(0, 1), (0, 2), (1, 0), (2, 0)] {
+            cluster.fail(from, to, is_cut_off.then_some(Fault::Refuses));
+        }
+        cluster.push_to(0, "a", &[(2, "newest")]).await;
+        let is_missing = cluster.texts(1).await.0 != ["copied", "newest"];
+        assert_eq!(is_missing, is_cut_off && lacks_bucket);
+        assert_eq!(doubts(&cluster, 1).await.contains("cut off"), is_missing);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_warns_if_it_cannot_look_for_ingesters_that_it_has_never_reached() {
+    let cluster = Cluster::start_with_caches(2, 3).await;
+    cluster.nodes[1].members.update_own(|own| own.sees_other_side = true);
+    cluster.nodes[1].bucket.set_connection(Connection::Refuses);
+    assert!(doubts(&cluster, 1).await.contains("never reached"));
 }
