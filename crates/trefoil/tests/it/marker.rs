@@ -86,7 +86,7 @@ impl Run {
     }
 
     /// Returns just after the server has written its own samples, so that the next ones are an interval away. One that is written
-    /// during a delete request outlives it, which is a known issue.
+    /// during a delete request counts as later data, which a request spares.
     async fn await_periodic_samples(&self) {
         self.clock.advance_in_steps(INTERVAL, INTERVAL).await;
     }

@@ -188,8 +188,9 @@ impl Reader {
     fn calls(&self, route: &str, method: &Method) -> Vec<Call> {
         let mut requests = self.table.requests_for(route);
         let (start_ns, end_ns) = (now_ns() - 3 * HOUR_NS, now_ns() + SECOND_NS);
-        let times = [("$start", start_ns), ("$end", end_ns)]
-            .map(|(variable, ns)| (variable, BTreeSet::from([model::time::rfc3339(ns)])));
+        let [start, end] = [start_ns, end_ns].map(model::time::rfc3339);
+        let times = [("$start", start), ("$end", end), ("$unix_ms_start", (start_ns / MS_NS).to_string())]
+            .map(|(variable, time)| (variable, BTreeSet::from([time])));
         for (variable, values) in self.ids.clone().into_iter().chain(times) {
             let replaced = |request: &Parameters, value: &str| -> Parameters {
                 request.iter().map(|(name, text)| (name.clone(), text.replace(variable, value))).collect()
