@@ -112,7 +112,8 @@ fn blocks_text(signal: &str, lost: &LostBlocks) -> String {
     };
     format!(
         "{} {blocks} of {signal} with data from {} to {} {verb} {condition} in the bucket: {}{others} (the server's log has the \
-         tenants); {first_step}run `trefoil restore` with a backup, or accept the loss with {CONFIRM}",
+         tenants); {first_step}run `trefoil restore` with a backup (again, if it ran before this report), or accept the loss of the data \
+         that no restore returns with {CONFIRM}",
         lost.count(),
         rfc3339(lost.min_ns),
         rfc3339(lost.max_ns),

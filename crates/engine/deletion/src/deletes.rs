@@ -16,6 +16,7 @@ pub mod requests;
 mod stale_markers;
 pub mod worker;
 
+pub use alert_logs::{fully_erased, is_alert_log};
 pub use hidden::VisibleRows;
 pub use memory::{compile_in_turn, query_memory_bytes};
 pub use requests::DeleteRequests;

@@ -7,7 +7,9 @@
 //! | [`BlockCopy`] | the disk that a server has left | its new storage |
 
 mod backup;
+mod compacted;
 mod content;
+mod erased_rows;
 mod overlap;
 mod restore;
 mod summed_series;
@@ -15,6 +17,7 @@ mod weighted_rows;
 
 pub(crate) use backup::snapshot_blocks;
 pub use backup::{BlockBackup, LiveBlocks, read_block_list, write_block_list};
+pub use erased_rows::ErasableRows;
 pub use overlap::{Conflict, LeftOutRows, StoredForm};
 pub use restore::{BlockRestore, RestoreOutcome};
 pub use weighted_rows::{SamplingMarks, TracedRow};

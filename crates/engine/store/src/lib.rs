@@ -107,8 +107,9 @@ pub use aggregation_state::{PolicyLabels, ReadMetricTypes};
 pub use background::rewriting_interval;
 pub use compact::{CompactionMode, CompactionStats, MaintenanceShare};
 pub use copy_blocks::{
-    BlockBackup, BlockCopy, BlockRestore, Conflict, CopyStats, LeftOutRows, LiveBlocks, RestoreOutcome,
-    SamplingMarks, StoredForm, TracedRow, block_names_text, folder_bucket, read_block_list, write_block_list,
+    BlockBackup, BlockCopy, BlockRestore, Conflict, CopyStats, ErasableRows, LeftOutRows, LiveBlocks,
+    RestoreOutcome, SamplingMarks, StoredForm, TracedRow, block_names_text, folder_bucket, read_block_list,
+    write_block_list,
 };
 pub use disk_space::{Disk, DiskKind};
 pub use division::{Division, Rank};

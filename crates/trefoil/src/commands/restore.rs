@@ -139,11 +139,6 @@ fn print_requests(requests: &[ReopenedRequest], dry_run: bool, cancel_period: &s
         "The data of such a request is hidden, and is deleted in {cancel_period}. To keep it, cancel the request:\n  \
          curl -X DELETE -H 'X-Scope-OrgID: {tenant}' 'http://localhost:3100/trefoil/api/v1/deletes?request_id={id}'"
     );
-    if requests.iter().any(|request| request.was_processed) {
-        println!(
-            "The lines of the alert history that a reopened request has rewritten then show twice: with and without the deleted values."
-        );
-    }
 }
 
 fn check_complete(report: &Report, dry_run: bool) -> Result<()> {

@@ -64,6 +64,10 @@ pub fn left_out(signal: Signal, tenant: &Tenant, conflict: Conflict, (min_ns, ma
         StoredForm::Series => ("sums", "the storage has the series that they add up"),
         StoredForm::Sample => ("spans", "the storage has a sample that stands for them"),
         StoredForm::Spans => ("sampled spans", "the storage has the same spans unsampled"),
+        StoredForm::OtherVersion => (
+            "alert history and notifications",
+            "the storage has these lines, and only their erased values differ",
+        ),
     };
     let extent = if conflict.is_missing { ", but only for a part of this data" } else { "" };
     format!(

@@ -6,8 +6,8 @@ use super::record::{Record, is_of};
 use crate::older_blocks;
 use anyhow::{Context as _, Result, bail};
 use bucket::Bucket;
-use deletion::deletes::DeleteRequests;
 use deletion::deletes::condition::RowDeletion;
+use deletion::deletes::{DeleteRequests, fully_erased, is_alert_log};
 use deletion::sampling::{SAMPLED_ENTRY, WINDOW_NS};
 use model::span::SpanHead;
 use model::span::sampling::{SamplingState, has_entry};
@@ -17,7 +17,7 @@ use std::fs::File;
 use std::path::Path;
 use std::sync::Arc;
 use store::block::BlockMeta;
-use store::{BlockRestore, CopyStats, SamplingMarks, TracedRow};
+use store::{BlockRestore, CopyStats, ErasableRows, SamplingMarks, TracedRow};
 use tenant_state::{Documents, StateKind};
 
 /// The id of the bucket in the folder itself, whatever has written it.
@@ -236,15 +236,22 @@ impl State {
             ..RestoredBlocks::default()
         };
         let (mut damaged, mut tenants) = (Vec::new(), BTreeSet::new());
+        let requests =
+            DeleteRequests::new(Documents::open(storage, StateKind::DeleteRequests), storage.clock().clone());
         for signal in Signal::ALL {
+            requests.refresh().await?;
+            let with_requests = requests.tenants();
+            let erasable =
+                ErasableRows { tenants: &with_requests, is_erasable: is_alert_log, remainder: fully_erased };
             let restore = BlockRestore {
                 from: &self.blocks,
                 to: storage,
                 signal,
                 blocks,
                 is_consistent: !may_count_twice(&self.record),
-                deletions: self.deletions(storage, signal).await?,
+                deletions: self.deletions(&requests, signal)?,
                 sampling: (signal == Signal::Span).then_some(SAMPLING),
+                erasable: (signal == Signal::Line).then_some(erasable),
                 dry_run,
             };
             let outcome = restore.run(&mut |done, total| on_progress(signal, done, total)).await?;
@@ -265,15 +272,12 @@ impl State {
         Ok(RestoredBlocks { tenants: tenants.into_iter().collect(), ..restored })
     }
 
-    /// The conditions of all delete requests for `signal` that `storage` lists. They tell which rows a sum or a sample has lost.
-    async fn deletions(&self, storage: &Bucket, signal: Signal) -> Result<Vec<Arc<dyn Deletion>>> {
+    /// The conditions of all `requests` for `signal`. They tell which rows a sum or a sample has lost.
+    fn deletions(&self, requests: &DeleteRequests, signal: Signal) -> Result<Vec<Arc<dyn Deletion>>> {
         let mut deletions: Vec<Arc<dyn Deletion>> = Vec::new();
         if signal == Signal::Line {
             return Ok(deletions);
         }
-        let requests =
-            DeleteRequests::new(Documents::open(storage, StateKind::DeleteRequests), storage.clock().clone());
-        requests.refresh().await?;
         for tenant in
             requests.tenants().iter().filter(|one| self.tenant.as_ref().is_none_or(|own| own == *one))
         {

@@ -24,8 +24,18 @@ fn streams() -> impl Iterator<Item = OwnStream> {
 }
 
 /// Whether the log stream with `labels` is an alert log. One that a client has pushed with such a job and other labels is not.
-pub(super) fn is_alert_log(labels: LabelsRef<'_>) -> bool {
+pub fn is_alert_log(labels: LabelsRef<'_>) -> bool {
     STREAMS.iter().any(|stream| stream.bytes() == labels.bytes())
+}
+
+/// Returns a line of an alert log without all that requests can erase. The result is the same before and after any request.
+pub fn fully_erased(line: &[u8]) -> Vec<u8> {
+    let erased = LineRewrite { removes_quotes: true, values: Values::All }.apply(line);
+    let text = erased.map_or_else(|| line.to_vec(), String::into_bytes);
+    let Ok(mut fields) = serde_json::from_slice::<serde_json::Value>(&text) else { return text };
+    // The order of the fields may depend on the order of the requests.
+    fields.sort_all_objects();
+    fields.to_string().into_bytes()
 }
 
 /// Whether a selector of log streams matches an alert log.

@@ -1,7 +1,7 @@
 //! Rows that a restore leaves out, because the storage counts them already in another form (`docs/internals/design/backup.md`).
 //!
-//! Equal rows count once, so only rewrites that make other rows matter: label aggregation and the sampling of traces. Compaction,
-//! downsampling, retention and delete requests keep some of the rows as they are.
+//! Equal rows count once, so only rewrites that make other rows matter: label aggregation, the sampling of traces and the erasure
+//! of values. Compaction, downsampling, retention and the removal of rows keep some of the rows as they are.
 
 use super::content::BlockContent;
 use base::Result;
@@ -20,6 +20,8 @@ pub enum StoredForm {
     Sample,
     /// The backup has a weighted sample, and the storage these spans with other weights.
     Spans,
+    /// The storage has the same rows, but a delete request has erased values on one side.
+    OtherVersion,
 }
 
 /// The reason to leave a row out.

@@ -6,7 +6,9 @@
 //!                              └───────────────────── a server has replaced a block of that time ◀─────────────────┘
 //! ```
 
+use super::compacted::RestoredInputs;
 use super::content::BlockContent;
+use super::erased_rows::{ErasableRows, StoredVersions};
 use super::overlap::{ConflictingRows, LeftOutRows, Overlap};
 use super::summed_series::SumOverlap;
 use super::weighted_rows::{SamplingMarks, StoredWeights};
@@ -44,6 +46,8 @@ pub struct BlockRestore<'a> {
     pub deletions: Vec<Arc<dyn Deletion>>,
     /// Set for a signal whose stored rows are sampled.
     pub sampling: Option<SamplingMarks>,
+    /// Set for a signal in whose rows delete requests erase values.
+    pub erasable: Option<ErasableRows<'a>>,
     /// Whether nothing is written. Of a block that would be copied as it is, only the size is checked then.
     pub dry_run: bool,
 }
@@ -75,6 +79,7 @@ impl RestoreOutcome {
 enum Comparison {
     Sums(Arc<SumOverlap>),
     Weights(Arc<StoredWeights>),
+    Versions(Arc<StoredVersions>),
 }
 
 /// The comparisons for the blocks of one day. They hold while the storage lists all blocks of `basis`.
@@ -124,10 +129,14 @@ impl<'a> BlockRestore<'a> {
     ) -> BoxFuture<'a, Result<RestoreOutcome>> {
         Box::pin(async move {
             let mut run = Run::open(self).await?;
+            let before = run.target.state();
             let days: Vec<Vec<Arc<BlockMeta>>> =
                 run.missing.chunk_by(|one, next| first_day(one) == first_day(next)).map(Vec::from).collect();
             for blocks in days {
                 run.restore_day(&blocks, on_progress).await?;
+            }
+            if !run.restore.dry_run {
+                run.restored_inputs(&before).remove_lost_outputs(&run.target).await?;
             }
             Ok(run.outcome)
         })
@@ -188,6 +197,17 @@ impl<'a> Run<'a> {
         Ok(run)
     }
 
+    fn restored_inputs<'b>(&'b self, before: &'b State) -> RestoredInputs<'b> {
+        let BlockRestore { from, to, signal, blocks, .. } = self.restore;
+        let is_whole = |meta: &&BlockMeta| {
+            let is_cut = self.outcome.left_out.0.iter().any(|((tenant, _), (min_ns, max_ns))| {
+                *tenant == meta.tenant && *min_ns <= meta.max_ns && meta.min_ns <= *max_ns
+            });
+            meta.signal == signal && !is_cut && !self.outcome.lost.contains(meta)
+        };
+        RestoredInputs { from, to, blocks: blocks.iter().filter(is_whole).collect(), before }
+    }
+
     fn is_intact(&self, state: &State, meta: &BlockMeta) -> bool {
         state.has(&meta.tenant, &meta.name) && !self.lost_in_target.contains(&meta.name)
     }
@@ -233,11 +253,19 @@ impl<'a> Run<'a> {
         self.target.refresh().await?;
         let (state, mut plan) = (self.target.state(), Plan::default());
         let mut times_ns = BTreeMap::<Tenant, (i64, i64)>::new();
-        for meta in blocks.iter().filter(|_| self.may_have_conflicts()) {
+        for meta in blocks {
             let known = times_ns.entry(meta.tenant.clone()).or_insert((meta.min_ns, meta.max_ns));
             *known = (known.0.min(meta.min_ns), known.1.max(meta.max_ns));
         }
         for (tenant, (min_ns, max_ns)) in times_ns {
+            if !self.may_have_conflicts() {
+                // Versions are no part of the basis, because a rewrite of a block keeps some version of each row.
+                let stored = state.blocks(&tenant, TimeRange::new(min_ns, max_ns.saturating_add(1)));
+                let versions = self.read_versions(&tenant, stored).await?;
+                plan.by_tenant
+                    .extend(versions.map(|versions| (tenant, Comparison::Versions(Arc::new(versions)))));
+                continue;
+            }
             let range = whole_days(min_ns, max_ns);
             let mut stored = state.blocks(&tenant, range);
             plan.basis.extend(stored.iter().cloned());
@@ -249,6 +277,17 @@ impl<'a> Run<'a> {
             }
         }
         Ok(plan)
+    }
+
+    async fn read_versions(
+        &self,
+        tenant: &Tenant,
+        mut stored: Vec<Arc<BlockMeta>>,
+    ) -> Result<Option<StoredVersions>> {
+        let erasable = self.restore.erasable.filter(|erasable| erasable.tenants.contains(tenant));
+        let Some(erasable) = erasable else { return Ok(None) };
+        stored.retain(|meta| !self.known.contains(&meta.name));
+        StoredVersions::read(erasable, self.restore.to, &stored).await
     }
 
     async fn compare(
@@ -349,6 +388,7 @@ impl<'a> Run<'a> {
         let Some(content) = BlockContent::open(meta, bytes)? else { return Ok(None) };
         let overlap: Arc<dyn Overlap> = match comparison {
             Comparison::Sums(overlap) => overlap.clone(),
+            Comparison::Versions(versions) => versions.clone(),
             Comparison::Weights(sample) => {
                 let is_listed = self.target.state().has(&meta.tenant, &meta.name);
                 let Some(overlap) = sample.clone().compare(&content, is_listed).await? else {

@@ -34,6 +34,10 @@ fn after(signal: Signal, request: &Arc<RowDeletion>, lines: &str, ts_ns: i64) ->
         rows = rewrite.apply(labels.as_ref(), &rows).unwrap_or(rows);
         assert!(rewrite.apply(labels.as_ref(), &rows).is_none(), "a rewritten block is not rewritten again");
     }
+    for (row, line) in rows.rows().zip(lines.lines()) {
+        let [after, before] = [row.body, line.as_bytes()].map(|body| String::from_utf8(fully_erased(body)));
+        assert_eq!(after, before, "a restore recognises the line");
+    }
     rows.rows().map(|row| String::from_utf8(row.body.to_vec()).unwrap()).collect()
 }
 

@@ -2,7 +2,9 @@
 
 use super::*;
 use crate::block::BlockMeta;
-use crate::{BlockBackup, BlockRestore, Conflict, RestoreOutcome, SamplingMarks, StoredForm, TracedRow};
+use crate::{
+    BlockBackup, BlockRestore, Conflict, ErasableRows, RestoreOutcome, SamplingMarks, StoredForm, TracedRow,
+};
 use base::unit::{DAY_NS, HOUR_NS};
 use model::span::sampling::{Draw, SamplingState, record_draw};
 use model::span::{Span, SpanHead};
@@ -42,6 +44,7 @@ impl Backup {
             is_consistent: true,
             deletions: Vec::new(),
             sampling: (store.engine.signal == Signal::Span).then_some(SAMPLING),
+            erasable: None,
             dry_run: false,
         }
     }
@@ -154,6 +157,70 @@ async fn restored_blocks_that_add_up_to_one_with_a_tombstone_wait_for_its_deleti
     store.engine.delete_removed(NOW_NS + DAY_NS).await.unwrap();
     assert_eq!(store.compact_now().await.unwrap().merges, 1);
     assert_eq!(texts(&store).await, ["a", "b"]);
+}
+
+#[tokio::test]
+async fn a_lost_compacted_block_stays_listed_only_if_the_backup_lacks_some_of_its_rows() {
+    for (has_later_row, is_repeated) in [(false, false), (false, true), (true, false), (true, true)] {
+        let setup = TestSetup::new();
+        let store = setup.open().await;
+        for rows in [&[(NOW_NS, "a")][..], &[(NOW_NS, "a"), (NOW_NS + 2, "c")]] {
+            setup.clock.advance(SECOND_NS);
+            let rows = rows.iter().map(|&(ts_ns, text)| RowRef {
+                ts_ns,
+                body: text.as_bytes(),
+                metadata: LabelsRef::EMPTY,
+            });
+            let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, setup.clock.now_ns());
+            batch.add_rows(Labels::from_pairs([("app", "a")]).as_ref(), rows);
+            store.append(batch.build()).await.unwrap();
+            store.flush(None).await.unwrap();
+        }
+        let backup = Backup::of(&store).await;
+        if has_later_row {
+            // It lies within the times of the backup, and is as large as the duplicate there.
+            let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, setup.clock.now_ns());
+            let row = RowRef { ts_ns: NOW_NS + 1, body: b"b", metadata: LabelsRef::EMPTY };
+            batch.add_rows(Labels::from_pairs([("app", "a")]).as_ref(), std::iter::once(row));
+            store.append(batch.build()).await.unwrap();
+            store.flush(None).await.unwrap();
+        }
+        assert_eq!(store.compact_now().await.unwrap().merges, 1);
+        store.engine.delete_removed(NOW_NS + DAY_NS).await.unwrap();
+        let compacted = store.engine.catalogue.state().all_blocks().next().unwrap().clone();
+        let is_listed = || store.engine.catalogue.state().has(&compacted.tenant, &compacted.name);
+        if is_repeated {
+            backup.restore(&store, &[]).await;
+            assert!(is_listed(), "an intact block stays");
+        }
+        setup.bucket.delete(&compacted.name).await.unwrap();
+        backup.restore(&store, &[]).await;
+        assert_eq!(is_listed(), has_later_row);
+        if !has_later_row {
+            assert_eq!(texts(&store).await, ["a", "c"]);
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_row_with_erased_values_does_not_return_a_second_time() {
+    let (setup, tenants) = (TestSetup::new(), [Tenant::single()]);
+    let store = setup.open().await;
+    push(&store, "a", &[(NOW_NS, "1 ada"), (NOW_NS + 1, "2 ada"), (NOW_NS + 2, "1 bob")]).await;
+    store.flush(None).await.unwrap();
+    let backup = Backup::of(&store).await;
+    let edit: EditRow = Box::new(|row| (!row.body.ends_with(b"bob")).then(|| row.body[..1].to_vec()));
+    let rewrite = Rewrite { tenant: Tenant::single(), matchers: Vec::new(), range: TimeRange::ALL, edit };
+    store.delete(Arc::new(rewrite)).await.unwrap();
+    let erasable =
+        ErasableRows { tenants: &tenants, is_erasable: |_| true, remainder: |body| body[..1].to_vec() };
+    for copied in [1, 0] {
+        let restore = BlockRestore { erasable: Some(erasable), ..backup.restore_to(&store) };
+        let outcome = restore.run(&mut |_, _| {}).await.unwrap();
+        assert_eq!((outcome.stats.blocks, outcome.left_out.0.len()), (copied, 1));
+        store.engine.catalogue.refresh().await.unwrap();
+        assert_eq!(texts(&store).await, ["1", "2", "1 bob"]);
+    }
 }
 
 /// A store of spans. Each trace has one, and their numbers are its id.
