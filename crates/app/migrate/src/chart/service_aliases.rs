@@ -35,6 +35,9 @@ pub fn add(file: &Value, translated: &mut TranslatedValues) {
             );
         }
     }
+    if translated.chart == Chart::Mimir && tree::is_true(&translated.values, "multiTenant") {
+        leave_out_gateways(&prefix, &mut aliases, translated);
+    }
     if aliases.is_empty() {
         return;
     }
@@ -45,6 +48,22 @@ pub fn add(file: &Value, translated: &mut TranslatedValues) {
         "Clients keep their addresses if you set serviceAliases.enabled after you have uninstalled the original release.{}",
         assumption.unwrap_or_default()
     ));
+}
+
+/// Mimir's gateway adds a tenant to requests without one, which a Service cannot do. Remote write drops the samples that get a 401,
+/// but retries while an address is unknown.
+fn leave_out_gateways(prefix: &str, aliases: &mut Map<String, Value>, translated: &mut TranslatedValues) {
+    let names = ["gateway", "nginx"].map(|section| format!("{prefix}-{section}"));
+    let entries: Vec<_> =
+        names.iter().filter_map(|name| Some(format!("`{name}: {}`", aliases.get(name)?))).collect();
+    aliases.retain(|name, _| !names.contains(name));
+    if !entries.is_empty() {
+        translated.notes.push(format!(
+            "The gateway's address is not taken over, because clients without X-Scope-OrgID would get 401 and drop their samples. When \
+             all send the header, or multiTenant is false, add {} to serviceAliases.services.",
+            entries.join(" or ")
+        ));
+    }
 }
 
 /// The name of the chart, the full name of the release, and its own name if that had to be assumed. Values do not contain it.

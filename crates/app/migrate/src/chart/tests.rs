@@ -616,6 +616,20 @@ fn the_bucket_can_be_named_in_the_section_of_its_store() {
 }
 
 #[test]
+fn the_gateway_of_mimir_is_taken_over_only_if_no_client_needs_its_default_tenant() {
+    for has_tenants in [true, false] {
+        let file = format!("mimir: {{structuredConfig: {{multitenancy_enabled: {has_tenants}}}}}");
+        let translated = translate(Chart::Mimir, &parse(&file));
+        let has_alias = |name: &str| translated.values["serviceAliases"]["services"].get(name).is_some();
+        assert_eq!(
+            ["mimir-gateway", "mimir-nginx", "mimir-ruler"].map(has_alias),
+            [!has_tenants, !has_tenants, true]
+        );
+        assert_eq!(translated.notes.concat().contains("add `mimir-gateway: [80,8080]`"), has_tenants);
+    }
+}
+
+#[test]
 fn services_keep_their_names_and_ports() {
     for (chart, file, services) in [
         (Chart::Loki, "{deploymentMode: SingleBinary, gateway: {enabled: false}}", "{loki: [3100]}"),
