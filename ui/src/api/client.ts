@@ -14,6 +14,7 @@ const CONCURRENT_MAX = 4
 const HOLD_MS = 300
 /** Header with the reasons why an answer may lack data. */
 const MISSING_DATA = 'X-Trefoil-Missing-Data'
+const NOTES = 'X-Trefoil-Notes'
 
 export type Params = Record<string, string | number | string[] | undefined>
 
@@ -154,6 +155,9 @@ export async function send(path: string, params: Params = {}, options: RequestOp
     if (!response.ok) throw await errorOf(response)
     const missing = response.headers.get(MISSING_DATA)
     if (missing) incomplete.add(missing.split(' | '), signal)
+    const notes = response.headers.get(NOTES)?.split(' | ') ?? []
+    const warnings = notes.flatMap((note) => /^warning: (.*)/.exec(note)?.[1] ?? [])
+    incomplete.add(warnings, signal)
     return response
   })
 }

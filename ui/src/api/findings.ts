@@ -110,6 +110,8 @@ export interface Report {
   notes: string[]
   /** Kinds of data that the diagnosis lacked, each with a phrase such as "no request data for web". */
   unexamined: { kind: string; services: string[]; text: string }[]
+  /** Sentences about the limits of every diagnosis. */
+  limits: string
   environments: string[]
   namespaces: string[]
 }

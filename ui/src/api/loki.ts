@@ -50,6 +50,7 @@ interface QueryData {
 interface QueryAnswer {
   data: QueryData
   warnings?: string[]
+  infos?: string[]
 }
 
 const LEVEL_WORDS: Record<string, Level> = {
@@ -114,6 +115,7 @@ export interface LinePage {
   cursor: string | undefined
   cost: Cost
   warnings: string[]
+  infos: string[]
 }
 
 export interface LineOptions extends RequestOptions {
@@ -136,10 +138,11 @@ export async function fetchLines(query: string, range: TimeRange, options: LineO
     cursor: sorted ? undefined : cursor,
     partial: partial ? 'true' : undefined,
   }
-  const { data, warnings = [] } = await getJson<QueryAnswer>(`${API}query_range`, params, { ...rest, headers: HEADERS })
+  const answer = await getJson<QueryAnswer>(`${API}query_range`, params, { ...rest, headers: HEADERS })
+  const { data, warnings = [], infos = [] } = answer
   const lines = linesOf(data.result as StreamEntry[])
   if (!sorted) lines.sort(forward ? (a, b) => newestFirst(b, a) : newestFirst)
-  return { lines, cursor: data.cursor, cost: costOf(data.stats), warnings }
+  return { lines, cursor: data.cursor, cost: costOf(data.stats), warnings, infos }
 }
 
 export interface SeriesAnswer {

@@ -95,6 +95,10 @@
         </ul>
       </details>
     {/if}
+    <details class="dim">
+      <summary>Findings are estimates</summary>
+      <p>{data.limits}</p>
+    </details>
   {/if}
 </div>
 

@@ -346,6 +346,7 @@
         {tail}
         isCut={loader.isCut}
         warnings={page?.warnings ?? []}
+        infos={page?.infos ?? []}
         bind:found
         {find}
         cursorAt={cursor ? lines.indexOf(cursor) : -1}

@@ -30,6 +30,7 @@
     view: string
     partial: boolean
     warnings: string[]
+    infos: string[]
     tail: Tail | undefined
     found: string
     cursorAt: number
@@ -46,6 +47,7 @@
     view,
     partial,
     warnings,
+    infos,
     tail,
     found = $bindable(),
     cursorAt,
@@ -140,6 +142,7 @@
       >
         {warning}
       </span>{/each}
+    {#each infos as info, at (at)}<span class="dim cut" title={info}>{info}</span>{/each}
   {/if}
   <span class="gap"></span>
   <span class="find">

@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-28899cad6b2c";
+pub const VERSION: &str = "v-7481260cf106";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
