@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::hash::{Hash, Hasher};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 /// Fields of bodies that a query needs.
@@ -59,6 +60,9 @@ pub struct Comparisons {
     pub reader: NumberReader,
     /// Two numbers have the same outcome if they are at or above the same thresholds. There are fewer than 255.
     pub thresholds: Vec<f64>,
+    /// If set, a store may leave out the lines that lack the field, or whose only value of it is a number outside this range. This
+    /// does not apply to a line with a stream label or metadata of the field's name, because the query tests that instead.
+    pub required: Option<RangeInclusive<f64>>,
 }
 
 /// Function that gives the outcome of all tests of a value, see [`TestedField::outcome`].

@@ -27,6 +27,18 @@ impl Bitmap {
         Self { words: (0..rows.div_ceil(64)).map(word).collect() }
     }
 
+    /// Set of the positions in `values` for which `is_wanted` returns true. It is fastest if they are few.
+    pub fn of_values<T: Copy>(values: &[T], is_wanted: impl Fn(T) -> bool) -> Self {
+        let word = |chunk: &[T]| {
+            // Without an early end, the compiler tests several values at once.
+            if !chunk.iter().fold(false, |is_found, value| is_found | is_wanted(*value)) {
+                return 0;
+            }
+            chunk.iter().rev().fold(0, |word, value| word << 1 | u64::from(is_wanted(*value)))
+        };
+        Self { words: values.chunks(64).map(word).collect() }
+    }
+
     /// Set of the rows whose number is in `wanted`. All numbers are below `end`.
     pub fn of_numbers(numbers: &[u32], wanted: &[u32], end: usize) -> Self {
         if wanted.len() > COMPARED_NUMBERS_MAX {

@@ -3,6 +3,7 @@
 //! Pages never change, so whatever one request has fetched, checked and decoded serves all later ones. The store decides how
 //! long it keeps an entry.
 
+use crate::line::NumberField;
 use crate::tag::Tag;
 use base::Result;
 use bytes::Bytes;
@@ -54,6 +55,10 @@ pub enum CacheKey {
     Ticks(u32),
     /// Values of the column of lines at this position, as the reader with this name gives them.
     Numbers(usize, &'static str),
+    /// The place of a field in each template of lines.
+    FieldSources(NumberField),
+    /// The number that each line has in a field.
+    FieldNumbers(NumberField),
     /// Times of all rows.
     Times,
     /// Sections of samples, with the place of each run in them.

@@ -3,7 +3,7 @@
 use crate::condition::{Condition, FilterProbe, Filters};
 use crate::hidden_rows::HiddenRows;
 use crate::key_hash::WantedKeys;
-use crate::line::FieldTester;
+use crate::line::{FieldTester, RangeFilter};
 use crate::required_bytes::RequiredBytes;
 use crate::section::Tag;
 use model::{Direction, FieldProjection, Predicate, Projection, Reduction, SpanFields, TimeGrid, TimeRange};
@@ -21,6 +21,8 @@ pub struct ScanRequest {
     reduction: Option<Arc<Reduction>>,
     /// Testers of the fields that the reduction only tests. All pages share them.
     testers: Arc<[FieldTester]>,
+    /// Empty until [`ScanRequest::with_range_filters`] is called.
+    range_filters: Arc<[RangeFilter]>,
     /// Number of rows that are enough, and the end of time to which they are nearest.
     row_limit: Option<(Direction, usize)>,
     /// Whether the row limit must not divide the rows of one stream and time.
@@ -54,6 +56,7 @@ impl ScanRequest {
             projection,
             reduction: None,
             testers: Arc::default(),
+            range_filters: Arc::default(),
             row_limit: None,
             keeps_ties: false,
             prepared: Arc::new(PreparedPredicates::new(conditions, filter_probes)),
@@ -72,6 +75,19 @@ impl ScanRequest {
         let fields = reduction.as_ref().and_then(|reduction| reduction.fields.as_ref());
         let testers = fields.iter().flat_map(|fields| &fields.tested).map(FieldTester::new).collect();
         Self { reduction, testers, ..self }
+    }
+
+    /// The same request, which also leaves out lines by [the numbers in their fields](model::fields::Comparisons::required). `None`
+    /// if it has no such filter. `is_label` must be true for the name of each label of the scanned streams.
+    pub fn with_range_filters(&self, is_label: impl Fn(&str) -> bool) -> Option<Self> {
+        let filters = RangeFilter::all_of(self.fields().filter(|_| self.reads_metadata())?);
+        let range_filters: Arc<[_]> = filters.filter(|filter| !is_label(&filter.field.name)).collect();
+        (!range_filters.is_empty()).then(|| Self { range_filters, ..self.clone() })
+    }
+
+    /// Filters that apply to each row without metadata of their field's name.
+    pub(crate) fn range_filters(&self) -> &[RangeFilter] {
+        &self.range_filters
     }
 
     /// The same request for at most `rows` rows, nearest to the start of `direction`. A hint: a page may return more.

@@ -114,7 +114,8 @@ fn field_requests() -> Vec<ScanRequest> {
         let outcome = std::sync::Arc::new(|value: &str| value.bytes().next().filter(u8::is_ascii_digit));
         let read = |text: &[u8]| std::str::from_utf8(text).ok()?.parse::<u32>().ok().map(f64::from);
         let reader = NumberReader { name: "whole number", unit: "", read };
-        let comparisons = Some(Comparisons { reader, thresholds: vec![100.0] });
+        let comparisons =
+            Some(Comparisons { reader, thresholds: vec![100.0], required: Some(100.0..=f64::MAX) });
         let tested =
             vec![TestedField { name: "id".to_owned(), description: String::new(), outcome, comparisons }];
         let (number, number_reader) = (Some("status".to_owned()), Some(reader));
@@ -122,7 +123,8 @@ fn field_requests() -> Vec<ScanRequest> {
         let reduction = Reduction { fields, names: Some(names), ..Reduction::default() };
         ScanRequest::all().with_reduction(Some(reduction.into()))
     };
-    formats.into_iter().chain(expression).map(request).collect()
+    let requests = formats.into_iter().chain(expression).map(request);
+    requests.flat_map(|request| [request.with_range_filters(|_| false), Some(request)]).flatten().collect()
 }
 
 /// Request that only counts rows.

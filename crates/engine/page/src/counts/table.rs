@@ -96,35 +96,29 @@ impl CountTable {
         Ok(())
     }
 
+    /// Reads the counts, and makes those of each run cumulative.
     fn take_counts(&mut self, input: &mut &[u8]) -> Result<()> {
         let stride = self.stride();
-        self.sums = vec![0; stride * self.cells.len()];
+        (self.sums, self.totals) = (vec![0; stride * self.cells.len()], vec![0; self.cells.len()]);
+        let too_many = || corrupt("more rows than a run may have");
         for level in 0..stride {
-            for count in self.sums.iter_mut().skip(level).step_by(stride) {
-                *count = u32::try_from(take(input)?).map_err(|_| corrupt("wrong count"))?;
-            }
-        }
-        self.accumulate()
-    }
-
-    /// Makes the counts of each run cumulative, and computes `totals`.
-    fn accumulate(&mut self) -> Result<()> {
-        let stride = self.stride();
-        let mut cells = self.sums.chunks_exact_mut(stride);
-        let mut start = 0;
-        for end in &self.run_ends {
-            let mut last: Option<&mut [u32]> = None;
-            for cell in cells.by_ref().take(*end as usize - start) {
-                for (sum, last) in cell.iter_mut().zip(last.iter().flat_map(|last| last.iter())) {
-                    *sum = sum.checked_add(*last).ok_or_else(|| corrupt("more rows than a run may have"))?;
+            for run in 0..self.run_ends.len() as u32 {
+                let cells = self.cell_range(run);
+                // Most runs lack most levels.
+                if let Some((counts, rest)) = input.split_at_checked(cells.len())
+                    && counts.iter().fold(0, |bits, byte| bits | byte) == 0
+                {
+                    *input = rest;
+                    continue;
                 }
-                last = Some(cell);
+                let mut sum = 0u32;
+                for cell in cells {
+                    sum = u32::try_from(take(input)?.saturating_add(sum.into())).map_err(|_| too_many())?;
+                    self.sums[cell * stride + level] = sum;
+                    self.totals[cell] = self.totals[cell].checked_add(sum).ok_or_else(too_many)?;
+                }
             }
-            start = *end as usize;
         }
-        let total = |cell: &[u32]| u32::try_from(cell.iter().map(|sum| u64::from(*sum)).sum::<u64>());
-        let totals = self.sums.chunks_exact(stride).map(total).collect::<Result<_, _>>();
-        self.totals = totals.map_err(|_| corrupt("more rows than a run may have"))?;
         Ok(())
     }
 
@@ -288,6 +282,7 @@ impl RunCells<'_> {
     }
 }
 
+#[inline]
 fn take(input: &mut &[u8]) -> Result<u64> {
     varint::take(input).ok_or_else(|| corrupt("cut"))
 }

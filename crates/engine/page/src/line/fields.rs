@@ -17,10 +17,12 @@ mod flat_template;
 mod json;
 mod logfmt;
 mod numbers;
+mod range_filter;
 mod templates;
 mod tester;
 mod two_formats;
 
+pub use range_filter::{NumberField, RangeFilter};
 pub use tester::FieldTester;
 
 use super::read::{AssembledTexts, Assembler, Positions, Reader, corrupt, select, used_templates};

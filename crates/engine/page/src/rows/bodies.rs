@@ -217,6 +217,14 @@ impl<'b> BodyReader<'b> {
         }
     }
 
+    /// The reader of the columns, if this is a column page of lines.
+    pub fn lines(&self) -> Option<&line::Reader<'_>> {
+        match &self.columns {
+            Some(Columns::Lines(reader)) => Some(reader),
+            _ => None,
+        }
+    }
+
     /// Lines of `rows` (ascending; `None` for all) with only the given fields. `None` if columns cannot tell, or if bodies were
     /// read before.
     ///

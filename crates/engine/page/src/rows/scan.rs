@@ -1,7 +1,7 @@
 //! Scans a page: returns the rows that match a request.
 //!
 //! 1. The names of metadata may rule out the page, and so may the column filter, which tests conditions on texts.
-//! 2. The other conditions are tested, cheap ones first: times, keys, metadata, texts.
+//! 2. The other conditions are tested, cheap ones first: times, keys, metadata, texts, numbers in fields.
 //! 3. The row limit is applied.
 //! 4. Rows are returned, reduced if the request permits it.
 
@@ -73,6 +73,7 @@ pub fn scan(
     count_scanned(&page, &body_ends, request, stats);
     let mut bodies = BodyReader::open(body, runs.run_rows, &body_ends, lines, request.reads_bodies())?;
     let mut matching = page.match_conditions(&mut bodies, column_filter, request)?;
+    page.filter_by_ranges(body, &bodies, request, &mut matching)?;
     page.limit_runs(matching.as_mut(), request);
     if page.result_count(matching.as_ref()) == 0 {
         bodies.close();
@@ -222,6 +223,30 @@ impl PageScan {
             }
         }
         Ok(Some(matching))
+    }
+
+    /// Leaves out the rows that the numbers in their fields rule out, where that saves work.
+    fn filter_by_ranges(
+        &self,
+        body: &PageBody<'_>,
+        bodies: &BodyReader<'_>,
+        request: &ScanRequest,
+        matching: &mut Option<Bitmap>,
+    ) -> Result<()> {
+        let mut filters = Vec::new();
+        for filter in request.range_filters() {
+            if lacks_name(body, &filter.field.name)? {
+                filters.push(filter);
+            }
+        }
+        let Some(lines) = bodies.lines().filter(|_| !filters.is_empty()) else { return Ok(()) };
+        let mut rows = matching.clone().unwrap_or_else(|| self.candidate_rows());
+        lines.filter_by_ranges(&filters, &mut rows)?;
+        // Whole columns are read faster than most of their values.
+        if rows.count() * 2 < self.result_count(matching.as_ref()) {
+            *matching = Some(rows);
+        }
+        Ok(())
     }
 
     /// Rows of the candidate runs, as few ranges as possible.

@@ -135,7 +135,8 @@ fn the_prefilter_finds_the_same_lines_if_it_starts_again() {
         let labels = Labels::from_pairs([("app", "x"), ("pod", &*pod.to_string())]);
         store.add(vec![(Arc::new(Stream::new(labels)), RowColumns::from_rows(rows))]).unwrap();
     }
-    let (store, query) = (Arc::new(store), r#"{app="x"} | json | status >= 500"#);
+    // With a comparison of numbers, the store would return too few rows for a restart.
+    let (store, query) = (Arc::new(store), r#"{app="x"} | json | status =~ "5..""#);
     for limit in [10, 11] {
         let before = store.selections.load(Ordering::Relaxed);
         let prefiltered = first_lines(&store, query, limit, false).0;
@@ -594,6 +595,65 @@ proptest! {
             prop_assert_eq!(answer(true), answer(false), "{}", query);
         }
     }
+}
+
+/// Forms of lines, in which `A` and `B` stand for numbers. Fields are constant, absent, repeated, nested, quoted or no numbers.
+const COMPARED_FORMS: [&str; 16] = [
+    r#"{"a":A,"b":B.5,"c":A}"#,
+    r#"{"b":"B","a":A}"#,
+    r#"{"first":true,"a":9,"b":"3"}"#,
+    r#"{"b":B}"#,
+    r#"{"a":A,"a":B}"#,
+    r#"{"a":true,"b":B,"a":A}"#,
+    r#"{"a":{"b":A},"a_b":B}"#,
+    r#"{"a":-A,"b":"xB"}"#,
+    r#"{"msg":"got a=A again","a":B}"#,
+    r#"{"a":A,"b":"#,
+    "a=A b=B.5 c=B",
+    r#"only b="B""#,
+    "again a=9 a=A b=3",
+    "a b=B a=A",
+    "a=A=B b=",
+    "took A of B",
+];
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(200))]
+    #[test]
+    fn pages_rule_out_only_lines_that_the_query_drops(
+        forms in prop::sample::subsequence(&COMPARED_FORMS[..], 1..5),
+        rows in prop::collection::vec((0usize..12, 0u8..12, 0u8..12), 100..200),
+        metadata_name in prop::sample::select(vec!["a", "other", "other"]),
+        queries in prop::collection::vec(any::<([[u8; 3]; 2], u8, u8)>(), 6),
+    ) {
+        let mut lines = vec![Vec::new(); 2];
+        for (at, (form, a, b)) in rows.iter().enumerate() {
+            let text = forms[form % forms.len()].replace('A', &a.to_string()).replace('B', &b.to_string());
+            lines[at % 2].push((text, Labels::from_pairs((at % 7 == 0).then_some((metadata_name, "10")))));
+        }
+        let store = store(&lines);
+        let pick = |texts: &[&'static str], at: u8| texts[usize::from(at) % texts.len()];
+        for (conditions, parser, connective) in queries {
+            let [first, second] = conditions.map(|[name, op, number]| {
+                let name = pick(&["a", "a", "a", "b", "b", "c", "c_extracted", "a_b"], name);
+                format!("{name} {} {}", pick(&[">", ">=", "<", "<=", "==", "!="], op), number % 12)
+            });
+            let parser = pick(&["json", "logfmt", "json | logfmt", "logfmt --keep-empty", "json a=`b`"], parser);
+            let log = format!("{{app=`x`}} | {parser} | {first} {} {second}", pick(&["|", "and", "or"], connective));
+            let query = format!("sum by (pod) (count_over_time({log} | drop __error__ [1s]))");
+            let expected = evaluate(&store, &query, false).0;
+            prop_assert!(!expected.contains("parse error"), "{}: {}", query, expected);
+            prop_assert_eq!(evaluate(&store, &query, true).0, expected, "{}", query);
+        }
+    }
+}
+
+#[test]
+fn a_page_returns_no_line_that_a_comparison_rules_out() {
+    let lines =
+        Vec::from_iter((0..400).map(|n| format!(r#"{{"ms":{n}.5,"status":{}}}"#, 200 + n % 20 / 19 * 300)));
+    let query = "sum(count_over_time({app=`x`} | json | ms > 390 | status >= 500 [1s]))";
+    assert_eq!(bytes_read(&lines, query).0, lines[399].len() as u64);
 }
 
 /// A value of a field. Each kind gets another encoding in a page that has enough of them.

@@ -70,7 +70,10 @@ impl Select for PageStore {
                 selection.matchers.iter().all(|matcher| matcher.matches_labels(labels))
             };
             let matching: Vec<u32> = (0..streams.len() as u32).filter(matches).collect();
-            match page.scan(&parts, &matching, &request, &ScanStats::default()) {
+            let is_label = |name: &str| streams.iter().any(|stream| stream.labels.get(name).is_some());
+            let filtering = request.with_range_filters(is_label);
+            match page.scan(&parts, &matching, filtering.as_ref().unwrap_or(&request), &ScanStats::default())
+            {
                 Ok(scanned) => runs.extend(scanned.into_iter().map(|(at, rows)| {
                     self.body_bytes.fetch_add(body_bytes(&rows) as u64, Ordering::Relaxed);
                     Ok(Run { stream: streams[at as usize].clone(), rows, new_streams: 1, bound_ns })

@@ -421,6 +421,8 @@ impl Block {
         // exclude rows before timestamps are decoded.
         let covered = page.runs.iter().all(|run| request.range.covers(run.min_ns, run.max_ns));
         let request = if covered { &request.with_all_times() } else { request };
+        let filtering = request.with_range_filters(|name| self.index().value_count(name) > 0);
+        let request = filtering.as_ref().unwrap_or(request);
         let summaries = page.runs.iter().zip(self.group_runs(&page.runs, request)?);
         let summaries: Vec<RunSummary> = summaries
             .map(|(run, first_ordinal)| RunSummary { stats: run.stats(), merge_group: first_ordinal })

@@ -6,6 +6,7 @@ use super::unwrap::SampleExtractor;
 use crate::reserved_labels::EXTRACTED_SUFFIX;
 use model::FieldProjection;
 use model::fields::{Comparisons, LineFormat, TestedField};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 /// Maximum number of conditions on a tested field: each has a bit of the outcome.
@@ -16,6 +17,8 @@ const CONDITIONS_MAX: usize = u8::BITS as usize;
 struct LabelUses<'a> {
     /// Conditions on single labels.
     conditions: Vec<&'a Condition>,
+    /// Conditions that each passing line meets.
+    required: Vec<&'a Condition>,
     /// Labels whose values are needed as they are.
     exact: Vec<&'a str>,
     /// Label that `unwrap` reads as a number.
@@ -60,7 +63,12 @@ pub(super) fn with_uses(
                     extractor.and_then(SampleExtractor::number_reader).filter(|_| has_keys);
             }
             FieldUse::Tests(conditions) if has_keys && conditions.len() <= CONDITIONS_MAX => {
-                fields.tested.push(tested_field(field, conditions, may_be_logfmt));
+                fields.tested.push(tested_field(
+                    field,
+                    conditions,
+                    uses.required_range(field),
+                    may_be_logfmt,
+                ));
             }
             _ => {}
         }
@@ -78,7 +86,10 @@ impl<'a> LabelUses<'a> {
         let mut uses = Self { exact: series_labels.iter().map(String::as_str).collect(), ..Self::default() };
         for stage in stages {
             match &stage.operator {
-                Operator::LabelFilter(condition) => condition.single_conditions(&mut uses.conditions),
+                Operator::LabelFilter(condition) => {
+                    condition.single_conditions(&mut uses.conditions);
+                    condition.conjuncts(&mut uses.required);
+                }
                 Operator::Drop(selection) | Operator::Keep(selection) => {
                     uses.exact.extend(selection.matched_labels());
                 }
@@ -120,6 +131,17 @@ impl<'a> LabelUses<'a> {
         }
     }
 
+    /// The numbers with which `field` can pass all filters; see [`Comparisons::required`].
+    fn required_range(&self, field: &str) -> Option<RangeInclusive<f64>> {
+        // Parsers and queries over several tenants rename labels, so a label with such a name can exist without the field.
+        if self.labels.is_some() || field.ends_with(EXTRACTED_SUFFIX) || field.ends_with("__") {
+            return None;
+        }
+        let conditions = self.required.iter().filter(|condition| condition.single_label() == Some(field));
+        let ranges = conditions.filter_map(|condition| condition.comparisons()?.required);
+        ranges.reduce(|a, b| a.start().max(*b.start())..=a.end().min(*b.end()))
+    }
+
     /// Whether `label` may have the value of `field`, which is one of the projected `fields`.
     fn may_come_from(&self, label: &str, field: &str, fields: &[String]) -> bool {
         let is_label = |name: &str| label == name || label.strip_suffix(EXTRACTED_SUFFIX) == Some(name);
@@ -130,9 +152,16 @@ impl<'a> LabelUses<'a> {
     }
 }
 
-fn tested_field(name: &str, conditions: Vec<Condition>, may_be_logfmt: bool) -> TestedField {
-    let description = conditions.iter().map(Condition::describe_test).collect::<Vec<_>>().join(", ");
-    let comparisons = common_comparisons(&conditions);
+fn tested_field(
+    name: &str,
+    conditions: Vec<Condition>,
+    required: Option<RangeInclusive<f64>>,
+    may_be_logfmt: bool,
+) -> TestedField {
+    let tests = conditions.iter().map(Condition::describe_test);
+    let description =
+        Vec::from_iter(tests.chain(required.iter().map(|range| format!("in {range:?}")))).join(", ");
+    let comparisons = common_comparisons(&conditions, required);
     let outcome = move |value: &str| {
         // Parsers change or skip such values, so the label would be another text.
         let is_special =
@@ -150,9 +179,12 @@ fn tested_field(name: &str, conditions: Vec<Condition>, may_be_logfmt: bool) -> 
 }
 
 /// The comparisons of all `conditions`, if each compares numbers of the same kind.
-fn common_comparisons(conditions: &[Condition]) -> Option<Comparisons> {
+fn common_comparisons(
+    conditions: &[Condition],
+    required: Option<RangeInclusive<f64>>,
+) -> Option<Comparisons> {
     let (first, others) = conditions.split_first()?;
-    let mut all = first.comparisons()?;
+    let mut all = Comparisons { required, ..first.comparisons()? };
     for condition in others {
         all.thresholds.extend(condition.comparisons().filter(|other| other.reader == all.reader)?.thresholds);
     }

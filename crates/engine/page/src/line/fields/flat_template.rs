@@ -50,6 +50,8 @@ pub enum Segment<'k> {
         /// Position of the field among the projected names.
         field: usize,
     },
+    /// A note that adds nothing to the text: the value of a field lies between these positions, and is not just one slot.
+    OtherValue(Position, Position),
 }
 
 /// A text or a value of a segment.
@@ -138,7 +140,7 @@ impl FlatTemplate {
     pub fn parts<'s>(&'s self, segment: &Segment<'s>) -> Vec<FlatPart<'s>> {
         let (from, to) = match segment {
             Segment::Replacement(text) => return vec![FlatPart::Text(text)],
-            Segment::WholeValue { .. } => return Vec::new(),
+            Segment::WholeValue { .. } | Segment::OtherValue(..) => return Vec::new(),
             Segment::Between(from, to) => (*from, *to),
         };
         let text = |from: usize, to: usize| FlatPart::Text(self.text.get(from..to).unwrap_or(&[]));
@@ -241,8 +243,16 @@ impl<'s> Cursor<'s> {
         }
     }
 
+    /// The note on the value of the projected `field`, which reaches from `start` to the cursor.
+    pub fn value_since(&self, start: Position, field: usize) -> Segment<'static> {
+        match self.only_slot_since(start) {
+            Some(slot) => Segment::WholeValue { slot, field },
+            None => Segment::OtherValue(start, self.position),
+        }
+    }
+
     /// The slot that is all there is from `start` to the cursor, besides quotes around it.
-    pub fn only_slot_since(&self, start: Position) -> Option<usize> {
+    fn only_slot_since(&self, start: Position) -> Option<usize> {
         let [slot] = self.template.slots.get(start.slot..self.position.slot)? else { return None };
         let before = self.template.text.get(start.text..slot.text_position)?;
         let after = self.template.text.get(slot.text_position..self.position.text)?;

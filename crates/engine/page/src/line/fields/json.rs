@@ -93,8 +93,7 @@ impl<'a> JsonProjector<'a> {
         if let Some(field) = self.fields.names.iter().position(|name| *name == self.label_name) {
             self.segments.truncate(len_with_comma);
             self.segments.push(Segment::Between(start, self.cursor.position));
-            let slot = self.cursor.only_slot_since(value_start);
-            self.segments.extend(slot.map(|slot| Segment::WholeValue { slot, field }));
+            self.segments.push(self.cursor.value_since(value_start, field));
             *is_first = false;
         } else if has_projected_fields {
             *is_first = false;

@@ -22,8 +22,8 @@ pub fn project(template: &FlatTemplate, fields: &FieldProjection) -> Option<Vec<
                 segments.push(Segment::Replacement(b" "));
             }
             segments.push(Segment::Between(start, projector.cursor.position));
-            let slot = projector.value_start.and_then(|start| projector.cursor.only_slot_since(start));
-            segments.extend(slot.map(|slot| Segment::WholeValue { slot, field }));
+            let value_start = projector.value_start.unwrap_or(projector.cursor.position);
+            segments.push(projector.cursor.value_since(value_start, field));
         }
     }
 }

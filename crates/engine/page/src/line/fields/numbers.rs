@@ -1,7 +1,7 @@
 //! Columns as numbers. Decimals, durations and sizes are parsed once for a page, and then serve all filters and aggregations.
 
 use crate::cached_page::{CacheKey, HeapSize};
-use crate::line::layout::table::{Column, ColumnEncoding};
+use crate::line::layout::table::ColumnEncoding;
 use crate::line::read::{Positions, Reader, corrupt, select, value_spans};
 use base::Result;
 use model::fields::{EXACT_NUMBERS_END, NumberReader};
@@ -9,7 +9,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 /// If fewer than one value in this many is needed, only those are parsed, and they are not cached.
-const SPARSE_ONE_IN: usize = 8;
+pub const SPARSE_ONE_IN: usize = 8;
 
 /// Values of a column as numbers.
 #[derive(Debug)]
@@ -27,11 +27,15 @@ impl HeapSize for Numbers {
 }
 
 impl Numbers {
-    fn new(values: Vec<f64>) -> Self {
-        let widen = |(min, max): (f64, f64), value: &f64| {
-            (!value.is_nan()).then(|| (min.min(*value), max.max(*value)))
-        };
-        Self { bounds: values.iter().try_fold((f64::INFINITY, f64::NEG_INFINITY), widen), values }
+    pub fn new(values: Vec<f64>) -> Self {
+        let (mut min, mut max, mut has_text) = (f64::INFINITY, f64::NEG_INFINITY, false);
+        // Each comparison is one instruction, unlike `f64::min`, which must handle NaN.
+        for value in values.iter().copied() {
+            min = if value < min { value } else { min };
+            max = if value > max { value } else { max };
+            has_text |= value.is_nan();
+        }
+        Self { bounds: (!has_text).then_some((min, max)), values }
     }
 
     fn select(&self, positions: &[u32]) -> Self {
@@ -53,36 +57,40 @@ impl Reader<'_> {
     ) -> Result<Arc<Numbers>> {
         let column = self.lines().table.columns.get(column_index).ok_or_else(|| corrupt("columns"))?;
         let count = column.value_count as usize;
-        if let ColumnEncoding::Integer { layout, planes } = &column.encoding
-            && layout.fixed_digits == 0
-            && reader.is_none_or(|reader| reader.unit.is_empty())
-        {
-            let integers = layout.decode_selected(self.streams.get(*planes)?.bytes, count, positions);
-            let floats = integers.into_iter().map(|integer| integer as f64);
-            let exact = floats.map(|number| if number < EXACT_NUMBERS_END { number } else { f64::NAN });
-            return Ok(Arc::new(Numbers::new(exact.collect())));
-        }
-        let reader = reader.ok_or_else(|| corrupt("columns"))?;
-        let is_sparse = positions.is_some_and(|positions| positions.len() * SPARSE_ONE_IN < count);
-        if is_sparse {
-            return self.parse_values(column, positions, reader).map(Arc::new);
-        }
-        let key = CacheKey::Numbers(column_index, reader.name);
-        let all = self.streams.get_or_decode(key, || self.parse_values(column, None, reader))?;
+        let decode = |positions| self.decode_numbers(column_index, positions, reader).map(Numbers::new);
+        let is_cheap = matches!(column.encoding, ColumnEncoding::Integer { layout, .. } if layout.fixed_digits == 0)
+            || positions.is_some_and(|positions| positions.len() * SPARSE_ONE_IN < count);
+        let Some(NumberReader { name, .. }) = reader.filter(|_| !is_cheap) else {
+            return decode(positions).map(Arc::new);
+        };
+        let all = self.streams.get_or_decode(CacheKey::Numbers(column_index, name), || decode(None))?;
         Ok(match positions {
             Some(positions) => Arc::new(all.select(positions)),
             None => all,
         })
     }
 
-    fn parse_values(
+    /// Like [`Reader::read_numbers`], without the cache.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`].
+    pub(super) fn decode_numbers(
         &self,
-        column: &Column,
+        column_index: usize,
         positions: Positions<'_>,
-        reader: &NumberReader,
-    ) -> Result<Numbers> {
-        let parse = |text: &[u8]| (reader.read)(text).unwrap_or(f64::NAN);
-        Ok(Numbers::new(match &column.encoding {
+        reader: Option<&NumberReader>,
+    ) -> Result<Vec<f64>> {
+        let column = self.lines().table.columns.get(column_index).ok_or_else(|| corrupt("columns"))?;
+        let parse = |text: &[u8]| reader.and_then(|reader| (reader.read)(text)).unwrap_or(f64::NAN);
+        Ok(match &column.encoding {
+            ColumnEncoding::Integer { layout, planes }
+                if layout.fixed_digits == 0 && reader.is_none_or(|reader| reader.unit.is_empty()) =>
+            {
+                let planes = self.streams.get(*planes)?.bytes;
+                let integers = layout.decode_selected(planes, column.value_count as usize, positions);
+                let floats = integers.into_iter().map(|integer| integer as f64);
+                floats.map(|number| if number < EXACT_NUMBERS_END { number } else { f64::NAN }).collect()
+            }
             ColumnEncoding::Dictionary { entry_count, coding, indexes, lengths, words }
                 if positions.is_none() =>
             {
@@ -101,6 +109,6 @@ impl Reader<'_> {
                 let texts = self.read_column(column, positions)?;
                 texts.spans.iter().map(|span| parse(span.bytes_in(&texts.bytes))).collect()
             }
-        }))
+        })
     }
 }

@@ -94,7 +94,7 @@ pub fn project<'f>(
         };
         let whole_values = segments.iter().flatten().filter_map(|segment| match segment {
             Segment::WholeValue { slot, field } => Some((*slot, fields.names.get(*field)?.as_str())),
-            Segment::Between(..) | Segment::Replacement(_) => None,
+            Segment::Between(..) | Segment::Replacement(_) | Segment::OtherValue(..) => None,
         });
         let mut template =
             ProjectedTemplate { parts, equivalent: None, number: None, whole_values: whole_values.collect() };

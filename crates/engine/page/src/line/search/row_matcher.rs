@@ -69,14 +69,15 @@ impl TableSearch<'_, '_, '_> {
         let is_skipped: Vec<bool> = matchers.iter().map(RowMatcher::can_skip).collect();
         let mut next_values = vec![0usize; self.table.columns.len()];
         let mut positions: Vec<usize> = Vec::new();
-        Ok(MatchSet::from_bits(Bitmap::from_fn(template_ids.len(), |row| {
-            let template = template_ids.get(row).map_or(usize::MAX, |template| *template as usize);
-            if is_skipped.get(template).is_none_or(|is_skipped| *is_skipped) {
-                return false;
+        let visited =
+            Bitmap::of_values(template_ids, |template| is_skipped.get(template as usize) == Some(&false));
+        let mut matching = visited.to_empty();
+        visited.iter(0..template_ids.len()).for_each(|row| {
+            if matchers[template_ids[row] as usize].match_next(&mut next_values, &mut positions) {
+                matching.insert(row);
             }
-            let matcher = matchers.get(template);
-            matcher.is_some_and(|matcher| matcher.match_next(&mut next_values, &mut positions))
-        })))
+        });
+        Ok(MatchSet::from_bits(matching))
     }
 
     /// For each template the steps with values of columns that have a condition in any template.

@@ -100,7 +100,15 @@ impl Condition {
             CompareOp::Greater | CompareOp::LessEqual => vec![constant.next_up()],
             CompareOp::Equal | CompareOp::NotEqual => vec![constant, constant.next_up()],
         };
-        Some(Comparisons { reader, thresholds })
+        let required = match op {
+            CompareOp::GreaterEqual => constant..=f64::MAX,
+            CompareOp::Greater => constant.next_up()..=f64::MAX,
+            CompareOp::LessEqual => f64::MIN..=constant,
+            CompareOp::Less => f64::MIN..=constant.next_down(),
+            CompareOp::Equal => constant..=constant,
+            CompareOp::NotEqual => f64::MIN..=f64::MAX,
+        };
+        Some(Comparisons { reader, thresholds, required: Some(required) })
     }
 
     /// A text that is equal only for conditions with the same results of [`Condition::holds_for`].
@@ -125,6 +133,17 @@ impl Condition {
                 right.single_conditions(conditions);
             }
             Self::Text(..) | Self::Quantity(..) | Self::Ip { .. } => conditions.push(self),
+        }
+    }
+
+    /// Appends the conditions that must all hold for this one to hold.
+    pub fn conjuncts<'a>(&'a self, conditions: &mut Vec<&'a Self>) {
+        match self {
+            Self::And(left, right) => {
+                left.conjuncts(conditions);
+                right.conjuncts(conditions);
+            }
+            _ => conditions.push(self),
         }
     }
 

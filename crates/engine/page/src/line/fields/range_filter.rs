@@ -1,0 +1,213 @@
+//! Rules out rows by the numbers in their fields, before their times and their other fields are decoded.
+//!
+//! For `| json | ms > 800 | status >= 500`, the statuses are compared first, because they need no parsing, and `ms` is read only in
+//! the rows that remain. A row is ruled out only if its template proves what a parser would find. The query tests all others.
+
+use super::flat_template::{FlatPart, FlatTemplate, Segment};
+use super::numbers::{Numbers, SPARSE_ONE_IN};
+use super::two_formats::TwoFormatProjector;
+use super::{json, logfmt};
+use crate::bitmap::Bitmap;
+use crate::cached_page::{CacheKey, HeapSize};
+use crate::line::layout::table::ColumnEncoding;
+use crate::line::read::{Positions, Reader, SlotProjection, corrupt, select};
+use base::Result;
+use model::FieldProjection;
+use model::fields::{LineFormat, NumberReader};
+use std::borrow::Cow;
+use std::ops::RangeInclusive;
+
+/// Stands for a field that a line does not have. It is outside every range.
+const ABSENT: f64 = f64::NEG_INFINITY;
+/// Stands for a field that only a parser can judge.
+const UNKNOWN: f64 = f64::NAN;
+
+/// Estimated memory of [`FieldSources`] for each template and each column of the page.
+const BYTES_PER_ENTRY: usize = 48;
+
+/// A field that is read as a number.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct NumberField {
+    pub format: LineFormat,
+    /// Label name of the field.
+    pub name: String,
+    pub reader: NumberReader,
+}
+
+/// The query drops each line that has no number of this range in this field, unless the field has a value that is no number.
+#[derive(Debug)]
+pub struct RangeFilter {
+    pub field: NumberField,
+    range: RangeInclusive<f64>,
+}
+
+impl RangeFilter {
+    /// The filters of the tested ones of `fields`.
+    pub fn all_of(fields: &FieldProjection) -> impl Iterator<Item = Self> {
+        fields.tested.iter().filter_map(|tested| {
+            let comparisons = tested.comparisons.as_ref()?;
+            let (format, name) = (fields.format.clone(), tested.name.clone());
+            let field = NumberField { format, name, reader: comparisons.reader };
+            Some(Self { field, range: comparisons.required.clone()? })
+        })
+    }
+
+    fn rules_out(&self, min: f64, max: f64) -> bool {
+        (max < *self.range.start()) | (min > *self.range.end())
+    }
+}
+
+/// The place from which the lines of a template have a field.
+#[derive(Clone, Copy, Debug)]
+enum Source {
+    /// All lines have this number, which may be [`ABSENT`] or [`UNKNOWN`].
+    Constant(f64),
+    Slot {
+        slot: usize,
+        column: u32,
+    },
+}
+
+/// The sources of one field in a page.
+struct FieldSources {
+    by_template: Vec<Source>,
+    slots: SlotProjection,
+    /// Number of texts that must be parsed to read the field in all rows.
+    parsed_texts: u64,
+    heap_bytes: usize,
+}
+
+impl HeapSize for FieldSources {
+    fn heap_bytes(&self) -> usize {
+        self.heap_bytes
+    }
+}
+
+impl Reader<'_> {
+    /// Removes from `rows` those that one of `filters` rules out.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`].
+    pub fn filter_by_ranges(&self, filters: &[&RangeFilter], rows: &mut Bitmap) -> Result<()> {
+        let mut steps = Vec::with_capacity(filters.len());
+        for filter in filters {
+            let key = CacheKey::FieldSources(filter.field.clone());
+            steps.push((filter, self.streams.get_or_decode(key, || self.find_sources(&filter.field))?));
+        }
+        steps.sort_by_key(|(_, sources)| sources.parsed_texts);
+        for (filter, sources) in steps {
+            if !rows.is_empty() {
+                let passing = self.passing_rows(filter, &sources, rows)?;
+                rows.intersect_with(&passing);
+            }
+        }
+        Ok(())
+    }
+
+    /// Rows that `filter` does not rule out. The result is meaningful only for `rows`.
+    fn passing_rows(&self, filter: &RangeFilter, sources: &FieldSources, rows: &Bitmap) -> Result<Bitmap> {
+        let (row_count, reader) = (self.lines().table.rows as usize, &filter.field.reader);
+        let may_pass = |number: f64| !filter.rules_out(number, number);
+        let mut passing = rows.to_empty();
+        if rows.count() * SPARSE_ONE_IN < row_count {
+            let positions: Vec<u32> = rows.iter(0..row_count).map(|row| row as u32).collect();
+            for (row, number) in positions.iter().zip(self.read_field(sources, reader, Some(&positions))?) {
+                if may_pass(number) {
+                    passing.insert(*row as usize);
+                }
+            }
+            return Ok(passing);
+        }
+        let key = CacheKey::FieldNumbers(filter.field.clone());
+        let numbers =
+            self.streams.get_or_decode(key, || self.read_field(sources, reader, None).map(Numbers::new))?;
+        if numbers.bounds.is_none_or(|(min, max)| !filter.rules_out(min, max)) {
+            passing = Bitmap::of_values(&numbers.values, may_pass);
+        }
+        Ok(passing)
+    }
+
+    fn find_sources(&self, field: &NumberField) -> Result<FieldSources> {
+        let (table, literals) = (&self.lines().table, &self.lines().literals);
+        let alphabets = self.streams.alphabets(table.columns.len())?.unwrap_or_default();
+        let fields = FieldProjection::new(field.format.clone(), vec![field.name.clone()]);
+        let mut two_formats = TwoFormatProjector::new(self);
+        let mut by_template = Vec::with_capacity(table.templates.len());
+        for template in 0..table.templates.len() {
+            let flat = FlatTemplate::new(table, literals, &alphabets, template);
+            let segments = match field.format {
+                LineFormat::Json => json::project(&flat, &fields),
+                LineFormat::Logfmt => logfmt::project(&flat, &fields),
+                LineFormat::JsonAndLogfmt => two_formats.project(&flat, &fields)?,
+                LineFormat::Pattern(_) | LineFormat::Regexp(_) => None,
+            };
+            let columns = table.templates.slots(template);
+            let source = segments.and_then(|segments| find_source(&flat, &segments, columns, &field.reader));
+            by_template.push(source.unwrap_or(Source::Constant(UNKNOWN)));
+        }
+        let slots = SlotProjection::new(
+            table,
+            |template, at| matches!(by_template.get(template), Some(Source::Slot { slot, .. }) if *slot == at),
+        );
+        let mut parsed_texts = vec![0; table.columns.len()];
+        for at in (0..by_template.len() as u32).flat_map(|template| slots.projected_columns(template)) {
+            let column = table.columns.get(at as usize).ok_or_else(|| corrupt("columns"))?;
+            parsed_texts[at as usize] = u64::from(match column.encoding {
+                ColumnEncoding::Integer { .. } => 0,
+                ColumnEncoding::Dictionary { entry_count, .. } => entry_count,
+                _ => column.value_count,
+            });
+        }
+        let heap_bytes = BYTES_PER_ENTRY * (by_template.len() + table.columns.len());
+        Ok(FieldSources { by_template, slots, parsed_texts: parsed_texts.iter().sum(), heap_bytes })
+    }
+
+    /// The number of each of `rows`.
+    fn read_field(
+        &self,
+        sources: &FieldSources,
+        reader: &NumberReader,
+        rows: Positions<'_>,
+    ) -> Result<Vec<f64>> {
+        let template_ids = self.template_ids(&self.lines().table)?;
+        let mut columns = Vec::new();
+        for (column, positions) in sources.slots.value_positions(&template_ids, rows).iter().enumerate() {
+            let numbers = match positions.as_deref() {
+                Some([]) => Vec::new(),
+                positions => self.decode_numbers(column, positions, Some(reader))?,
+            };
+            columns.push(numbers.into_iter());
+        }
+        // A damaged page may lack a value. Its rows stay, and their reader reports the damage.
+        let mut next_number = |template: u32| match *sources.by_template.get(template as usize)? {
+            Source::Constant(number) => Some(number),
+            Source::Slot { column, .. } => columns.get_mut(column as usize)?.next(),
+        };
+        let row_templates = select(Cow::Borrowed(template_ids.as_slice()), rows);
+        Ok(row_templates.iter().map(|template| next_number(*template).unwrap_or(UNKNOWN)).collect())
+    }
+}
+
+/// The source of the only projected field in `segments` of a template, whose slots have `columns`. `None` if the field is
+/// repeated, or is neither one slot nor a constant number.
+fn find_source(
+    flat: &FlatTemplate,
+    segments: &[Segment<'_>],
+    columns: &[u32],
+    reader: &NumberReader,
+) -> Option<Source> {
+    let mut values = segments
+        .iter()
+        .filter(|segment| matches!(segment, Segment::WholeValue { .. } | Segment::OtherValue(..)));
+    match (values.next(), values.next()) {
+        (None, _) => Some(Source::Constant(ABSENT)),
+        (Some(Segment::WholeValue { slot, .. }), None) => {
+            Some(Source::Slot { slot: *slot, column: *columns.get(*slot)? })
+        }
+        (Some(Segment::OtherValue(from, to)), None) => match flat.parts(&Segment::Between(*from, *to))[..] {
+            [FlatPart::Text([b'"', text @ .., b'"'] | text)] => (reader.read)(text).map(Source::Constant),
+            _ => None,
+        },
+        _ => None,
+    }
+}
