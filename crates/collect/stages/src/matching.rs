@@ -44,17 +44,24 @@ enum StreamMatch {
     Some(StreamIndex),
 }
 
+fn parse_and_warn(selector: &str) -> Result<Expr> {
+    if let Some(warning) = logql_syntax::size_warning(selector) {
+        tracing::warn!("in the selector of an ingest rule or a stage, {warning}");
+    }
+    logql_syntax::parse(selector)
+}
+
 /// Reads a selector. Unlike a query, it may match streams that have none of its labels.
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for a syntax error.
 pub fn parse_selector(selector: &str) -> Result<Expr> {
-    let parsed = logql_syntax::parse(selector).map_err(|error| Error::invalid(error.to_string()));
+    let parsed = parse_and_warn(selector).map_err(|error| Error::invalid(error.to_string()));
     let Some(matchers) = selector.trim_start().strip_prefix('{').filter(|_| parsed.is_err()) else {
         return parsed;
     };
     let comma = if matchers.trim_start().starts_with('}') { "" } else { "," };
-    match logql_syntax::parse(&format!("{{{ANY_LABEL}=\"x\"{comma}{matchers}")) {
+    match parse_and_warn(&format!("{{{ANY_LABEL}=\"x\"{comma}{matchers}")) {
         Ok(Expr::Log(mut selector)) => {
             selector.matchers.retain(|matcher| matcher.name != ANY_LABEL);
             Ok(Expr::Log(selector))
