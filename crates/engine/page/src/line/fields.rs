@@ -241,19 +241,11 @@ impl<'p> Projector<'p, '_> {
     fn read_numbers(&self, rows: Positions<'_>) -> Result<Option<Vec<f64>>> {
         let table = &self.reader.lines().table;
         let slots = slot_projection(table, &self.templates, |template| template.number_slot().into_iter());
-        let mut columns = Vec::with_capacity(table.columns.len());
-        for (column, positions) in slots.value_positions(self.template_ids, rows).iter().enumerate() {
-            let is_read = positions.as_deref().is_none_or(|positions| !positions.is_empty());
-            let read = || self.reader.read_numbers(column, positions.as_deref(), self.number_reader);
-            columns.push(is_read.then(read).transpose()?);
-        }
+        let columns = self.reader.read_number_columns(&slots, self.template_ids, rows, self.number_reader)?;
         if columns.iter().flatten().any(|numbers| numbers.bounds.is_none()) {
             return Ok(None);
         }
-        let mut columns: Vec<_> = columns
-            .iter()
-            .map(|numbers| numbers.as_ref().map_or(&[][..], |numbers| &numbers.values).iter().copied())
-            .collect();
+        let mut columns = Vec::from_iter(columns.iter().map(numbers::values_of));
         let row_templates = select(Cow::Borrowed(self.template_ids), rows);
         let mut numbers = Vec::with_capacity(row_templates.len());
         for template in &*row_templates {

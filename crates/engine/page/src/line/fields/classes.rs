@@ -16,7 +16,7 @@ use model::fields::Comparisons;
 const CLASSES_MAX: usize = 1 << u8::BITS;
 
 /// Maximum number of entries of a dictionary that each request parses for its comparisons. Larger ones are cached as numbers.
-const COMPARED_ENTRIES_MAX: u32 = 64;
+pub const COMPARED_ENTRIES_MAX: u32 = 64;
 
 /// Classes of values that may stand for each other.
 #[derive(Debug)]

@@ -1,8 +1,9 @@
 //! Columns as numbers. Decimals, durations and sizes are parsed once for a page, and then serve all filters and aggregations.
 
+use super::classes::COMPARED_ENTRIES_MAX;
 use crate::cached_page::{CacheKey, HeapSize};
-use crate::line::layout::table::ColumnEncoding;
-use crate::line::read::{Positions, Reader, corrupt, select, value_spans};
+use crate::line::layout::table::{Column, ColumnEncoding};
+use crate::line::read::{Positions, Reader, SlotProjection, corrupt, select, value_spans};
 use base::Result;
 use model::fields::{EXACT_NUMBERS_END, NumberReader};
 use std::borrow::Cow;
@@ -44,7 +45,32 @@ impl Numbers {
     }
 }
 
+/// The numbers of a column of [`Reader::read_number_columns`].
+pub fn values_of(column: &Option<Arc<Numbers>>) -> impl Iterator<Item = f64> {
+    column.as_ref().map_or(&[][..], |numbers| &numbers.values).iter().copied()
+}
+
 impl Reader<'_> {
+    /// For each column of lines, the numbers in the projected `slots` of `rows`, if there are any.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`].
+    pub(super) fn read_number_columns(
+        &self,
+        slots: &SlotProjection,
+        template_ids: &[u32],
+        rows: Positions<'_>,
+        reader: Option<&NumberReader>,
+    ) -> Result<Vec<Option<Arc<Numbers>>>> {
+        let columns = slots.value_positions(template_ids, rows).into_iter().enumerate();
+        columns
+            .map(|(column, positions)| match positions.as_deref() {
+                Some([]) => Ok(None),
+                positions => self.read_numbers(column, positions, reader).map(Some),
+            })
+            .collect()
+    }
+
     /// The values at `positions` of the column of lines at `column_index`. Without a `reader`, only whole numbers are read.
     ///
     /// # Errors
@@ -57,9 +83,12 @@ impl Reader<'_> {
     ) -> Result<Arc<Numbers>> {
         let column = self.lines().table.columns.get(column_index).ok_or_else(|| corrupt("columns"))?;
         let count = column.value_count as usize;
-        let decode = |positions| self.decode_numbers(column_index, positions, reader).map(Numbers::new);
-        let is_cheap = matches!(column.encoding, ColumnEncoding::Integer { layout, .. } if layout.fixed_digits == 0)
-            || positions.is_some_and(|positions| positions.len() * SPARSE_ONE_IN < count);
+        let decode = |positions| self.decode_numbers(column, positions, reader).map(Numbers::new);
+        let is_cheap = match column.encoding {
+            ColumnEncoding::Integer { layout, .. } if layout.fixed_digits == 0 => true,
+            ColumnEncoding::Dictionary { entry_count: ..=COMPARED_ENTRIES_MAX, .. } => true,
+            _ => positions.is_some_and(|positions| positions.len() * SPARSE_ONE_IN < count),
+        };
         let Some(NumberReader { name, .. }) = reader.filter(|_| !is_cheap) else {
             return decode(positions).map(Arc::new);
         };
@@ -70,17 +99,12 @@ impl Reader<'_> {
         })
     }
 
-    /// Like [`Reader::read_numbers`], without the cache.
-    ///
-    /// # Errors
-    /// [`base::ErrorKind::Corrupt`].
-    pub(super) fn decode_numbers(
+    fn decode_numbers(
         &self,
-        column_index: usize,
+        column: &Column,
         positions: Positions<'_>,
         reader: Option<&NumberReader>,
     ) -> Result<Vec<f64>> {
-        let column = self.lines().table.columns.get(column_index).ok_or_else(|| corrupt("columns"))?;
         let parse = |text: &[u8]| reader.and_then(|reader| (reader.read)(text)).unwrap_or(f64::NAN);
         Ok(match &column.encoding {
             ColumnEncoding::Integer { layout, planes }
@@ -92,14 +116,18 @@ impl Reader<'_> {
                 floats.map(|number| if number < EXACT_NUMBERS_END { number } else { f64::NAN }).collect()
             }
             ColumnEncoding::Dictionary { entry_count, coding, indexes, lengths, words }
-                if positions.is_none() =>
+                if positions.is_none_or(|positions| positions.len() >= *entry_count as usize) =>
             {
                 let (words, lengths) = (self.streams.get(*words)?, self.streams.get(*lengths)?.bytes);
                 let entries = value_spans(lengths, &words, *entry_count as usize)?;
                 let entries: Vec<f64> =
                     entries.iter().map(|entry| parse(entry.bytes_in(words.section))).collect();
-                let indexes =
-                    self.read_indexes((*coding, *indexes), column.value_count as usize, entries.len())?;
+                let indexes = self.select_indexes(
+                    (*coding, *indexes),
+                    column.value_count as usize,
+                    entries.len(),
+                    positions,
+                )?;
                 indexes
                     .iter()
                     .map(|index| entries.get(*index as usize).copied().unwrap_or(f64::NAN))

@@ -4,7 +4,7 @@
 //! the rows that remain. A row is ruled out only if its template proves what a parser would find. The query tests all others.
 
 use super::flat_template::{FlatPart, FlatTemplate, Segment};
-use super::numbers::{Numbers, SPARSE_ONE_IN};
+use super::numbers::{Numbers, SPARSE_ONE_IN, values_of};
 use super::two_formats::TwoFormatProjector;
 use super::{json, logfmt};
 use crate::bitmap::Bitmap;
@@ -170,14 +170,8 @@ impl Reader<'_> {
         rows: Positions<'_>,
     ) -> Result<Vec<f64>> {
         let template_ids = self.template_ids(&self.lines().table)?;
-        let mut columns = Vec::new();
-        for (column, positions) in sources.slots.value_positions(&template_ids, rows).iter().enumerate() {
-            let numbers = match positions.as_deref() {
-                Some([]) => Vec::new(),
-                positions => self.decode_numbers(column, positions, Some(reader))?,
-            };
-            columns.push(numbers.into_iter());
-        }
+        let columns = self.read_number_columns(&sources.slots, &template_ids, rows, Some(reader))?;
+        let mut columns = Vec::from_iter(columns.iter().map(values_of));
         // A damaged page may lack a value. Its rows stay, and their reader reports the damage.
         let mut next_number = |template: u32| match *sources.by_template.get(template as usize)? {
             Source::Constant(number) => Some(number),
