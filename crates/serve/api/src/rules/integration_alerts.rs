@@ -6,7 +6,7 @@ use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::integrations::{in_time, recogniser};
 use crate::missing_data::MissingData;
-use crate::ownership::{policy_of, storable_policy};
+use crate::ownership::{policy_of, storable_policy, with_hidden_fields};
 use crate::params::Params;
 use crate::query::json_of;
 use crate::tenant::Tenants;
@@ -289,9 +289,10 @@ async fn edit_rules(
                 "this server stores no rules; set ruler.enable_api, or integrations.enable_alerts",
             )
         })?;
+    let masking = with_hidden_fields(tenants, tenants.single()?, policy.clone())?;
     let caller = Caller {
         name: tenants.principal().map_or("", |principal| principal.name()),
-        policy: storable_policy(context, policy)?,
+        policy: storable_policy(context, &masking)?,
         may_federate: &|_| false,
     };
     Ok(store.edit_group(&group_key(tenants.single()?, integration, policy), &caller, edit).await?)

@@ -14,6 +14,7 @@ trefoil:
   - {role: editor, groups: [bank], selectors: ['{namespace="bank"}'], folders: [bank]}
   - {role: editor, groups: [sandbox], folders: [sandbox]}
   - {role: editor, groups: [support], hide: [customers]}
+  - {role: editor, groups: [editor], selectors: ['{namespace="shop"}']}
   - {role: viewer, groups: [masked], hide: [customers]}
 "#;
 
@@ -110,4 +111,13 @@ async fn hidden_fields_of_another_binding_do_not_withhold_own_rules_and_silences
         caller.save(202, group_of("shop")).await;
         assert_eq!(caller.get(STATES).await["data"]["groups"][0]["owner"]["hidden"], json!(["customers"]));
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_enabled_alert_of_an_integration_hides_what_its_author_cannot_read() {
+    let (url, _bodies) = webhook().await;
+    let server = server(&url, BINDINGS).await;
+    let (caller, body) = (member(&server, "editor,masked"), json!({"alerts": [{"name": "RedisDown"}]}));
+    caller.expect(204, Method::PUT, "/trefoil/api/v1/integrations/redis/alerts", body).await;
+    assert_eq!(caller.get(STATES).await["data"]["groups"][0]["owner"]["hidden"], json!(["customers"]));
 }
