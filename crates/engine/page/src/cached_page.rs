@@ -3,12 +3,12 @@
 //! Pages never change, so whatever one request has fetched, checked and decoded serves all later ones. The store decides how
 //! long it keeps an entry.
 
-use crate::line::NumberField;
 use crate::tag::Tag;
 use base::Result;
 use bytes::Bytes;
 use hashbrown::HashMap;
 use model::FieldProjection;
+use model::fields::{LineFormat, NumberReader};
 use parking_lot::Mutex;
 use std::any::Any;
 use std::ops::Range;
@@ -81,6 +81,15 @@ pub enum CacheKey {
     Fields(FieldProjection),
     /// Lines of some rows with only these fields. The number is a hash of the rows' positions.
     FieldsOfRows(FieldProjection, u128),
+}
+
+/// A field that is read as a number.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct NumberField {
+    pub format: LineFormat,
+    /// Label name of the field.
+    pub name: String,
+    pub reader: NumberReader,
 }
 
 impl CacheKey {

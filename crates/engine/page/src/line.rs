@@ -20,7 +20,7 @@ mod read;
 mod search;
 mod write;
 
-pub use fields::{FieldTester, NumberField, ProjectedLines, RangeFilter};
+pub use fields::{FieldTester, ProjectedLines, RangeFilter};
 #[cfg(test)]
 pub use layout::reference::TimeFormat;
 pub use layout::streams::{ALPHABETS_TAG, is_section, long_stream_index};

@@ -22,7 +22,7 @@ mod templates;
 mod tester;
 mod two_formats;
 
-pub use range_filter::{NumberField, RangeFilter};
+pub use range_filter::RangeFilter;
 pub use tester::FieldTester;
 
 use super::read::{AssembledTexts, Assembler, Positions, Reader, corrupt, select, used_templates};

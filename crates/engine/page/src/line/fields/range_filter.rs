@@ -8,7 +8,7 @@ use super::numbers::{Numbers, SPARSE_ONE_IN, values_of};
 use super::two_formats::TwoFormatProjector;
 use super::{json, logfmt};
 use crate::bitmap::Bitmap;
-use crate::cached_page::{CacheKey, HeapSize};
+use crate::cached_page::{CacheKey, HeapSize, NumberField};
 use crate::line::layout::table::ColumnEncoding;
 use crate::line::read::{Positions, Reader, SlotProjection, corrupt, select};
 use base::Result;
@@ -25,16 +25,7 @@ const UNKNOWN: f64 = f64::NAN;
 /// Estimated memory of [`FieldSources`] for each template and each column of the page.
 const BYTES_PER_ENTRY: usize = 48;
 
-/// A field that is read as a number.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct NumberField {
-    pub format: LineFormat,
-    /// Label name of the field.
-    pub name: String,
-    pub reader: NumberReader,
-}
-
-/// The query drops each line that has no number of this range in this field, unless the field has a value that is no number.
+/// Rules out the lines that lack a field, or have a number outside a range in it.
 #[derive(Debug)]
 pub struct RangeFilter {
     pub field: NumberField,
