@@ -1,4 +1,4 @@
-//! The labels and texts of an alert on its way to an Alertmanager.
+//! An alert as a ruler or a client posts it to an Alertmanager.
 
 use model::Labels;
 use model::service::ServiceId;
@@ -11,9 +11,9 @@ use tenant_state::Reading;
 /// Message about an alert, as senders post it. Missing times are filled in.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct PostedAlert {
-    /// Labels.
+    /// Labels that identify the alert.
     pub labels: Labels,
-    /// Texts about the alert.
+    /// Annotations, such as the summary. They are not part of the alert's identity.
     pub annotations: Labels,
     /// Beginning, Unix nanoseconds.
     pub starts_ns: Option<i64>,
@@ -27,10 +27,10 @@ pub struct PostedAlert {
     /// Service that fails, if the sender says so.
     #[serde(default)]
     pub failure: Option<ServiceFailure>,
-    /// Facts about its rule. Clients cannot set them.
+    /// Facts about the rule that has made the alert. Clients cannot set them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub provenance: Option<Arc<Provenance>>,
-    /// Source of the texts of a rule's alert. Clients cannot set it.
+    /// The read of stored rows from which the labels and annotations of a rule's alert come. Clients cannot set it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reading: Option<Arc<Reading>>,
 }
@@ -45,10 +45,11 @@ impl PostedAlert {
     }
 }
 
-/// A service that fails, as an alert says.
+/// The failing service that an alert reports, with the services that cause the failure.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ServiceFailure {
-    /// Display name of the service. Nodes of earlier releases compare only such names, so they too keep namesakes apart.
+    /// Display name of the service. Nodes of earlier releases compare only such names, so services with the same name need
+    /// different display names.
     pub service: String,
     /// Services that it calls, directly or through others, and that make it fail. The nearest comes first.
     pub because_of: Vec<String>,
@@ -75,7 +76,7 @@ impl ServiceFailure {
         })
     }
 
-    /// Approximate memory.
+    /// Approximate size in memory, in bytes.
     pub fn bytes(&self) -> usize {
         let identities = self.identities.iter().map(|(name, labels)| name.len() + labels.bytes().len() + 80);
         self.because_of.iter().chain([&self.service]).map(|name| name.len() + 40).chain(identities).sum()

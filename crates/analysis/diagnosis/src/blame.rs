@@ -206,7 +206,8 @@ impl<'a> Walk<'a> {
         share - usual > RETRIED_SHARE_MIN && self.multiple(edge) * (1.0 - share) < 1.2
     }
 
-    /// Follows the time that an edge adds to its client's requests, by more calls or by longer ones.
+    /// Finds the cause of the latency that an edge adds to its client's requests, which comes either from more calls or from
+    /// slower calls.
     fn slow_calls(&mut self, id: usize) -> Verdict {
         if self.is_multiplied_more_than_slow(&self.system.edges[id]) {
             self.multiplied_calls(id)

@@ -21,7 +21,7 @@ use model::{Labels, LabelsRef, MatchOp, Matcher};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Most measures of one meaning. Those that are highest or vary most stay.
+/// Most measures of one meaning. The highest and the most variable measures are kept.
 const MEASURES_MAX: usize = 1_000;
 /// Most series of one metric on an earlier day.
 const EARLIER_SERIES_MAX: usize = 10_000;
@@ -48,7 +48,7 @@ struct Plan {
     other: Option<Selector>,
 }
 
-/// The parts of a diagnosis that the measures of all meanings need.
+/// Inputs that all measures of a diagnosis share.
 struct Setting {
     grid: Grid,
     scope: Arc<Scope>,

@@ -1,7 +1,7 @@
 //! The ids of error groups (`docs/internals/design/errors.md`).
 //!
-//! An error of a service name has a number for all places, and one for each place. They share their upper half, so the marks and
-//! groups of one error are neighbours in a sorted map.
+//! An id is a 64-bit number. An error of a service has one id that applies everywhere, and one for each [`Place`] in which the
+//! service runs. These ids share their upper 32 bits, so the marks and groups of one error are neighbours in a sorted map.
 
 use base::{Error, Result};
 use exceptions::cut;
@@ -17,7 +17,7 @@ pub fn place_hash(place: &Place) -> u64 {
     texts.fold(0, |seed, text| xxh3_64_with_seed(text.as_bytes(), seed))
 }
 
-/// The number of `error` in the place with `place_hash`.
+/// Derives the id for the place with `place_hash` from `error`, the id for all places.
 pub fn in_place(error: u64, place_hash: u64) -> u64 {
     (error & !LOWER_HALF) | (xxh3_64_with_seed(&place_hash.to_le_bytes(), error) & LOWER_HALF)
 }
@@ -33,7 +33,7 @@ pub fn related_ids(number: u64) -> RangeInclusive<String> {
     format_id(first)..=format_id(last)
 }
 
-/// The form that users see.
+/// Formats an id as users see it: 16 hexadecimal digits.
 pub fn format_id(number: u64) -> String {
     format!("{number:016x}")
 }
@@ -54,7 +54,7 @@ pub fn parse_id(id: &str) -> Result<u64> {
 pub struct Aliases {
     /// The id of the error in all places, which its groups share.
     pub everywhere: String,
-    /// Its ids in the places that the labels of the service's streams may give.
+    /// The ids of the error in each place that can be derived from the labels of the service's streams.
     pub here: Vec<String>,
     /// The ids of the groups that are merged with it.
     pub merged: Vec<String>,

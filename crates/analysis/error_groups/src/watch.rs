@@ -1,7 +1,7 @@
 //! Finds errors that are new or have returned, for an alert.
 //!
-//! A call reads only the last minutes. It looks further back just for groups that it has not met before, so a watch that is lost
-//! in a restart finds the same news again.
+//! A call reads only the last minutes. It looks further back only for groups that it has not seen before, so a [`Watch`] that is
+//! lost in a restart finds the same errors again.
 
 use crate::group::GroupStats;
 use crate::marks::{self, MarkState, Marks};
@@ -13,24 +13,24 @@ use model::service::ServiceId;
 use model::{BoxFuture, TimeRange};
 use std::collections::{BTreeMap, HashMap};
 
-/// Time for which news is reported.
+/// Time for which a new or regressed error is reported.
 const NEWS_NS: i64 = 15 * MINUTE_NS;
 /// Time that is read again, for data that arrives late.
 const OVERLAP_NS: i64 = 2 * MINUTE_NS;
-/// The newest data is not read: an exception in a log line must meet its span, which is sent later.
+/// Data newer than this is not read yet, because an exception in a log line must be matched with its span, which arrives later.
 const DELAY_NS: i64 = 15 * SECOND_NS;
 const LOOK_BACK_PATIENCE_NS: i64 = 10 * SECOND_NS;
 const KNOWN_NS: i64 = 7 * DAY_NS;
 const KNOWN_MAX: usize = 20_000;
-/// Most news at a time, so that messages which defeat the grouping cause no storm of alerts.
+/// Maximum number of errors of one service that are reported at a time, so that messages which defeat the grouping cause no alert storm.
 const SERVICE_NEWS_MAX: usize = 10;
 const NEWS_MAX: usize = 100;
 
-/// Why an error is news.
+/// Reason for which an error is reported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reason {
     New,
-    /// It has occurred after it was resolved.
+    /// The error has occurred after it was resolved.
     Regressed,
 }
 
@@ -55,7 +55,7 @@ pub struct News {
     pub reason: Reason,
     /// Time of the first occurrence, or of the first after the error was resolved.
     pub since_ms: i64,
-    /// Length of the time before in which a new error was not seen.
+    /// Length of the period before its first occurrence in which a new error was not seen; 0 for a regression.
     pub look_back_ms: i64,
     pub version: String,
     pub trace_id: String,
@@ -74,7 +74,7 @@ struct KnownError {
 pub struct Watch {
     /// The time that was read without a gap.
     read: Option<TimeRange>,
-    /// By the id that the group had then.
+    /// Errors that were seen, by the id that their group had at that time.
     known: HashMap<String, KnownError>,
     news: BTreeMap<String, News>,
     notes: Vec<String>,
@@ -83,7 +83,7 @@ pub struct Watch {
 }
 
 impl Watch {
-    /// Sentences that say what the last call has left out.
+    /// Notes for the user about data and errors that the last call has left out.
     pub fn notes(&self) -> &[String] {
         &self.notes
     }

@@ -66,7 +66,7 @@ impl State {
         Ok(self.contains(key) && !self.contains(id))
     }
 
-    /// Opens the file. Nothing is written before, so that a plan changes nothing.
+    /// Opens the file for appending. Nothing is written to it before this call, so an import that is only planned does not change it.
     pub fn begin(&self) -> Result<()> {
         let discards_file = self.writer.lock().discards_file;
         let file = File::options().create(true).append(true).open(&self.path).and_then(|file| {

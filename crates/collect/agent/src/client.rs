@@ -471,7 +471,8 @@ impl Client {
             }
             Verdict::Blocked => unwanted(),
             Verdict::Limited if self.config.drop_rate_limited_batches => unwanted(),
-            // A server for logs alone never takes metrics. At an address that has worked, a proxy answers for a server that is down.
+            // A server that takes only logs never accepts metrics or traces, so they are dropped. If the address has worked
+            // before, the answer probably comes from a proxy whose server is down, so the request is retried.
             Verdict::Unknown if self.part == OutboxPart::Signals => {
                 let Some(file) = self.working_targets.proof(url, tenant) else { return unwanted() };
                 let (reason, file) = (answer.reason(), file.display());

@@ -27,11 +27,11 @@ pub struct Operators {
 }
 
 impl Operators {
-    /// Reads the keys of a receiver, in which it notes errors. `parser` runs before the receiver's own operators.
+    /// Reads the settings of a receiver from `keys`, and records errors there. `parser` runs before the receiver's own operators.
     pub fn new(keys: &Keys, parser: Option<Keys>, journal: Option<JournalFormat>) -> Self {
         let operators: Vec<Keys> = parser.into_iter().chain(keys.items("operators")).collect();
         Self {
-            // `Pipeline::of_job` sets the real one before the operators run.
+            // `Pipeline::of_job` sets the real clock before the operators run.
             clock: Clock::manual(0),
             pipeline: Pipeline::new(&operators),
             journal,
@@ -44,7 +44,8 @@ impl Operators {
         }
     }
 
-    /// Takes the record out of `entry`. Sources that cannot read a held line again send only a line and metadata, which can be stored.
+    /// Takes the record out of `entry`. A source that cannot read a held line again sends no record, but only a line and
+    /// metadata, because those can be stored.
     fn take_record(&mut self, entry: &mut Entry) -> Result<LogRecord> {
         let mut record = entry.record.as_deref_mut().map(take).unwrap_or_default();
         match self.journal {

@@ -15,7 +15,7 @@ pub struct Replace {
     regex: GoRegex,
     groups: HashMap<usize, Arc<str>>,
     source: String,
-    /// New text; a template only if it has any action.
+    /// Replacement text. It is parsed as a template only if it contains `{{`.
     text: Replacement,
 }
 
@@ -44,7 +44,7 @@ impl Replace {
             let first = usize::from(captures.len() > 1);
             for group in first..captures.len() {
                 let Some(range) = captures.get(group).map(|found| found.range()) else { continue };
-                // A group within one that was replaced is gone.
+                // A group that is nested in a replaced group is skipped, because its text no longer exists.
                 if Some(range.start) < copied {
                     continue;
                 }

@@ -31,7 +31,7 @@ pub fn lacks_close_notify(error: &(dyn Error + 'static)) -> bool {
     errors.any(|error| error.kind() == io::ErrorKind::UnexpectedEof)
 }
 
-/// The meaning of `error`, if a limit of rustls can have caused it.
+/// Returns an explanation of `error` for the user, if a restriction of rustls may have caused it.
 pub fn tls_advice(error: &(dyn Error + 'static), request: CertificateRequest) -> Option<String> {
     let no_cipher = "the server accepts none of the offered cipher suites for this server name";
     Some(match causes(error).find_map(|cause| cause.downcast_ref::<rustls::Error>())? {

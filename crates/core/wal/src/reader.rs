@@ -1,4 +1,4 @@
-//! Reads records while the WAL is written, for readers that work behind the writer.
+//! Reads records while the WAL is written, for consumers that follow the writer.
 
 use crate::directory::Directory;
 use crate::metrics::Metrics;
@@ -75,7 +75,7 @@ impl Reader {
         }
     }
 
-    /// Opens the first segment at or behind the position. Returns `false` if there is none yet.
+    /// Opens the first segment at or after the position. Returns `false` if there is none yet.
     fn open_segment(&mut self) -> Result<bool> {
         let Some(segment) = self.directory.first_from(self.next.segment) else { return Ok(false) };
         let open = || {
@@ -88,7 +88,7 @@ impl Reader {
     }
 }
 
-/// A segment that may still be written. Its file can have a part of a record behind the last one.
+/// A segment that may still be written. Its file may end with an incomplete record.
 #[derive(Debug)]
 struct GrowingSegment {
     file: File,

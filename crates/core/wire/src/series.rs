@@ -32,7 +32,7 @@ pub struct Series<'a> {
     pub exemplars: Vec<Exemplar<'a>>,
 }
 
-/// A series with one float, whose labels are text, sorted by name, and free of empty and repeated ones.
+/// A series with one float sample. Its labels are valid UTF-8 and sorted by name, and none is empty or repeated.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct SimpleSeries<'a> {
     /// Labels in the encoding of [`model::Labels`].
@@ -168,7 +168,7 @@ pub trait SeriesVisitor {
     /// An error ends the decoding: the request is too large.
     fn visit_series(&mut self, series: &Series<'_>) -> Result<(), crate::WireError>;
 
-    /// Receives a series that is as simple as most. Returns false, and has no effect, if the receiver needs it as [`Series`].
+    /// Receives a [`SimpleSeries`], which is the common case. Returns false, and has no effect, if the receiver needs it as [`Series`].
     ///
     /// # Errors
     /// See [`SeriesVisitor::visit_series`].

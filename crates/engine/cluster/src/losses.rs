@@ -1,8 +1,9 @@
-//! Losses that nobody has confirmed. While there is one, the status is not healthy.
+//! Data losses that the operator has not confirmed yet. While there is one, the status is unhealthy.
 //!
-//! No list of them is stored. Each follows from what is stored anyway: the catalogue lists a block, the list of disks has a disk, and
-//! the data directory remembers that the directory of the bucket had objects. So a loss outlasts a restart, and ends by itself when
-//! the data returns. The disks that a cluster has lost are in its [`crate::health::Health`], because they depend on who answers.
+//! The losses themselves are not stored. Each is derived from a record of data that should exist: a block in the catalogue, a
+//! disk in the list of disks, or the note in the data directory that the bucket's directory had objects. So a loss survives a
+//! restart, and ends by itself when the data returns. The lost disks of a cluster are in its [`crate::health::Health`] instead,
+//! because they depend on which nodes answer.
 
 use crate::disks::names_text;
 use crate::lost_rows::LostRows;

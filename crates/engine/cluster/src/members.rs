@@ -1,4 +1,4 @@
-//! The members as all parts of a process share them.
+//! The membership of the cluster, shared by all parts of a process.
 
 use crate::disks::Disk;
 use crate::fitness::{self, BucketTrial, Judge};
@@ -30,14 +30,14 @@ struct Inner {
     view: watch::Sender<Arc<View>>,
     reaches: Reaches,
     clock_readings: Mutex<ClockReadings>,
-    /// Locked before all others.
+    /// Lock order: this lock is taken before all others.
     judge: Mutex<Judge>,
     /// [`SteadyClock::offset_ns`] of the last judgement whose result is in the view.
     judged_offset_ns: AtomicI64,
 }
 
-/// Unix time that does not follow when somebody sets the clock of the host. Otherwise, all other members would be silent for too long
-/// after a jump forward, and dead ones healthy for too long after a jump back.
+/// Unix time that ignores jumps of the host's wall clock. Otherwise, all other members would seem to have timed out after a jump
+/// forward, and dead members would seem healthy for too long after a jump back.
 struct SteadyClock {
     clock: Clock,
     start_ns: i64,
@@ -84,8 +84,8 @@ impl Members {
         self.0.view.borrow().clone()
     }
 
-    /// The current view, in which this node has given up its roles if its clock has just stepped away. A caller that reads the
-    /// time first and the view afterwards never works under a wrong clock.
+    /// The current view, after a new fitness check if the wall clock has jumped, so that a node with a wrong clock has given up
+    /// its roles. A caller that reads the time first and the view afterwards never works under a wrong clock.
     pub fn judged_view(&self) -> Arc<View> {
         let judged_offset_ns = self.0.judged_offset_ns.load(Ordering::Acquire);
         if self.0.clock.offset_ns().abs_diff(judged_offset_ns) > SECOND_NS.unsigned_abs() {
@@ -193,12 +193,12 @@ impl Members {
         self.change(|membership, now_ns| membership.forget(name, now_ns));
     }
 
-    /// Notes that all rows that the node called `name` has taken on the disk called `disk` are in blocks that this node knows.
+    /// Records that all rows which the node `name` has ingested on `disk` are flushed to blocks that this node knows.
     pub fn release(&self, name: &str, disk: &str) {
         self.change(|membership, _| membership.release(name, disk));
     }
 
-    /// Notes which disks no member has, although some of their rows may be in no block.
+    /// Records the disks that belong to no member but may still hold unflushed rows.
     pub fn set_missing_disks(&self, disks: Vec<Disk>) {
         self.change(|membership, _| membership.set_missing_disks(disks));
     }
@@ -208,7 +208,7 @@ impl Members {
         self.change(|membership, now_ns| membership.add_disks(disks, now_ns));
     }
 
-    /// The newest announcement of each disk that may have rows in no block, by id.
+    /// The newest announcement of each disk that may hold unflushed rows, by id.
     pub fn announced_disks(&self) -> Vec<Disk> {
         self.read(|membership, _| membership.announced_disks())
     }
@@ -218,15 +218,15 @@ impl Members {
         &self.0.reaches
     }
 
-    /// Reaches that others should know when this node is gone, for each disk those of its runs: of `own`, of the disks with its copies,
-    /// and of those that missing rows depend on.
+    /// The reaches that peers need if this node goes down, in one list for each disk: `own`, the disks with its copies, and the
+    /// disks on which missing rows depend.
     pub fn needed_reaches(&self, own: &Disk) -> Vec<Vec<Reach>> {
         let view = self.view();
         let ids: BTreeSet<_> = std::iter::once(own).chain(view.missing_disks()).flat_map(Disk::ids).collect();
         ids.into_iter().map(|id| self.reaches().of(id)).collect()
     }
 
-    /// Takes over what another node knows.
+    /// Merges the records that another node has sent.
     ///
     /// # Errors
     /// [`NameConflict`] when another process has this node's name and started later.

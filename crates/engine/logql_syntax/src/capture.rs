@@ -3,7 +3,7 @@
 use base::{Error, Result};
 use model::go_regex::GoRegex;
 
-/// Piece of a pattern.
+/// A capture or the literal text between captures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Piece<'p> {
     /// Name of a capture `<name>`; `_` for `<_>`.

@@ -110,7 +110,7 @@ impl AdmittedRows for AdmittedSpans {
     }
 }
 
-/// Counts the stored spans of `batch` in the metrics that are made of spans.
+/// Counts the stored spans of `batch` in the span metrics.
 async fn count_in_metrics(context: &PushContext, batch: &Batch, ack: &Ack) -> Result<(), PushError> {
     let Some(span_metrics) = context.parts().span_metrics.clone().filter(|_| !batch.is_empty()) else {
         return Ok(());
@@ -126,7 +126,7 @@ async fn count_in_metrics(context: &PushContext, batch: &Batch, ack: &Ack) -> Re
     Ok(())
 }
 
-/// Type and help of the metrics that are made of spans.
+/// Type and help text of the span metrics.
 fn metric_metadata() -> MetadataByMetric {
     let counters = spanmetrics::COUNTERS.map(|metric| (metric, MetricType::Counter));
     let histograms = spanmetrics::HISTOGRAMS.map(|metric| (metric, MetricType::Histogram));

@@ -25,8 +25,8 @@ fn inherited(names: &AccessLabels) -> impl Iterator<Item = (&String, &Vec<String
 
 /// Returns the name under which the dimension `label` is stored in a series with the labels `access`; `None` if it adds nothing.
 ///
-/// Policies select by the resource, and a dimension can come from a span. So a label that policies test gets the prefix `__` if the
-/// resource has another value.
+/// Access policies must see the value of the resource, but a dimension can come from a span attribute. So a dimension whose name
+/// policies test gets the prefix `__` if its value differs from the resource's.
 pub fn dimension_label<'a>(
     names: &AccessLabels,
     access: &Labels,

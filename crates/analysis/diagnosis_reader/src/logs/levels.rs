@@ -15,7 +15,7 @@ use model::go_regex::GoRegex;
 use model::{LineFilter, MatchOp, Matcher, Needle, Predicate, TimeRange};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Lines that are read, in the order of [`LEVELS`].
+/// Maximum number of lines that are read for each level, in the order of [`LEVELS`].
 const LINES_MAX: [f64; 3] = [60_000.0, 30_000.0, 60_000.0];
 /// For each level, the maximum number of lines of all levels that are searched to find its lines. Pages without errors or
 /// warnings are skipped.
@@ -29,7 +29,7 @@ const REQUEST_LINES_MAX: (f64, f64) = (20e6, 60_000.0);
 const PROBED_LINES_MAX: f64 = 10_000.0;
 /// Bytes of a message besides its counts.
 const MESSAGE_BYTES: usize = 1_000;
-/// Formats of access logs whose failures are counted. Each takes a scan.
+/// Maximum number of access log formats whose failures are counted. Each takes a scan.
 const FORMATS_MAX: usize = 16;
 const INFO: usize = 2;
 const RARE_ONES: &str = "are so many that rare ones may be missing. Choose a shorter range";
@@ -39,7 +39,7 @@ pub struct Reads<'a> {
     pub context: &'a Context<'a>,
     pub streams: &'a LineStreams,
     pub counts: &'a Counts,
-    /// The share of the bounds on lines that applies.
+    /// Factor by which the limits on lines are scaled.
     pub share: f64,
 }
 
@@ -70,7 +70,8 @@ impl Reads<'_> {
         own.map(|(name, own)| (name.clone(), own[position].clone())).collect()
     }
 
-    /// The messages of all levels, and the lines with their requests. Lines below warnings are read only if `has_others` says so.
+    /// Reads the message groups of all levels, and the lines that log requests. Lines below the warning level are read only for
+    /// the services for which `has_others` returns true.
     pub async fn messages(
         &self,
         has_others: &(dyn Fn(&Name) -> bool + Sync),
@@ -109,7 +110,8 @@ impl Reads<'_> {
         let lines = Lines::new(self, LEVELS[position], Subject::Both)?;
         let (stored, lines_max) = (self.stored(position, &chosen), self.share * LINES_MAX[position]);
         let lines = lines.read(self, stored, lines_max).await?;
-        // A rare line below warnings makes no finding, unless it is a crash, for which all lines are searched.
+        // An incomplete sample of info lines needs no note: a rare one causes no finding unless it is a crash, and crashes are
+        // searched separately.
         if position != INFO {
             self.note(what, &lines.names(true), RARE_ONES);
         }
@@ -131,7 +133,7 @@ impl Reads<'_> {
         Ok((groups, lines))
     }
 
-    /// The errors among lines that were stored without such a level. A crash happens once, so a sample would miss it.
+    /// Finds crashes among the lines that were stored with a level below warning. A crash happens once, so a sample would miss it.
     async fn crashes(&self, is_candidate: impl Fn(&Name) -> bool) -> Result<Vec<MessageGroup>> {
         let (chosen, omitted) = self.divide(INFO, is_candidate, CRASH_LINES_MAX.0);
         self.note("Crashes of", &omitted, "may be missing among their many logs. Choose a shorter range");
@@ -147,7 +149,8 @@ impl Reads<'_> {
         Ok(groups)
     }
 
-    /// Counts the failed requests of the `wanted` services among all lines for which `sample` stands, and moves them to `found`.
+    /// Counts the failed requests of the `wanted` services in all lines from which `sample` was drawn, and adds them to `found`.
+    /// The same failures in `sample` become successes, so that they do not count twice.
     pub async fn failures(
         &self,
         sample: &mut Lines,
@@ -182,7 +185,8 @@ impl Reads<'_> {
         if count > FORMATS_MAX { Err(too_many(FORMATS_MAX, "formats of access logs")) } else { Ok(()) }
     }
 
-    /// The requests below warnings of the candidates. The lines of one step show first which of them log any.
+    /// Reads the requests that the candidates log below the warning level. It first probes one step to learn which candidates log
+    /// requests.
     pub async fn requests(&self, is_candidate: impl Fn(&Name) -> bool) -> Result<Lines> {
         let context = self.context;
         let (candidates, _) = self.divide(INFO, is_candidate, f64::INFINITY);

@@ -1,5 +1,5 @@
-//! The judgement of what kept values need: files, variables, templates of notifications, and the templates of the other chart. It reads
-//! only the result, so it holds for every chart and table.
+//! Checks that the translated values have everything that they refer to: files, variables, notification templates and the Helm
+//! templates of the original chart. The checks read only the result of the translation, so they apply to every chart and table.
 
 use super::{TranslatedValues, is_in_folder, items, texts, volumes};
 use crate::tree::joined;
@@ -8,7 +8,8 @@ use regex::Regex;
 use serde_json::Value;
 use std::sync::LazyLock;
 
-/// Values that reach a program's configuration, each with the pods that read it and whether variables are expanded in it.
+/// Values that become a program's configuration: their path, the path of the settings of the pods that read them (empty for the
+/// server), and whether variables are expanded in them.
 const CONFIGURATIONS: [(&str, &str, bool); 6] = [
     ("config", "", true),
     ("bucket", "", true),
@@ -18,7 +19,7 @@ const CONFIGURATIONS: [(&str, &str, bool); 6] = [
     ("agent.logs", "agent", true),
 ];
 
-/// Ends of the keys that name a file which must exist.
+/// Suffixes of the keys that name a file which must exist.
 const FILE_KEYS: [&str; 6] = ["_file", "_files", ".files", "ca_path", "cert_path", "key_path"];
 
 /// Folders that a pod has without a mount in the values.
@@ -30,7 +31,7 @@ const GIVEN_VARIABLES: [&str; 2] = ["HOSTNAME", "NODE_NAME"];
 /// Folder of the templates of notifications that come with the values.
 pub const TEMPLATES_FOLDER: &str = "/etc/alertmanager/config";
 
-/// An action of Helm. Templates of alerts and notifications have none of these words.
+/// Matches a Helm template action. Alert and notification templates use none of these words.
 static HELM_ACTION: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(r"\{\{[^}]*(\.Values\b|\.Release\.|\.Chart\.|\binclude\s+\\?\x22|\btpl\s)").ok()
 });
@@ -43,7 +44,7 @@ static FOREIGN_ACTION: LazyLock<Option<Regex>> =
 static TEMPLATE_NAME: LazyLock<Option<Regex>> =
     LazyLock::new(|| Regex::new(r"(?:\{\{|\}\})-?\s*(template|define|block)\s+\\?\x22([^\x22\\]+)").ok());
 
-/// Rejects each kept value that needs something which the result lacks.
+/// Rejects each translated value that refers to a file, variable or template that the result does not have.
 pub fn judge(translated: &mut TranslatedValues) {
     let values = translated.values.clone();
     let mut faults = helm_actions(&values);
@@ -86,7 +87,7 @@ fn missing_files(values: &Value, place: &str, pods: &str) -> Vec<(String, String
 
 /// Finds `${NAME}` in upper case, which the chart always expands, without a definition or a default.
 fn missing_variables(values: &Value, place: &str, pods: &str) -> Vec<(String, String)> {
-    // The names in a Secret or ConfigMap cannot be seen.
+    // `extraEnvFrom` may define any variable, because the keys of its Secrets and ConfigMaps are not known here.
     if !items(values, &joined(pods, "extraEnvFrom")).is_empty() {
         return Vec::new();
     }
@@ -118,7 +119,7 @@ fn missing_variables(values: &Value, place: &str, pods: &str) -> Vec<(String, St
 fn missing_templates(values: &Value) -> Vec<(String, String)> {
     let is_mounted =
         |pattern: &Value| pattern.as_str().is_some_and(|path| !is_in_folder(path, TEMPLATES_FOLDER));
-    // The files of another volume cannot be seen.
+    // A mounted file may define any template, because its content is not known here.
     if items(values, "alertmanager.templates").iter().any(is_mounted) {
         return Vec::new();
     }

@@ -1,4 +1,5 @@
-//! Series on their way: samples of other programs, and of metrics in OTLP.
+//! Series in the agent's graph: their conversion from scrapes, remote write and OTLP, their relabelling, and their encoding for
+//! remote write.
 
 mod exporter;
 
@@ -24,12 +25,12 @@ use wire::prometheus::encode::write_request;
 use wire::prometheus::write_v1;
 use wire::series::{Exemplar, MetricDescription, MetricMetadata, Series, SeriesVisitor};
 
-/// Results of rules that are remembered.
+/// Maximum number of cached relabelling results. The cache is cleared when it is full.
 const RESULTS_MAX: usize = 100_000;
-/// Longest request after decompression.
+/// Maximum size of a request after decompression.
 const MESSAGE_BYTES_MAX: u64 = 128 << 20;
 
-/// Series in one request. Servers reject much larger ones.
+/// Maximum number of series in one request. Servers reject much larger ones.
 pub const SERIES_MAX: usize = 10_000;
 
 /// A series with its samples.
@@ -101,7 +102,7 @@ pub fn of_request(body: &[u8]) -> std::result::Result<Vec<SeriesRow>, WireError>
 pub fn requests(rows: &[SeriesRow], tenant: Option<&Tenant>) -> Result<Vec<SignalRequest>> {
     let request = |rows: &[SeriesRow]| {
         let series: Vec<Series<'_>> = rows.iter().map(SeriesRow::as_series).collect();
-        // The descriptions of scraped series serve only to make OTLP of them.
+        // The descriptions of scraped series are used only for the conversion to OTLP.
         let described = rows.iter().filter(|row| row.target.is_none()).flat_map(|row| &row.description);
         let mut metadata: Vec<_> = described.map(|description| description.as_metadata()).collect();
         metadata.dedup_by_key(|metadata| metadata.name);
@@ -121,7 +122,7 @@ pub fn compressed(request: &[u8]) -> Result<Bytes> {
 }
 
 impl SeriesRow {
-    /// The row of a series. Exemplars are left out, which metrics of this program do not have.
+    /// The row of a series. Exemplars are left out, because Trefoil's own metrics have none.
     pub fn new(series: &Series<'_>) -> Self {
         let (floats, histograms) = (series.floats.clone(), series.histograms.clone());
         Self { labels: labels(&series.labels), floats, histograms, ..Self::default() }
@@ -192,7 +193,7 @@ impl SeriesVisitor for Rows {
     fn visit_metadata(&mut self, _: MetricMetadata<'_>) {}
 }
 
-/// How series are made of metrics in OTLP.
+/// Options for the conversion of OTLP metrics to series.
 #[derive(Debug, Default)]
 pub struct SeriesOptions {
     options: TranslationOptions,
@@ -237,7 +238,7 @@ impl SeriesOptions {
                 conventions,
                 namespace: keys.text("namespace").unwrap_or_default(),
                 has_suffixes: options.has_suffixes,
-                // Alloy sets none, although its documentation says so.
+                // Alloy sets no scope labels by default, although its documentation says that it does.
                 has_scope_labels: is_on("include_scope_labels", conventions != Conventions::Alloy),
                 promotes_resource: promotes_all,
                 excludes_service: is_on("exclude_service_attributes", false),

@@ -1,5 +1,5 @@
-//! Receives all that a server receives: OTLP, spans of Jaeger's and Zipkin's clients, samples and lines. Logs become lines; metrics and
-//! traces are sent on as they are, the latter always in OTLP.
+//! Receives the same pushes as a server: OTLP, Jaeger and Zipkin spans, samples and log lines. Logs are converted to lines.
+//! Metrics and traces are forwarded, traces always as OTLP.
 
 mod auth;
 mod group;
@@ -34,7 +34,7 @@ use wire::decode_budget::DECODED_BYTES_PER_BYTE;
 use wire::port::cors::AllowedOrigins;
 use wire::port::{MessageFormat, PushError, PushOutcome};
 
-/// Reason for which the agent has not taken a request.
+/// Error text for a request that the agent could not store.
 const NOT_STORED: &str =
     "the agent is shutting down, its disk is full, or more spans wait for sampling than it can hold";
 
@@ -42,18 +42,18 @@ const NOT_STORED: &str =
 /// missed only much later.
 const NOT_SENT: &str =
     "no server of this agent gets such data; see `signals`, `metrics_url` and `otlp_url` of its clients";
-/// Time between two decisions on traces.
+/// Interval at which the tail sampler decides on the buffered traces.
 const SAMPLING_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Everything that requests share.
 struct OtlpReceiver {
     job: Arc<Job>,
     lines: LineReceiver,
-    /// Traces that are not decided on yet; `None` if all are sent.
+    /// Tail sampler, which buffers traces until it decides on them; `None` if all traces are sent.
     sampler: Option<Sampling>,
     /// Other agents, each of which decides on some of the traces.
     group: Option<AgentGroup>,
-    /// Way of everything but lines.
+    /// Entry into the graph for all data that is not converted to lines.
     graph_input: GraphInput,
     credentials: Option<Credentials>,
     config: OtlpReceiverConfig,
@@ -224,7 +224,7 @@ impl OtlpReceiver {
         }
     }
 
-    /// Sends the traces that were chosen, until `stop` is set.
+    /// Sends the traces that the sampler keeps, until `stop` is set.
     async fn send_samples(&self, mut stop: Stop) {
         let Some(sampling) = &self.sampler else { return };
         while !stop.is_set() {
@@ -237,7 +237,7 @@ impl OtlpReceiver {
         sampling.close().await;
     }
 
-    /// Stores a request. Returns when it is on the disk of this agent, or of one of its group.
+    /// Stores a request. Returns when it is on the disk of this agent or of another agent of the sampling group.
     async fn store(
         &self,
         signal: Signal,

@@ -13,15 +13,16 @@ pub const NEVER: u64 = 1 << (4 * DIGITS);
 /// Prefixes of the randomness and the threshold in the entry `ot`.
 const PREFIXES: [&str; 2] = ["rv:", "th:"];
 
-/// Entry of a span that a sampler has dropped, and that was stored later on request. The sampled spans already stand for it.
+/// Entry of a span that a sampler has dropped, and that was stored later on request. The sampled spans already account for it in
+/// estimates.
 pub const UNSAMPLED_ENTRY: &str = "trefoil=unsampled";
 
-/// The record of a span's samplers.
+/// The randomness and threshold that samplers have recorded in the trace state of a span.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SamplingState {
     /// Explicit randomness, below [`NEVER`].
     pub randomness: Option<u64>,
-    /// Threshold, below [`NEVER`].
+    /// Rejection threshold, below [`NEVER`]. Spans with a lower randomness were dropped.
     pub threshold: Option<u64>,
 }
 

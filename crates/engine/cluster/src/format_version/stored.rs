@@ -24,7 +24,7 @@ struct VersionObject {
     release: String,
 }
 
-/// The knowledge of a node that outlasts its restart.
+/// The state of the format version that a node keeps in its data directory across restarts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Note {
     /// Address and prefix of the bucket.
@@ -33,7 +33,7 @@ pub struct Note {
     pub stored: Option<u32>,
     /// The version that the data directory showed before this release changed it.
     pub disk: Option<u32>,
-    /// Newest version that the writer reads.
+    /// Newest version that the release which wrote this note can read.
     pub reads: u32,
     pub wait: Wait,
 }
@@ -63,7 +63,7 @@ pub async fn read(bucket: &Bucket) -> Result<Option<u32>> {
     Ok(bucket.list(PREFIX).await?.iter().filter_map(|object| version(&object.name)).max())
 }
 
-/// Stores `version` in the name of `release`. Returns false if another release has stored it.
+/// Stores `version`, and records that `release` has stored it. Returns false if another release has stored it.
 pub async fn write(bucket: &Bucket, version: u32, release: &str) -> Result<bool> {
     let bytes = checked_json::encode(MAGIC, &VersionObject { version, release: release.to_owned() })?;
     bucket.create(&object_name(version), bytes.into()).await
@@ -132,7 +132,8 @@ pub fn prepare_restore<'a>(
     })
 }
 
-/// The folders in the root of `bucket`, without those that look like a sign of a release only because a tenant has their name.
+/// Lists the folders in the root of `bucket`, from which its format version can be inferred. A folder is left out if its name
+/// indicates a format but it holds only blocks, because it then belongs to a tenant with that name.
 pub async fn document_folders(bucket: &Bucket) -> Result<Vec<String>> {
     let mut folders = bucket.folders().await?;
     let is_of_blocks = |folder: &String| Signal::ALL.iter().any(|signal| signal.name() == folder);

@@ -1,7 +1,7 @@
 //! Keeps the identity of a running cluster in the bucket and on the disk.
 //!
-//! One member, the keeper, looks after the id and the presence record, so that the requests do not grow with the cluster. Two keepers
-//! at a time do no harm.
+//! One member, the keeper, maintains the cluster id and the presence record, so that the number of requests to the bucket does
+//! not grow with the cluster. Two keepers at a time do no harm.
 
 use super::{Gossip, PRESENCE_PROTOCOL};
 use crate::member::{Role, State};
@@ -15,9 +15,9 @@ use tokio::time::{Instant, sleep};
 const TICK: Duration = Duration::from_secs(1);
 /// The keeper reads the id with every sixth renewal of its presence record.
 const ID_ROUNDS: u64 = 6;
-/// Most addresses of members that the disk has.
+/// Maximum number of member addresses that are stored on the disk.
 const ADDRESSES_MAX: usize = 16;
-/// Members that are asked for the mark of a node that has started without the bucket.
+/// Number of members with which a node that has started without the bucket checks its identity, once the bucket answers.
 const WITNESSES: usize = 3;
 
 /// Work that a node has to do in the bucket.
@@ -37,7 +37,7 @@ struct Schedule {
 }
 
 impl Gossip {
-    /// The member that looks after the id and the presence record; `None` when all are leaving.
+    /// The member that maintains the id and the presence record; `None` when all are leaving.
     pub(super) fn keeper(&self) -> Option<Arc<str>> {
         let view = self.members.view();
         let healthy = view.members().iter().filter(|status| status.is_healthy).map(|status| &status.member);
@@ -49,8 +49,8 @@ impl Gossip {
         keeper.map(|member| member.name.clone())
     }
 
-    /// Returns only when the bucket, which was unavailable at the start, turns out not to be that of the
-    /// cluster.
+    /// Runs the periodic duties of this node. Returns only if the bucket was unavailable at the start and turns out to belong to
+    /// another cluster.
     pub(super) async fn upkeep(&self) -> Error {
         let mut schedule = Schedule { next_round: Instant::now(), rounds_as_keeper: 0 };
         loop {
@@ -132,7 +132,7 @@ impl Gossip {
         }
     }
 
-    /// Makes the checks of the start that need the bucket, if it answers now.
+    /// Runs the startup checks that need the bucket, if the bucket answers now.
     async fn check_late(&self) -> Result<()> {
         if !self.keep(self.identity().read(&self.bucket).await)? {
             return Ok(());

@@ -1,4 +1,5 @@
-//! Exchange of what nodes know about disks. A starting node learns by it how far its disk has come, and which disks there are.
+//! Exchanges what nodes know about disks. A starting node learns from its peers which disks exist, and up to which log positions
+//! its own disk has acknowledged records (its [`Reach`]). A disk that holds less has lost data.
 
 use crate::checked_json::to_json;
 use crate::disks::Disk;
@@ -18,7 +19,7 @@ use std::time::Duration;
 /// Name of the operation.
 pub const DISKS: &str = "disks";
 
-/// Time that a node has for its answer.
+/// Timeout of a request to one peer.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Serialize, Deserialize)]
@@ -44,7 +45,7 @@ struct Answer {
     name: Arc<str>,
     disk: Arc<str>,
     reaches: Vec<Reach>,
-    /// Disks that may have rows in no block; `None` if the node does not know them.
+    /// Disks that may hold unflushed rows; `None` if the node does not know them.
     disks: Option<Vec<Disk>>,
 }
 
@@ -60,7 +61,7 @@ impl Service for DisksService {
                 return Err(Error::unavailable("the process that was queried about disks has ended"));
             }
             members.reaches().note(&reaches);
-            // Gossip finds a conflict of names.
+            // A name conflict is ignored here, because gossip detects it too.
             let _ = members.merge(news);
             let disks = members.view().knows_disks().then(|| members.announced_disks());
             let reaches = members.reaches().of(&disk);
@@ -69,8 +70,8 @@ impl Service for DisksService {
     }
 }
 
-/// Tells `members` what the other members know of the own disk, and which disks there are. Returns the name of a running node whose disk
-/// has the id of the own one.
+/// Queries the other members about this node's disk and the list of disks, and records their answers in `members`. Returns the
+/// name of a running node whose disk has the same id as this node's, if there is one.
 pub fn ask_witnesses<'a>(
     transport: &'a dyn Transport,
     members: &'a Members,
@@ -90,7 +91,8 @@ pub fn ask_witnesses<'a>(
     })
 }
 
-/// Tells `member` of `reaches` that its disk does not hold, so that it takes a new id. The next survey repeats a call that fails.
+/// Sends `member` the `reaches` that its disk no longer holds, so that it gives the disk a new id. If the request fails, the next
+/// survey repeats it.
 pub fn tell_reaches<'a>(
     transport: &'a dyn Transport,
     member: &'a Member,
@@ -101,14 +103,15 @@ pub fn tell_reaches<'a>(
     })
 }
 
-/// Tells all members the own record at once, because its disk has a new id. Until they know, they count on copies that are gone.
+/// Sends this node's record to all members without waiting for gossip, because its disk has a new id. Until they learn that, they
+/// rely on copies that no longer exist.
 pub async fn tell_new_id(transport: &dyn Transport, members: &Members) {
     let news =
         members.read(|membership, now_ns| membership.news_of(&[membership.own().name.clone()], now_ns));
     send_to_all(transport, members, news).await;
 }
 
-/// Queries the healthy members about the own disk. Returns the answers that come in time.
+/// Queries the healthy members about this node's disk. Returns the answers that come in time.
 async fn send_to_all(transport: &dyn Transport, members: &Members, news: News) -> Vec<Answer> {
     let (view, own) = (members.view(), members.own());
     let others = view.members().iter().filter(|status| status.is_healthy).map(|status| &status.member);

@@ -12,7 +12,7 @@ use model::varint;
 use std::cmp::Reverse;
 use std::ops::Range;
 
-/// Maximum number of places of one timestamp that are compared with the start of a lane.
+/// Maximum number of occurrences of a timestamp in the clocks that are tried as the start of a lane. It bounds the time of encoding.
 const PLACES_MAX: usize = 8;
 
 /// Appends the timestamps of `lanes`, none of which may be empty.
@@ -66,12 +66,12 @@ impl<'a> ClockBuilder<'a> {
     }
 }
 
-/// Places of the lanes of a page in its raw TIMES section.
+/// Positions of the lanes of a page in its raw TIMES section.
 #[derive(Debug)]
 pub struct Lanes {
     /// Clock of each lane, and the part of it that belongs to the lane.
     places: Vec<(usize, Range<usize>)>,
-    /// Column, length and place of the byte planes of each clock.
+    /// For each clock, its column head, its number of timestamps and the range of its byte planes in the section.
     clocks: Vec<(ColumnHead, usize, Range<usize>)>,
 }
 
@@ -82,7 +82,7 @@ impl HeapSize for Lanes {
 }
 
 impl Lanes {
-    /// Reads the places and column heads of lanes with the given lengths.
+    /// Reads the positions and column heads of lanes with the given lengths.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].

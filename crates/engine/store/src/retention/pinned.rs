@@ -1,7 +1,8 @@
 //! Retention of blocks that overlap a pin: they are rewritten without the expired rows that are not pinned.
 //!
-//! The remaining rows have expired too, so the catalogue cannot tell such a block from one that is due. A process therefore reads it
-//! once, and remembers a hash of the pins and the rules under which it had nothing to remove.
+//! The pinned rows that remain have expired too, so the catalogue cannot tell a trimmed block from one that still needs trimming.
+//! A process therefore reads such a block once, and remembers a hash of the pins and rules under which there was nothing to
+//! remove.
 
 use super::RetentionStats;
 use crate::block::{Block, BlockMeta};
@@ -35,19 +36,19 @@ impl<'e> PinReader<'e> {
         Some(self.last.as_ref()?.1.as_ref()?.overlapping(meta.min_ns, meta.max_ns))
     }
 
-    /// Whether no pin overlaps a block for certain.
+    /// Whether the block is known to overlap no pin. Returns false if the pins cannot be read.
     pub async fn is_unpinned(&mut self, meta: &BlockMeta) -> bool {
         self.overlapping(meta).await.is_some_and(|pinned| pinned.is_empty())
     }
 
-    /// Makes the next call read again. A rewrite takes long enough for somebody to add a pin.
+    /// Makes the next call read the pins again, because a pin may have been added during a rewrite.
     pub fn invalidate(&mut self) {
         self.last = None;
     }
 }
 
 impl Engine {
-    /// Removes the rows that are beyond their period or the size limit from the own blocks that overlap a pin.
+    /// Removes the rows beyond their retention period or the size limit from this node's blocks that overlap a pin. Pinned rows stay.
     pub(super) async fn trim_pinned_blocks(
         &self,
         now_ns: i64,
@@ -143,7 +144,7 @@ impl Engine {
         pinned: PinnedRows,
         mode: CompactionMode,
     ) -> Result<Option<u64>, MergeError> {
-        // Held during compaction as well, so that only one store at a time needs the memory for it.
+        // Compaction holds this lock too, so that only one store at a time needs the memory for a rewrite.
         let _turn = self.unmergeable_blocks.lock().await;
         if !self.catalogue.state().has(&meta.tenant, &meta.name) {
             return Ok(None);
@@ -178,7 +179,8 @@ impl Engine {
     }
 }
 
-/// The rows that a block which overlaps a pin loses, unless they are pinned. `is_whole` says that it would be removed without the pin.
+/// Returns the expired rows of a block that overlaps a pin, before the pinned rows are exempted. `is_whole` means that retention
+/// would remove the whole block if there were no pin.
 pub(super) fn expired_beside_pins(
     meta: &BlockMeta,
     rules: Option<&Arc<RetentionRules>>,

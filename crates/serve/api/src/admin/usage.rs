@@ -12,7 +12,7 @@ static FILES: Metric = Metric::gauge("process_open_fds", "Open files and connect
 /// Unit of processor times in `/proc`, the same on every Linux.
 const TICKS_PER_SECOND: f64 = 100.0;
 
-/// Reads the present values. Other systems than Linux have none.
+/// Updates the metrics from `/proc`. On systems other than Linux they are not set.
 pub fn update(registry: &Registry) {
     let read = |file: &str| std::fs::read_to_string(format!("/proc/{file}")).unwrap_or_default();
     if let Some((cpu_ticks, start_ticks)) = times(&read("self/stat")) {

@@ -29,14 +29,14 @@ impl Default for ReadBuffer {
 /// Reads the lines of one file.
 pub struct FileReader {
     input: Input,
-    /// Position behind the last line that was taken. In a compressed file, that of its text.
+    /// Byte offset after the last line that was taken. For a compressed file, it is an offset in the decompressed text.
     offset: u64,
     /// Text before `offset`. It shows whether the file is still the same.
     tail: Vec<u8>,
-    /// Start of the text that was taken. The file may have another one since.
+    /// First bytes of the text that was read. They are kept here because the file may have been overwritten since.
     head: Vec<u8>,
     decoder: LineDecoder,
-    /// Time of the last change of the file when text of it was read, Unix nanoseconds. The file may have other text since.
+    /// Modification time of the file when it was last read, Unix nanoseconds. The file may have been overwritten since.
     modified_ns: i64,
     /// Bytes that the next read asks for.
     window_bytes: usize,

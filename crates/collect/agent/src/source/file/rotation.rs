@@ -65,7 +65,7 @@ pub struct RotatedFiles {
 /// A rotated file with text that was not read.
 pub struct UnreadFile {
     pub path: PathBuf,
-    /// Identity.
+    /// Device and inode, which stay the same when the file is renamed.
     pub id: FileId,
     /// Reads the missing text.
     pub reader: FileReader,

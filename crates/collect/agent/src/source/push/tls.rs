@@ -1,4 +1,4 @@
-//! A listener whose TLS handshakes run side by side, so that a silent client holds up no other.
+//! A listener whose TLS handshakes run concurrently, so that a silent client does not block other clients.
 
 use axum::serve::Listener;
 use config::tls::TlsConfig;

@@ -197,12 +197,12 @@ fn flatten<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a
     })
 }
 
-/// A map whose values are moved from nested maps to its own keys.
+/// Builds a flat map from nested maps and lists, joining their keys with dots.
 #[derive(Default)]
 struct Flattener<'a> {
     pairs: UniquePairs<'a>,
     resolves_conflicts: bool,
-    /// Next numbers for keys that several values have.
+    /// Next numeric suffix for each key that several values share.
     numbers: HashMap<String, usize>,
 }
 
@@ -217,7 +217,7 @@ impl<'a> Flattener<'a> {
             }
             AnyValue::Array(items) if depth > 0 => {
                 for (at, item) in items.into_iter().enumerate().take_while(|_| text_budget::spend(0)) {
-                    // Equal keys get numbers of their own.
+                    // With `resolves_conflicts`, the items share one key, and get their suffixes when the conflict is resolved.
                     let key = if self.resolves_conflicts { key.clone() } else { format!("{key}.{at}") };
                     self.add(key, item, depth - 1);
                 }
@@ -297,7 +297,7 @@ impl<'a> Replacement<'a> {
     /// `text` with all matches replaced; `None` if there are none.
     fn in_text(&self, regex: &GoRegex, text: &[u8]) -> Option<Vec<u8>> {
         let (mut out, mut end, mut has_match) = (Vec::new(), 0, false);
-        // Groups cost several times as much as the places of matches.
+        // Capturing groups costs several times as much as finding matches, so it is avoided when the replacement needs none.
         if self.function.is_none() && !self.text.contains('$') {
             for whole in regex.find_all(text) {
                 has_match = true;
@@ -333,7 +333,7 @@ impl<'a> Replacement<'a> {
         self.in_text(regex, old).map(|new| Value::Any(AnyValue::String(new.into())))
     }
 
-    /// The new text if all of the old one matches.
+    /// Returns the replacement if `pattern` matches the whole of `old`.
     fn of_value(&self, pattern: &GoRegex, old: Value<'a>) -> Option<Value<'a>> {
         let Value::Any(AnyValue::String(old)) = &old else { return None };
         let new = || self.finish(self.text.as_bytes().to_vec());

@@ -86,7 +86,7 @@ impl IntegerColumn {
         Some(column)
     }
 
-    /// Statistics of the column; of a long one from a sample of neighbours.
+    /// Computes the statistics of the column. A long column is sampled in pairs of neighbours.
     pub fn stats(&self) -> IntegerStats {
         let Self { min, max, .. } = *self;
         let mut stats =
@@ -157,7 +157,7 @@ fn byte_planes(numbers: &[u64], base: u64, plane_count: u8) -> Vec<u8> {
 /// Numbers in a range below this are looked up in an array instead of a hash table.
 const OFFSET_ARRAY_LEN: u64 = 1 << 14;
 
-/// Least number of values for each entry of a small dictionary.
+/// Minimum number of values for each entry of a small dictionary.
 const VALUES_PER_ENTRY_MIN: usize = 32;
 
 /// Up to this many numbers, statistics cover all of them.

@@ -175,7 +175,7 @@ async fn run(request: &QueryRequest, parsed: ParsedQuery, steps: Steps, instant:
     Ok(json_response(reply.map_err(evaluation_error)?))
 }
 
-/// Error in the evaluation of a valid query: 422 where other products have 400.
+/// Converts an error in the evaluation of a valid query. Prometheus answers such errors with 422, not with 400.
 fn evaluation_error(error: base::Error) -> HttpError {
     match error.kind() {
         ErrorKind::Invalid | ErrorKind::Limit => {
