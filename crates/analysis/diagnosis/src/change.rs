@@ -22,7 +22,7 @@ const EPISODES_MAX: usize = 24;
 pub const TRANSITION_STEPS_MAX: usize = 4;
 /// Median of the square of a standard normal variable.
 const MEDIAN_OF_SQUARES: f64 = 0.455;
-/// Least variance of a logarithm: no gauge counts as steadier than 3 %.
+/// Minimum variance of a logarithm: no gauge counts as steadier than 3 %.
 const LOG_VARIANCE_MIN: f64 = 0.001;
 
 /// The least noise that a series has by its nature.
@@ -42,13 +42,13 @@ pub struct Test<'a> {
     pub noise: Noise,
     pub sums: &'a [f64],
     pub weights: &'a [f64],
-    /// Least ratio of levels, or of odds for shares. Below 1, the test looks for a fall.
+    /// Minimum ratio of levels, or of odds for shares. Below 1, the test looks for a fall.
     pub factor: f64,
-    /// Least difference of levels.
+    /// Minimum difference of levels.
     pub difference: f64,
     /// Steps that must lie between the first data and an episode.
     pub baseline_steps: usize,
-    /// Least number of steps with data in an episode.
+    /// Minimum number of steps with data in an episode.
     pub episode_steps: usize,
     /// Amount that one observed event adds to a count. It is above 1 for sampled spans, whose counts are so much noisier.
     pub unit: f64,

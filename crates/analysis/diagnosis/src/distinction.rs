@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 /// Spans that each side needs, and the number that is looked at.
 const SPANS: (usize, usize) = (5, 500);
-/// Least share of the bad spans that have the value, and largest share of the good ones.
+/// Minimum share of the bad spans that have the value, and maximum share of the good ones.
 const SHARES: (f64, f64) = (0.8, 0.4);
 /// Parts of names of attributes that measure a request or its connection. They differ between any two kinds of request.
 const SIZES: [&str; 6] = ["length", "size", "bytes", "_count", ".count", "thread"];

@@ -23,7 +23,7 @@ use std::collections::{BTreeMap, VecDeque};
 pub const WHOLE: usize = 0;
 /// A deployment may have caused a change that begins at most this long after it.
 pub const RELEASE_SECONDS: f64 = 900.0;
-/// Least rise of the odds that a request is rejected.
+/// Minimum rise of the odds that a request is rejected.
 pub const REJECTIONS_FACTOR: f64 = 3.0;
 /// Services, databases and hosts beyond this number are left out.
 const NODES_MAX: usize = 3_000;

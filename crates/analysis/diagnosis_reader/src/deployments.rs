@@ -9,7 +9,7 @@ use diagnosis::observations::Deployment;
 use model::{MatchOp, Matcher, Projection, Run, Selection, Signal};
 use std::sync::Arc;
 
-/// Most reported deployments that are read.
+/// Maximum number of reported deployments that are read.
 const REPORTED_MAX: usize = 20_000;
 
 /// Deployments that were reported as lines.

@@ -19,7 +19,7 @@ use model::{LabelsRef, MatchOp, Matcher, OwnStream, PerSignal, Signal, StreamSta
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Most environments, and most namespaces, in an answer.
+/// Maximum number of environments, and of namespaces, in an answer.
 const CHOICES_MAX: usize = 1_000;
 /// Metrics whose labels describe a process.
 const INFO_METRICS: &str = "target_info|.+_build_info";

@@ -21,11 +21,11 @@ use model::{Labels, LabelsRef, MatchOp, Matcher};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Most measures of one meaning. The highest and the most variable measures are kept.
+/// Maximum number of measures of one meaning. The highest and the most variable measures are kept.
 const MEASURES_MAX: usize = 1_000;
-/// Most series of one metric on an earlier day.
+/// Maximum number of series of one metric on an earlier day.
 const EARLIER_SERIES_MAX: usize = 10_000;
-/// Most gauges that are chosen by their name.
+/// Maximum number of gauges that are chosen by their name.
 const GUESSED_MAX: usize = 8;
 /// Meanings that are read at the same time.
 const CONCURRENT_READS: usize = 3;

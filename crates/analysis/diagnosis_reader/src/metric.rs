@@ -19,9 +19,9 @@ use model::{
 };
 use std::sync::Arc;
 
-/// Most series of one metric, unless `cardinality_limit` is lower.
+/// Maximum number of series of one metric, unless `cardinality_limit` is lower.
 pub const SERIES_MAX: usize = 50_000;
-/// Most samples of one metric. An overview has a deadline instead.
+/// Maximum number of samples of one metric. An overview has a deadline instead.
 const SAMPLES_MAX: usize = 500_000_000;
 /// Time around the grid in which the neighbours of its first and last samples are looked for.
 const MARGIN_NS: i64 = 2 * MINUTE_NS;

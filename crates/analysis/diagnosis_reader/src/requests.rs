@@ -13,7 +13,7 @@ use integrations::meanings::{self, Histogram, Selector, Source};
 use std::collections::BTreeSet;
 use tally::Tally;
 
-/// Most series of counts whose buckets are read, and most series of buckets.
+/// Maximum number of count series whose buckets are read, and of bucket series.
 const COUNTERS_WITH_BUCKETS_MAX: usize = 200;
 const BUCKETS_MAX: usize = 5_000;
 

@@ -14,7 +14,7 @@ use collector::{Collector, SPAN_BYTES};
 use diagnosis::observations::{Aggregates, Grid, Instance, Message, Requests, Series, Span, Weight};
 use model::{Matcher, Selection, Signal, TimeRange};
 
-/// Most spans that are all read, by the estimate of the index.
+/// Maximum number of spans that are read without sampling, as estimated from the index.
 const SPANS_MAX: usize = 300_000;
 /// Spans that are scanned for a sample by trace id, as a multiple of those that are kept.
 const THINNING_MAX: f64 = 10.0;

@@ -43,7 +43,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Most groups in a list.
+/// Maximum number of groups in a list.
 const LISTED_MAX: usize = 500;
 
 /// Time after which a request stops looking further back. Somebody waits for the answer.

@@ -17,7 +17,7 @@ use model::{BoxFuture, Direction, Labels, MatchOp, Matcher, QueryResult, TimeRan
 use serde::Serialize;
 use std::collections::{BTreeMap, HashMap};
 
-/// Most deployments in a response. The newest ones stay. A month of 130 services that are released daily fits.
+/// Maximum number of deployments in a response. The newest ones stay. A month of 130 services that are released daily fits.
 const DEPLOYMENTS_MAX: usize = 4000;
 
 /// Streams are listed in slices of the range, because each pod brings its own, and those of a year do not fit into memory. A slice

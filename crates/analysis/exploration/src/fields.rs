@@ -13,7 +13,7 @@ use counts::{FieldCounts, FieldValues};
 use model::{BoxFuture, TimeRange};
 use serde::Serialize;
 
-/// Most rows that are looked at per selection.
+/// Maximum number of rows that are looked at per selection.
 const ROWS_MAX: usize = 5000;
 
 /// The kinds of rows that have fields.

@@ -11,7 +11,7 @@ use promql::run::sample::bucket::{CumulativeBucket, quantile};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Most servers that a selector names. For more, the durations of all connections are read.
+/// Maximum number of servers that a selector names. For more, the durations of all connections are read.
 const NAMED_SERVERS_MAX: usize = 200;
 
 /// The note about requests whose series name neither a client nor a server.

@@ -29,7 +29,7 @@ use std::time::Duration;
 const CHANGE_PAUSE: Duration = Duration::from_millis(500);
 /// Time after which a rejected AlertmanagerConfig is tried again: its Secret may come a moment after it.
 const RETRY_PAUSE: Duration = Duration::from_secs(10);
-/// Most bytes of all dashboards together.
+/// Maximum number of bytes of all dashboards together.
 const DASHBOARD_BYTES_MAX: usize = 128 << 20;
 
 /// Files in the data directory with the last valid objects.

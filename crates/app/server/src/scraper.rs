@@ -18,7 +18,7 @@ use std::sync::Arc;
 use stopped_sources::{Feed, LabelValues, Report, Source, SourceKind};
 use store::Phase;
 
-/// Most targets of a job whose instances are reported. Reports are made every second.
+/// Maximum number of targets of a job whose instances are reported. Reports are made every second.
 const INSTANCES_MAX: usize = 256;
 
 /// Stores what is scraped. Each target has its own copy.

@@ -18,7 +18,7 @@ pub const FRAMES_CONTENT_TYPE: &str = "application/vnd.trefoil.export";
 /// Longest time between two frames.
 const FRAME_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Most bytes of a chunk. Only chunks wait outside the memory of the export.
+/// Maximum number of bytes of a chunk. Only chunks wait outside the memory of the export.
 const CHUNK_BYTES: usize = 256 << 10;
 
 /// The line of JSON that begins a frame.

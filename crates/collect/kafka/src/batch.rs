@@ -53,7 +53,7 @@ impl Record {
         None
     }
 
-    /// Most bytes that the record takes in a batch.
+    /// Upper bound of the bytes that the record takes in a batch.
     pub fn bytes(&self) -> usize {
         self.key.len() + self.value.len() + self.headers.len() + 32
     }

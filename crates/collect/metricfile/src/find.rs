@@ -21,7 +21,7 @@ const SKIPPED_BESIDE_WAL: [&str; 3] = ["snapshots", "thanos", "trefoil"];
 /// Length of a ULID, which is the name of a block's directory.
 const ULID_CHARS: usize = 26;
 
-/// Most tenants that an error lists.
+/// Maximum number of tenants that an error lists.
 const NAMES_MAX: usize = 10;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -12,7 +12,7 @@ use base::{Error, Result};
 use config::keys::Keys;
 use processor::data::set_attribute;
 
-/// Least time between two warnings of one operator.
+/// Minimum time between two warnings of one operator.
 const WARNING_INTERVAL_NS: i64 = 60_000_000_000;
 
 /// The operators of a receiver. Each record travels with a token `T` of the caller, such as its position in a file.

@@ -14,7 +14,7 @@ pub const SEGMENT_NAME: &str = "__segment__";
 /// Maximum number of samples of a stored segment. It bounds what a query makes of one row.
 pub const COUNT_MAX: u32 = 10_000;
 
-/// Least distance between the samples of a segment. They get whole milliseconds, which must differ.
+/// Minimum distance between the samples of a segment. They get whole milliseconds, which must differ.
 pub const SPACING_MIN_NS: i64 = 2 * MS_NS;
 
 /// Evenly spaced samples on the line between two stored ones. They are numbered from 1; 0 is the start, and `count + 1` the end.

@@ -4,7 +4,7 @@
 use hashbrown::HashMap;
 use model::{Labels, LabelsRef, varint};
 
-/// Most memory of the entries, about. All are dropped when it is reached.
+/// Approximate memory limit of the entries. All are dropped when it is reached.
 const BYTES_MAX: usize = 128 << 10;
 /// Memory of an entry besides its texts.
 const ENTRY_BYTES: usize = 96;

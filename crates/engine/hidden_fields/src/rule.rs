@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-/// Most fields, kinds and patterns of a rule together. Each pattern is one more pass over every text.
+/// Maximum number of fields, kinds and patterns of a rule together. Each pattern is one more pass over every text.
 const ENTRIES_MAX: usize = 256;
 
 /// Bytes of the HMAC that replace a value. Hashes are stored, so their form must never change.

@@ -7,7 +7,7 @@ use model::{MatchOp, Matcher};
 /// Matchers that must all match.
 pub type Conjunction = Vec<Matcher>;
 
-/// Most selections that one selection is split into.
+/// Maximum number of selections that one selection is split into.
 const SELECTIONS_MAX: usize = 64;
 
 /// Returns the values that `matcher` compares with; `None` for a regular expression that is no short list.

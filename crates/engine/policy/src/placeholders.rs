@@ -18,7 +18,7 @@ const MARK: &str = "trefoil.placeholder";
 /// Name of a placeholder, and of its service.
 const NAME: &str = "(restricted)";
 
-/// Most spans that are replaced without another thread.
+/// Maximum number of spans that are replaced inline instead of on the pool.
 const SHORT_RUN_SPANS: usize = 256;
 
 /// All placeholders have one stream, so that they do not tell how many services there are.

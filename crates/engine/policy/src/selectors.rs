@@ -15,11 +15,11 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::{Arc, OnceLock};
 
-/// Most selectors of a role, a token or a header, and of their intersection.
+/// Maximum number of selectors of a role, a token or a header, and of their intersection.
 const SELECTORS_MAX: usize = 256;
-/// Most matchers in one of these selectors.
+/// Maximum number of matchers in one of these selectors.
 const MATCHERS_MAX: usize = 16;
-/// Most bytes of all these selectors together.
+/// Maximum number of bytes of all these selectors together.
 const TEXT_BYTES_MAX: usize = 32 << 10;
 
 /// A set of selectors; `None` permits all streams.

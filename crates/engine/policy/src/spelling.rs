@@ -18,7 +18,7 @@ const ALIASES: [[&str; 2]; 4] = [
 /// Prefixes of the labels that describe the two ends of an edge in the service graph.
 const SIDES: [&str; 2] = ["client_", "server_"];
 
-/// Most underscores in a name for which an exclusion tests all mixes of dots and underscores.
+/// Maximum number of underscores in a name for which an exclusion tests all mixes of dots and underscores.
 const MIXED_SEPARATORS_MAX: usize = 4;
 
 /// Returns the name that the label `name` of a policy has in logs and metrics.

@@ -6,7 +6,7 @@ use serde::de::Error as _;
 use serde::{Deserialize as _, Deserializer};
 use std::collections::BTreeMap;
 
-/// Most policies in the cache.
+/// Maximum number of policies in the cache.
 const POLICIES_MAX: usize = 256;
 
 /// Policies by their JSON.

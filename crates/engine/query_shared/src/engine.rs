@@ -6,10 +6,10 @@ use model::{Limits, ScanCounts, ScanStats, TimeRange};
 use serde::Serialize;
 use std::sync::atomic::Ordering;
 
-/// Most bytes of a shard in Loki, by default. Loki divides each larger split into shards.
+/// Maximum number of bytes of a shard in Loki, by default. Loki divides each larger split into shards.
 const SHARD_BYTES_MAX: u64 = 600 << 20;
 
-/// Most slices of a range; a longer range gets longer slices. Hours suffice for 400 days.
+/// Maximum number of slices of a range; a longer range gets longer slices. Hours suffice for 400 days.
 const SLICES_MAX: u64 = 10_000;
 
 /// Returns the memory that an engine was given, or makes a budget of `max_query_memory`.
@@ -87,8 +87,8 @@ pub fn check_scanned_bytes(stats: &ScanStats, limits: &Limits) -> Result<()> {
     check_split_bytes(scanned_bytes(stats), limits)
 }
 
-/// Most bytes that one split of a query may scan. Loki applies `max_querier_bytes_read` to each shard of a split, so a limit that
-/// admits a full shard rejects nothing.
+/// Maximum number of bytes that one split of a query may scan. Loki applies `max_querier_bytes_read` to each shard of a split, so
+/// a limit that admits a full shard rejects nothing.
 pub fn split_bytes_max(limits: &Limits) -> Option<u64> {
     Some(limits.max_querier_bytes_read.0).filter(|limit| (1..SHARD_BYTES_MAX).contains(limit))
 }

@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 /// Entries in each of the two generations of a table. All four take about 12 MB when they are full.
 const GENERATION_ENTRIES: usize = 100_000;
 
-/// Least time for which a line waits for its retry. Much later, an equal line without a time is more likely a new one.
+/// Minimum time for which a line waits for its retry. Much later, an equal line without a time is more likely a new one.
 const RETRY_NS: i64 = 5 * MINUTE_NS;
 
 const US_NS: i64 = 1000;

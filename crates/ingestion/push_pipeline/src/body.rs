@@ -76,7 +76,7 @@ impl BodyLease {
         self.grow(more)
     }
 
-    /// Most bytes that the body may have after decompression. They are taken from the budget only when the size is known,
+    /// Maximum size of the body after decompression. Its bytes are taken from the budget only when the size is known,
     /// so bodies that are decompressed at the same time must fit into it together.
     pub fn decompressed_bytes_max(&self) -> u64 {
         let bytes_max = self.budget.limit_bytes() / BODIES_AT_ONCE;

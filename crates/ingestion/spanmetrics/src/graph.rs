@@ -44,7 +44,7 @@ const PRODUCER: u8 = 4;
 const CONSUMER: u8 = 5;
 const STATUS_ERROR: u8 = 2;
 
-/// Most deadlines for each span that may wait. Deadlines of paired spans stay until they are over.
+/// Maximum number of deadlines for each span that may wait. Deadlines of paired spans stay until they are over.
 const DEADLINES_PER_SPAN: usize = 16;
 
 /// Client of requests that begin a trace and do not name it.

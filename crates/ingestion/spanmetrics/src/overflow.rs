@@ -14,7 +14,7 @@ const ESSENTIAL_LABELS: [&str; 7] =
 /// The size of a reserve is the limit divided by this.
 const RESERVE_PART: u64 = 5;
 
-/// Least series of a reserve. Each node of a cluster has a part of the limit, but sees all services.
+/// Minimum number of series in a reserve. Each node of a cluster has a part of the limit, but sees all services.
 const RESERVE_SERIES_MIN: u64 = 6000;
 
 /// Kind of thing that a group of series counts. It decides on the reserves that the group may use.

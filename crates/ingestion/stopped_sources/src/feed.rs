@@ -4,7 +4,7 @@ use model::{Labels, Matcher, Signal, Tenant};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Most values of one label. A label with more is left out.
+/// Maximum number of values of one label. A label with more is left out.
 const VALUES_MAX: usize = 10_000;
 
 /// Data that a source may write.

@@ -21,7 +21,7 @@ const REPLACED_EXPIRY_NS: i64 = 2 * MINUTE_NS;
 /// A source that stops again within this time continues its earlier stop.
 const RELAPSE_NS: i64 = MINUTE_NS;
 
-/// Most stops that are kept. Those that have ended make room first.
+/// Maximum number of stops that are kept. Those that have ended make room first.
 const STOPS_MAX: usize = 1024;
 
 /// Another member of the cluster.

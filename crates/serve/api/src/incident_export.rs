@@ -20,7 +20,7 @@ use serde_json::Value;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-/// Most services, and most selectors of each signal.
+/// Maximum number of services, and of selectors of each signal.
 const CHOICES_MAX: usize = 100;
 
 const TITLE_CHARS_MAX: usize = 200;

@@ -6,7 +6,7 @@ use crate::tenant::{Tenants, granted_in_namespace};
 use model::Tenant;
 use policy::Policy;
 
-/// Most characters of the name of a person that an object keeps.
+/// Maximum number of characters of the name of a person that an object keeps.
 const NAME_CHARS_MAX: usize = 100;
 
 /// The policy of a request for one tenant.

@@ -25,7 +25,7 @@ const SINCE_DEFAULT_NS: i64 = HOUR_NS;
 /// Default of `limit`.
 const LIMIT_DEFAULT: usize = 100;
 
-/// Most steps of a range query.
+/// Maximum number of steps of a range query.
 const STEPS_MAX: i64 = 11_000;
 
 /// Steps of a range query without `step`.

@@ -10,7 +10,7 @@ use base::unit::MS_NS;
 use model::time::{parse_rfc3339, rfc3339};
 use serde_json::Value;
 
-/// Most characters of a summary, comment or message in a table.
+/// Maximum number of characters of a summary, comment or message in a table.
 const TEXT_CHARS_MAX: usize = 100;
 
 /// Runs `trefoil alerts`. The Alertmanager also has the alerts of other senders, and knows which are muted.

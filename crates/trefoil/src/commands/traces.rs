@@ -20,7 +20,7 @@ const ALL_TRACES_LIMITS: [usize; 2] = [10_000, 262_144];
 pub struct TraceSearch<'a> {
     /// Query in TraceQL.
     pub query: &'a str,
-    /// Most traces; 0 means all.
+    /// Maximum number of traces; 0 means all.
     pub limit: usize,
     /// Format of the list.
     pub output: OutputFormat,

@@ -27,7 +27,7 @@ const EVICTIONS_MAX: usize = 64;
 /// Different problems that an error names.
 const PROBLEMS_MAX: usize = 3;
 
-/// Least time between two entries about rejected alerts in the history.
+/// Minimum time between two entries about rejected alerts in the history.
 const REFUSAL_ENTRY_INTERVAL_NS: i64 = MINUTE_NS;
 
 /// Progress of rebuilding the groups after a change of the configuration. The alerts up to the labels in `last` are already in

@@ -31,7 +31,7 @@ pub struct HistoryFilter {
     pub alert: Matchers,
     /// Unix nanoseconds after which notifications are left out; `None` for now.
     pub until_ns: Option<i64>,
-    /// Most notifications, up to [`HISTORY_LIMIT_MAX`].
+    /// Maximum number of notifications, up to [`HISTORY_LIMIT_MAX`].
     pub limit: usize,
     /// Budget for the notifications that are found; `None` for no limit.
     pub memory: Option<ByteBudget>,

@@ -171,7 +171,7 @@ pub struct OnCallList {
 }
 
 impl OnCallList {
-    /// Most memory that the list holds.
+    /// Upper bound of the memory that the list holds.
     pub fn memory_bytes(&self) -> u64 {
         self.overrides.len() as u64 * OVERRIDE_BYTES / 2
     }

@@ -7,7 +7,7 @@ use super::State;
 use crate::alert::Alert;
 use base::unit::HOUR_NS;
 
-/// Least time between two warnings about the ignored messages of a tenant.
+/// Minimum time between two warnings about the ignored messages of a tenant.
 const WARNING_INTERVAL_NS: i64 = HOUR_NS;
 
 /// State of the protection, beside the provenance of each alert.

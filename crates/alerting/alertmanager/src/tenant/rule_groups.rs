@@ -18,7 +18,7 @@ const REVIEW_INTERVAL_NS: i64 = 5 * SECOND_NS;
 /// Reviews between two renewals of the stored state, of which only the last days are read: four hours.
 const REVIEWS_PER_RENEWAL: u64 = 2880;
 
-/// Least time without an evaluation before that is an alert. The restart of a node takes less.
+/// Time without an evaluation after which an alert fires. The restart of a node takes less.
 const NOT_EVALUATED_NS: i64 = 5 * MINUTE_NS;
 
 /// Time by which the clock of a fit ruler can be ahead.

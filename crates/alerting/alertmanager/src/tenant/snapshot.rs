@@ -15,7 +15,7 @@ use policy::Policy;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Most alerts that are looked at together, and the size at which no further one is added.
+/// Maximum number of alerts in a batch, and the size in bytes from which no further alert is added to it.
 const BATCH: usize = 64;
 const BATCH_BYTES: u64 = 256 << 10;
 
@@ -319,7 +319,7 @@ impl Alertmanager {
         GroupList { viewer: self.viewer(filter), last: None, current: None, ready: Vec::new().into_iter() }
     }
 
-    /// Most memory that such a list holds: a few alerts, each of which all silences can match.
+    /// Upper bound of the memory that such a list holds: a few alerts, each of which all silences can match.
     pub fn list_memory_bytes(&self) -> u64 {
         BATCH_BYTES + (BATCH * size_of::<usize>() * self.shared.state.lock().silence_count()) as u64
     }

@@ -17,7 +17,7 @@ const EXEMPT: [&str; 4] = [BuiltIn::UNDELIVERED.name, "Watchdog", "DeadMansSwitc
 /// Age from which an alert counts as undelivered while its notifications fail.
 const FAILURE_GRACE_NS: i64 = 5 * MINUTE_NS;
 
-/// Least time between two reports about one receiver.
+/// Minimum time between two reports about one receiver.
 const REPORT_INTERVAL_NS: i64 = HOUR_NS;
 
 impl AlertmanagerState {

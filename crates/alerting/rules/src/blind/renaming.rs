@@ -20,10 +20,10 @@ const ROLLOUT_NS: i64 = 45 * MINUTE_NS;
 /// A counter that counts for less than this time of a day counts rare events.
 const RARE_NS_MAX: i64 = 60 * MINUTE_NS;
 
-/// Least score of a similar name.
+/// Minimum score of a similar name.
 const SIMILAR: f64 = 0.5;
 
-/// Most conditions that are left out in turn, and most old values with which each new one is compared.
+/// Maximum number of conditions that are left out in turn, and maximum number of old values with which each new one is compared.
 const CONDITIONS_MAX: usize = 12;
 const OLD_VALUES_MAX: usize = 5;
 

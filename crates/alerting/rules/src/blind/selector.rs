@@ -15,7 +15,7 @@ use query::traceql::parse::ast::{
 use query::{logql, promql, traceql};
 use std::fmt;
 
-/// Most selectors of a query that are checked.
+/// Maximum number of selectors of a query that are checked.
 const SELECTORS_MAX: usize = 16;
 
 /// Window of [`Selector::presence`].

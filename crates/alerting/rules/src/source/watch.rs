@@ -13,8 +13,8 @@ use std::time::Duration;
 /// Time between two checks of the rule files.
 pub const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Most checks for which a change is held back. An empty file waits that long, because `generate > rules.yaml` leaves the file
-/// empty for as long as the command runs.
+/// Maximum number of checks for which a change is held back. An empty file waits that long, because `generate > rules.yaml`
+/// leaves the file empty for as long as the command runs.
 const HELD_CHECKS_MAX: u32 = 12;
 
 /// Reason for a check of the rule files.

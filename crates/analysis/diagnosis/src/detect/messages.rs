@@ -13,7 +13,7 @@ use crate::timeline::{Timeline, first_step, largest, ratio, total};
 use crate::wording::{counted, quote_line, window};
 use std::collections::BTreeMap;
 
-/// Least ratio of rates that is reported, and the least for an incident: known errors come and go with their clients.
+/// Minimum ratio of rates for a finding, and for an incident: known errors come and go with their clients.
 const FACTOR: f64 = 3.0;
 const INCIDENT_FACTOR: f64 = 10.0;
 /// Errors for each request from which they count as an effect on requests.

@@ -17,7 +17,7 @@ const SPANS_MIN: usize = 12;
 const CONTINUATIONS_MAX: usize = 32;
 /// Share of spans that may usually lack a continuation.
 const USUAL_SHARE_MAX: f64 = 0.3;
-/// Least rise of that share, and the share from which it is an incident.
+/// Minimum rise of that share, and the share from which it is an incident.
 const MISSING_SHARES: (f64, f64) = (0.2, 0.4);
 /// Spans that must lack an operation for a finding.
 const MISSING_SPANS_MIN: f64 = 10.0;

@@ -9,7 +9,7 @@ use crate::symptom::{Subject, Symptom};
 use crate::system::{Load, System};
 use crate::timeline::{first_step, ratio, ratios, total};
 
-/// Least rise of the share of failed or slow requests.
+/// Minimum rise of the share of failed or slow requests.
 const SHARE_RISE_MIN: f64 = 0.01;
 /// Failed share that is reported even if it is as old as the data, and the share from which that is an incident.
 const CHRONIC_SHARES: (f64, f64) = (0.1, 0.25);
@@ -17,7 +17,7 @@ const CHRONIC_SHARES: (f64, f64) = (0.1, 0.25);
 const HEALTHY_START_SECONDS_MIN: f64 = 60.0;
 /// Rise of the mean duration that is reported, and the rise from which users feel it.
 const ADDED_SECONDS: (f64, f64) = (0.01, 0.04);
-/// Least ratio of mean durations.
+/// Minimum ratio of mean durations.
 const SLOWER_FACTOR: f64 = 1.4;
 /// Slowness of a shorter time may be a pause for garbage collection or a cold cache.
 const LASTING_SECONDS_MIN: f64 = 150.0;

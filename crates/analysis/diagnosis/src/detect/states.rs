@@ -15,7 +15,7 @@ use std::ops::Range;
 const DOWN_SECONDS_MIN: (f64, f64) = (120.0, 60.0);
 /// Time for which something must be wrong to be listed, and to be an incident. A rollout has unavailable replicas for a while.
 const FAULT_SECONDS_MIN: (f64, f64) = (120.0, 300.0);
-/// Least ratio of the rates of events that is reported, and the least for an incident.
+/// Minimum ratio of event rates for a finding, and for an incident.
 const EVENT_FACTORS: (f64, f64) = (3.0, 10.0);
 /// Events that an incident needs, and the time over which they must be spread.
 const EVENTS_MIN: (f64, f64) = (10.0, 60.0);

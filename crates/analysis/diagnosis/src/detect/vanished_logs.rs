@@ -19,7 +19,7 @@ const LINES_MIN: f64 = 30.0;
 /// Shares by which the numbers of lines and requests may differ in that first half: in total, and step by step. A request near
 /// the end of a step logs in the next step.
 const MISMATCHES_MAX: (f64, f64) = (0.03, 0.25);
-/// Least share and least number of lines that must be missing.
+/// Minimum share and minimum number of lines that must be missing.
 const MISSING_MIN: (f64, f64) = (0.3, 10.0);
 /// Time for which lines must be missing before that is an incident.
 const LASTING_SECONDS_MIN: f64 = 45.0;

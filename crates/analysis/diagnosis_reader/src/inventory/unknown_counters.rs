@@ -7,7 +7,7 @@ use integrations::meanings::{Histogram, Requests, Selector};
 use model::{MatchOp, Matcher};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Most such metrics that are read.
+/// Maximum number of these counters and histograms that are read.
 const COUNTERS_MAX: usize = 10;
 
 /// Words in the names of metrics about requests.

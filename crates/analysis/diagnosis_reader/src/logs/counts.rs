@@ -16,9 +16,9 @@ use model::{DETECTED_LEVEL, Limits, Projection, Reduction, Run, Selection, Strea
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Most lines that are counted. Only their times and levels are read.
+/// Maximum number of lines that are counted. Only their times and levels are read.
 const COUNTED_LINES_MAX: f64 = 100e6;
-/// Most instances whose lines are counted.
+/// Maximum number of instances whose lines are counted.
 const INSTANCES_MAX: f64 = 2_000.0;
 
 /// Lines of each service, in the order of [`LEVELS`].

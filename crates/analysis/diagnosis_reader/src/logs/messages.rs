@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Fewest lines of a message in a sample. A rare message shows in a sample now and then by chance, and would look new.
 const SAMPLED_LINES_MIN: usize = 10;
-/// Most messages of a level, which the services share, and most of one service. The rarest are left out.
+/// Maximum number of messages of a level, which the services share, and of messages of one service. The rarest are left out.
 const MESSAGES_MAX: f64 = 5_000.0;
 const SERVICE_MESSAGES_MAX: usize = 200;
 const WORDINGS_MAX: usize = 4;

@@ -36,7 +36,7 @@ pub struct ServiceLines {
     pub stored: Series,
     /// Number of lines in each step that were read.
     pub seen: Series,
-    /// Most lines that are read of a step; `None` for all.
+    /// Maximum number of lines that are read of a step; `None` for all.
     step_lines: Option<f64>,
     /// For each step, the number of lines from which the current scan chooses. `met` counts how many of them it has seen so far.
     offered: Series,

@@ -4,7 +4,7 @@ use super::messages::MessageGroup;
 use diagnosis::observations::{Level, Name};
 use std::collections::BTreeMap;
 
-/// Least number of lines, and least lead of the instance as a share of them.
+/// Minimum number of lines, and minimum lead of the instance as a share of them.
 const LINES_MIN: usize = 10;
 const LEAD_SHARE_MIN: f64 = 0.8;
 

@@ -17,9 +17,9 @@ use promql::run::sample::bucket::{CumulativeBucket, quantile};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Most operations of a service. The less busy ones count together as [`OTHER_OPERATIONS`].
+/// Maximum number of operations of a service. The less busy ones count together as [`OTHER_OPERATIONS`].
 const OPERATIONS_MAX: usize = 20;
-/// Most instances of one metric whose requests are kept.
+/// Maximum number of instances of one metric whose requests are kept.
 const INSTANCES_MAX: usize = 2_000;
 
 pub struct Tally {

@@ -29,9 +29,9 @@ const ATTRIBUTES_MAX: usize = 12;
 /// Longest value of an attribute that is kept. Longer ones are statements, addresses and the like, which no group of requests shares.
 const VALUE_BYTES_MAX: usize = 64;
 const NAME_BYTES_MAX: usize = 200;
-/// Most groups of exceptions. Further exceptions are only the errors of their spans.
+/// Maximum number of groups of exceptions. Further exceptions are only the errors of their spans.
 const EXCEPTIONS_MAX: usize = 2_000;
-/// Most links from consumers to senders that are followed. Links may form a circle.
+/// Maximum number of links from consumers to senders that are followed. Links may form a circle.
 const LINKS_MAX: usize = 8;
 /// `StatusCode` of OTLP.
 const STATUS_UNSET: u8 = 0;
@@ -44,7 +44,7 @@ const SOURCE_ATTRIBUTES: [&str; 5] =
 static IGNORED: Expression = Expression::new(
     r"^(?:thread|net|network|client|code|otel|zipkin|url)\.|^http\.(?:url|target|scheme)|^db\.(?:statement|query)|^messaging\.message|status|error|response",
 );
-/// Most sets of attributes whose meaning is remembered.
+/// Maximum number of sets of attributes whose meaning is remembered.
 const DESCRIPTIONS_MAX: usize = 1_024;
 
 /// The parts of a span that follow from its kind and its attributes, which many spans share.

@@ -14,7 +14,7 @@ use diagnosis::Observations;
 use diagnosis::observations::Span;
 use model::{Signal, TimeRange};
 
-/// Most spans that are scanned, and most that are kept, by the estimate of the index.
+/// Maximum number of spans that are scanned, and of spans that are kept, as estimated from the index.
 const SCANNED_SPANS_MAX: f64 = 300_000.0;
 const KEPT_SPANS_MAX: usize = 30_000;
 

@@ -19,7 +19,7 @@ const SAMPLE_SPANS: usize = 60_000;
 const SLICES: (u64, u64) = (3, 24);
 /// Rows in all pages that the slices touch, about. A page is unpacked for a few of its rows, so this is what a sample costs.
 const TOUCHED_ROWS_MAX: u64 = 12_000_000;
-/// Most traces of a slice.
+/// Maximum number of traces of a slice.
 const TRACES_MAX: usize = 10_000;
 /// Longest time after a slice in which spans of its traces may start.
 const TAIL_NS_MAX: i64 = 30 * SECOND_NS;

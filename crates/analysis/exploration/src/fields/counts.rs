@@ -5,10 +5,10 @@ use hashbrown::HashMap;
 use indexmap::IndexMap;
 use serde::Serialize;
 
-/// Most fields that are counted. Further ones are left out.
+/// Maximum number of fields that are counted. Further ones are left out.
 const FIELDS_MAX: usize = 500;
 
-/// Most bytes of a value. Longer texts say nothing as a value of a field.
+/// Maximum number of bytes of a value. Longer texts say nothing as a value of a field.
 const VALUE_BYTES_MAX: usize = 300;
 
 /// Share of rows below which values count as one, because in a sample they differ by chance.

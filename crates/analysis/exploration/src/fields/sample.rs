@@ -10,7 +10,7 @@ use model::{Series, TimeRange};
 use query_shared::eval::window::Steps;
 use std::time::Duration;
 
-/// Most windows in which matches are counted.
+/// Maximum number of windows in which matches are counted.
 const WINDOWS_MAX: i64 = 500;
 
 /// A part has at most this fraction of the matches, unless it is a single window. There are at most twice as many parts.

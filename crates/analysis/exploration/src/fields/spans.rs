@@ -12,10 +12,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use traceql::parse::ast::{Attribute, Expr, Field, Intrinsic, Pipeline, Scope, Stage};
 use traceql::run::{SearchRequest, SpanMetricsRequest, TagScope, TagsRequest};
 
-/// Most spans of one trace that are looked at, so that a large trace does not outweigh the others.
+/// Maximum number of spans of one trace that are looked at, so that a large trace does not outweigh the others.
 const SPANS_PER_TRACE: usize = 10;
 
-/// Most attributes of resources that are compared, and most of spans.
+/// Maximum number of resource attributes that are compared. The same limit applies to span attributes.
 const ATTRIBUTES_MAX: usize = 200;
 
 /// Counts the values of all fields in spans of `selection`.

@@ -36,7 +36,7 @@ pub const EVALUATION_WAIT: Duration = Duration::from_secs(2);
 
 const HOLDERS_MAX: usize = 3;
 
-/// Most rulers that try a group at the same time. If it fails on two, the cause is hardly a node.
+/// Maximum number of rulers that try a group at the same time. If it fails on two, the cause is hardly a node.
 const EVALUATORS_MAX: usize = 2;
 
 /// Time after which a rule file counts as removed if it has gone with the node that had it.

@@ -20,7 +20,7 @@ const REPAIR_DOCUMENTS: &str = "repair_documents";
 /// Time for an answer. After it, the repair is left to the background tasks of the peers.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Most peers that are asked. One would do unless it has just started, too.
+/// Maximum number of peers that are asked. One would do unless it has just started, too.
 const PEERS_MAX: usize = 3;
 
 /// Lets starting nodes ask this one.

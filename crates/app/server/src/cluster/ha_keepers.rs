@@ -30,7 +30,8 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(2);
 /// Pause between two checks whether a node that was paused knows the others again.
 const WAKING_PAUSE: Duration = Duration::from_millis(200);
 
-/// Most such pauses of one push. A node that has left the cluster has no more heartbeats, so it seems to be waking until it exits.
+/// Maximum number of these pauses in one push. A node that has left the cluster has no more heartbeats, so it seems to be waking
+/// until it exits.
 const WAKING_PAUSES_MAX: usize = 20;
 
 /// A request to a keeper. The answer is the election of the candidate's cluster, if there is one.

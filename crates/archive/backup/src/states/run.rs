@@ -18,7 +18,7 @@ use store::block::BlockMeta;
 use store::{BlockBackup, CopyStats, LiveBlocks};
 use tenant_state::{Documents, StateKind};
 
-/// Most rounds in which documents and blocks are copied, if traces are sampled during each.
+/// Maximum number of rounds in which documents and blocks are copied, if traces are sampled during each.
 const ROUNDS_MAX: usize = 3;
 
 /// Result of a run.

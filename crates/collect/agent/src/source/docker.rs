@@ -31,7 +31,7 @@ use tokio::sync::watch;
 const KIND: &str = "docker";
 const ID: &str = "__meta_docker_container_id";
 const STREAM: &str = "__meta_docker_container_log_stream";
-/// Most containers that a job reads at once. Each takes a connection.
+/// Maximum number of containers that a job reads at once. Each takes a connection.
 const CONTAINERS_MAX: usize = 5_000;
 /// Time between two searches for the positions of removed containers.
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(600);

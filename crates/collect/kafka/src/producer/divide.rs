@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use wire::WireError;
 use wire::protobuf::{FieldReader, FieldValue, put_bytes};
 
-/// Most bytes before the content of a field.
+/// Maximum number of bytes before the content of a field.
 const FIELD_START_BYTES: usize = 6;
 
 /// Structure of a request.

@@ -15,7 +15,7 @@ use crate::continuation::looks_like_continuation;
 const SEARCHED_BYTES: usize = 512;
 /// A time that begins in this many bytes can have a word before it, such as a level.
 const HEAD_BYTES: usize = 40;
-/// Most words before such a time.
+/// Maximum number of words before such a time.
 const HEAD_WORDS_MAX: usize = 2;
 /// Maximum number of lines without a timestamp per line that has one, in a log whose entries begin with a date. Up to this ratio,
 /// the lines without a timestamp continue the entry before them.

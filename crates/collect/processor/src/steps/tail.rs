@@ -20,7 +20,7 @@ use span_test::SpanTest;
 use std::collections::{HashMap, VecDeque};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128_with_seed};
 
-/// Most decisions that are remembered for late spans.
+/// Maximum number of decisions that are remembered for late spans.
 const DECISIONS_MAX: usize = 1_000_000;
 
 const HARMLESS: Harmless = &[

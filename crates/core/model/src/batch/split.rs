@@ -4,9 +4,9 @@ use super::rows::StreamSummary;
 use super::{Batch, BatchBuilder, BatchStream};
 use std::collections::BTreeMap;
 
-/// Most bytes of a row in addition to its body and metadata.
+/// Maximum number of bytes of a row in addition to its body and metadata.
 const ROW_BYTES: usize = 32;
-/// Most bytes of a stream in addition to its labels and rows.
+/// Maximum number of bytes of a stream in addition to its labels and rows.
 const STREAM_BYTES: usize = 32;
 
 /// Streams of a batch that have the same receiver.

@@ -4,7 +4,7 @@ use super::decode::ENCODED_SPACE;
 use crate::names::{is_among, is_part};
 use std::ops::Range;
 
-/// Most bytes that are looked at to decide what follows.
+/// Maximum number of bytes that are looked at to decide what follows.
 pub const LOOKAHEAD_BYTES: usize = 64;
 
 /// Schemes of `Authorization` that stay readable. Any other first word may itself be the key.

@@ -25,7 +25,7 @@ const HISTOGRAMS_WITH_START: u8 = 5;
 /// Number of the encoding of native histograms with float counts and start timestamps.
 const FLOAT_HISTOGRAMS_WITH_START: u8 = 6;
 
-/// Most samples that Prometheus puts into a chunk; readers expect chunks of this size.
+/// Maximum number of samples that Prometheus puts into a chunk; readers expect chunks of this size.
 pub const SAMPLES_PER_CHUNK: usize = 120;
 
 /// Checksum of Prometheus' storage: CRC-32 with Castagnoli's polynomial.

@@ -18,7 +18,7 @@ const SAMPLE_TIME: u8 = 2 << 3;
 /// Lengths from here on take two bytes or more.
 const SHORT_END: u8 = 0x80;
 
-/// Most series of a group. Their labels stay in the processor's first cache.
+/// Maximum number of series of a group. Their labels stay in the processor's first cache.
 const GROUP_SERIES: usize = 32;
 /// Longest message of a simple series.
 const MESSAGE_BYTES_MAX: usize = 8 << 10;

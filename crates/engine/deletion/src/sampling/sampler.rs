@@ -26,7 +26,7 @@ pub const WINDOW_NS: i64 = 4 * HOUR_NS;
 /// Time beside a window. Traces that also have spans there are kept, because the next window could decide otherwise.
 const MARGIN_NS: i64 = 15 * MINUTE_NS;
 
-/// Least age of a window. Its traces must be complete.
+/// Minimum age of a window. Its traces must be complete.
 const AGE_MIN_NS: i64 = HOUR_NS;
 
 /// Memory for spans that are being read.

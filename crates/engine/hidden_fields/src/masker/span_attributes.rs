@@ -15,7 +15,8 @@ use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::Arc;
 
-/// Most attributes that get a column each. Such a column takes time and memory for all spans, also for those without the attribute.
+/// Maximum number of attributes that get a column each. Such a column takes time and memory for all spans, also for those without
+/// the attribute.
 const COLUMNS_MAX: usize = 64;
 
 /// Number of remembered values of an attribute.

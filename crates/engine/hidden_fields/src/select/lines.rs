@@ -9,10 +9,11 @@ use model::{NumberBodies, ReducedBodies, ReducedRows, RowColumns, RowRef, Run, R
 /// Bytes of rows that are searched without another thread. Handing them over would take about as long.
 const SHORT_SEARCH_BYTES: u64 = 512 << 10;
 
-/// Most templates of numbers that are searched for a run. All runs of a page share its templates, of which it can have thousands.
+/// Maximum number of templates of numbers that are searched for a run. All runs of a page share its templates, of which it can
+/// have thousands.
 const TEMPLATES_MAX: usize = 16;
 
-/// Least number with as many digits as a card number.
+/// Smallest number with as many digits as a card number.
 const CARD_NUMBER_MIN: f64 = 1e12;
 
 /// Parts of a run that certainly have nothing to hide.

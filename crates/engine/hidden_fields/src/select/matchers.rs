@@ -10,7 +10,7 @@ use model::attribute::TextType;
 use model::go_regex::GoRegex;
 use model::{MatchOp, Matcher, Signal, Stream, StreamQuery};
 
-/// Most values that a translated matcher lists. With more, all streams are read and tested afterwards.
+/// Maximum number of values that a translated matcher lists. With more, all streams are read and tested afterwards.
 const LISTED_VALUES_MAX: usize = 1000;
 
 /// Whether `matcher` has the same result on all stored labels as on their masked forms.

@@ -10,10 +10,10 @@ use crate::field_name::{NAME_BYTES_MAX, is_word_byte};
 use crate::rule::{Rules, hides_field};
 use crate::value_kind::{skip, skip_back};
 
-/// Most passes over a text, which nested values cause. A text that needs more is hidden from there on.
+/// Maximum number of passes over a text, which nested values cause. A text that needs more is hidden from there on.
 const PASSES_MAX: usize = 64;
 
-/// Most elements that one end tag closes. Those of HTML, such as `<br>`, may have no end tag of their own.
+/// Maximum number of elements that one end tag closes. Those of HTML, such as `<br>`, may have no end tag of their own.
 const UNCLOSED_MAX: usize = 16;
 
 /// Keys from the outermost object to the current field.

@@ -17,7 +17,7 @@ pub struct TableExpr {
     pub filters: Vec<LabelFilter>,
     /// Order of the rows. If empty, the greatest value of the first statistic comes first.
     pub sort: Vec<SortKey>,
-    /// Most rows; without it, the limit of the request applies.
+    /// Maximum number of rows; without it, the limit of the request applies.
     pub limit: Option<usize>,
 }
 

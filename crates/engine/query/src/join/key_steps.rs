@@ -13,7 +13,7 @@ use query_shared::join::{JoinScope, JoinedQuery, Language};
 /// Step for queries whose windows are at least this long.
 const STEP_NS: i64 = 15 * SECOND_NS;
 
-/// Most steps that are evaluated at once. The memory of a join grows with this number, not with its range.
+/// Maximum number of steps that are evaluated at once. The memory of a join grows with this number, not with its range.
 const PART_STEPS: i64 = 1000;
 
 /// Maximum number of steps of a join: more than a year at [`STEP_NS`].

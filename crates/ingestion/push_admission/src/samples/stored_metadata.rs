@@ -14,7 +14,7 @@ use wire::series::MetricType;
 
 /// Time between two attempts to load or store metadata.
 const INTERVAL: Duration = Duration::from_secs(60);
-/// Most time for storing metadata when the process ends.
+/// Timeout for storing metadata when the process ends.
 const SAVE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Metadata of a metric in a document.

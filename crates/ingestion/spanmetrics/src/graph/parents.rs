@@ -7,7 +7,7 @@ use model::Labels;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// Most spans that are remembered, for each span that may wait for its counterpart. They take less memory.
+/// Maximum number of spans that are remembered, for each span that may wait for its counterpart. They take less memory.
 const PARENTS_PER_WAITING: usize = 4;
 
 /// Service of a span.

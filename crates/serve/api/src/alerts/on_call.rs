@@ -26,7 +26,7 @@ const LIST_NS: i64 = 28 * DAY_NS;
 const CALENDAR_BEFORE_NS: i64 = 30 * DAY_NS;
 const CALENDAR_AFTER_NS: i64 = 180 * DAY_NS;
 
-/// Most bytes in a line of a calendar (RFC 5545).
+/// Maximum number of bytes in a line of a calendar (RFC 5545).
 const CALENDAR_LINE_BYTES_MAX: usize = 75;
 
 /// An override of a schedule.

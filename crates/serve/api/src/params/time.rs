@@ -4,7 +4,7 @@
 use base::Error;
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, SECOND_NS};
 
-/// Most digits of a time in seconds; longer numbers are nanoseconds.
+/// Maximum number of digits of a time in seconds; longer numbers are nanoseconds.
 const SECONDS_DIGITS_MAX: usize = 10;
 
 /// Units of a duration in nanoseconds, in the order in which a text must name them.

@@ -65,7 +65,7 @@ impl Upload {
         })
     }
 
-    /// Most memory that a decoder may hold. The rows need as much again, and both must fit into the budget beside the message.
+    /// Maximum memory that a decoder may hold. The rows need as much again, and both must fit into the budget beside the message.
     pub fn decoded_bytes_max(&self) -> u64 {
         self.context.pushes().memory().limit_bytes() / 4
     }

@@ -6,7 +6,7 @@ use axum::middleware::Next;
 use axum::response::Response;
 use http::{HeaderValue, StatusCode, header};
 
-/// Most bytes of an error text. Only texts of this program get here, so none is longer.
+/// Maximum number of bytes of an error text. Only texts of this program get here, so none is longer.
 const ERROR_BYTES_MAX: usize = 1 << 20;
 
 /// Answers `request`. `envelope` makes status and body of an error from its own status and its text.

@@ -12,10 +12,10 @@ use query::promql::parse::ast::METRIC_NAME;
 use regex_syntax::hir::{Class, Hir, HirKind};
 use std::collections::{BTreeSet, HashSet};
 
-/// Most stored streams from which others are made for one selector.
+/// Maximum number of stored streams from which others are made for one selector.
 const SIBLINGS_MAX: usize = 16;
 
-/// Most values that are tried for one regular expression, and their greatest length.
+/// Maximum number of values that are tried for one regular expression, and their maximum length.
 const EXAMPLES_MAX: usize = 16;
 const EXAMPLE_BYTES_MAX: usize = 1024;
 

@@ -9,7 +9,7 @@ use std::fmt::Write as _;
 const EFFECT_WIDTH: usize = 10;
 /// Longest key that widens the column of keys.
 const KEY_WIDTH_MAX: usize = 60;
-/// Most keys that are named for one reason.
+/// Maximum number of keys that are named for one reason.
 const KEYS_PER_REASON_MAX: usize = 8;
 
 /// Prints a line for each key.

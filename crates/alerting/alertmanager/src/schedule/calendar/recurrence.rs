@@ -11,7 +11,7 @@ use jiff::{Span, ToSpan as _};
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-/// Most days and times that are looked at for all rules of a calendar.
+/// Maximum number of days and times that are looked at for all rules of a calendar.
 const STEPS_MAX: usize = 4_000_000;
 
 /// Days of the week as rules name them, from Monday.

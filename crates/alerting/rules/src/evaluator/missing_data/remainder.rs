@@ -28,8 +28,8 @@ const FRESH_NS: i64 = 75 * SECOND_NS;
 /// Maximum number of readings of frozen rules behind one alerting rule. Rules that read each other would have no end.
 const READINGS_MAX: usize = 64;
 
-/// Least time for computing the frozen rules behind one alerting rule. It has more as long as the next evaluation is not due. A
-/// rule may be frozen because its query never ends, and must not hold up the other rules of its reader's group.
+/// Minimum time allowed for computing the frozen rules that one alerting rule reads. More is allowed until the next evaluation is
+/// due. A rule may be frozen because its query never ends, and must not delay the other rules in the group of the alerting rule.
 const PATIENCE_NS_MIN: i64 = 5 * SECOND_NS;
 
 /// Memory of a computed sample.

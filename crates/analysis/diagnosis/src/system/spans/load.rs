@@ -7,7 +7,7 @@ use crate::traces::Traces;
 
 /// The usual durations of an operation are those of the first of this many parts of its events.
 const EARLY_PARTS: usize = 3;
-/// Least number of events from which the usual durations are taken, if there are that many.
+/// Minimum number of events from which the usual durations are taken, if there are that many.
 const EARLY_EVENTS_MIN: usize = 30;
 /// An event is slow only if it exceeds the usual median by this factor.
 const MEDIAN_FACTOR_MIN: f64 = 1.5;

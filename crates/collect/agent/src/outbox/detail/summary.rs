@@ -5,7 +5,7 @@ use crate::outbox::{CLIENT_TENANT, Content, Part, Record};
 use crate::spans::spans;
 use std::collections::BTreeMap;
 
-/// Least and greatest of some times, Unix nanoseconds.
+/// Earliest and latest of some times, Unix nanoseconds.
 type Bounds = (i64, i64);
 
 const NO_TIMES: Bounds = (i64::MAX, i64::MIN);

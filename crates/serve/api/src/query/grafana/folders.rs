@@ -15,7 +15,7 @@ use http::StatusCode;
 use serde_json::{Value, json};
 use std::collections::HashSet;
 
-/// Most folders above each other.
+/// Maximum nesting depth of folders.
 const DEPTH_MAX: usize = 8;
 
 /// A folder as the API describes it.

@@ -18,7 +18,7 @@ use std::sync::Arc;
 /// Entries of a page unless a client asks for another number.
 const PAGE_LENGTH: usize = 1000;
 
-/// Most entries of a page.
+/// Maximum number of entries of a page.
 const PAGE_LENGTH_MAX: usize = 5000;
 
 /// The entries that `page`, `offset` and `limit` name.

@@ -12,7 +12,7 @@ const TRASH_LABEL: &str = "grafana.app/get-trash";
 const NAME_FIELD: &str = "metadata.name";
 const NAMESPACE_FIELD: &str = "metadata.namespace";
 
-/// Most requirements of a selector. Each one reads the labels of every object.
+/// Maximum number of requirements of a selector. Each one reads the labels of every object.
 const REQUIREMENTS_MAX: usize = 64;
 
 /// One condition, such as `team=shop`, `team notin (a,b)` or `!team`.

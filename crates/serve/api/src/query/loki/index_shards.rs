@@ -7,7 +7,7 @@ use base::unit::ByteSize;
 use model::Signal;
 use serde_json::json;
 
-/// Most shards of a query.
+/// Maximum number of shards of a query.
 const SHARDS_MAX: u64 = 1024;
 
 /// Returns ranges of stream fingerprints that hold about `targetBytesPerShard` each. Fingerprints are distributed evenly, so

@@ -64,7 +64,7 @@ struct VolumeQuery {
     matchers: Vec<Matcher>,
     group_by: GroupBy,
     limit: usize,
-    /// Most groups, whatever `limit` is.
+    /// Maximum number of groups, whatever `limit` is.
     groups_max: usize,
 }
 

@@ -46,7 +46,7 @@ pub struct LoggedQuery {
     pub range: TimeRange,
     /// Step in nanoseconds; 0 for an instant query.
     pub step_ns: i64,
-    /// Most lines in the result.
+    /// Maximum number of lines in the result.
     pub limit: usize,
 }
 

@@ -8,7 +8,7 @@ use model::tenant_label::labels_with_tenant;
 use model::{Matcher, Projection, Selection, Signal, TimeRange};
 use query::logql::volume::{Exactness, Recount};
 
-/// Most bytes that are read for exact sizes. Grafana asks for sizes while a query is typed, so they must stay cheap.
+/// Maximum number of bytes that are read for exact sizes. Grafana asks for sizes while a query is typed, so they must stay cheap.
 const READ_BYTES_MAX: u64 = 32 << 20;
 
 const ESTIMATE: &str = "the sizes are estimates: chunks that cross a boundary of the range or of a step count as if their lines were \

@@ -32,13 +32,13 @@ use wire::response::tail::TailLine;
 /// Largest value of `delay_for`, in seconds.
 const DELAY_MAX_S: i64 = 5;
 
-/// Most bytes of lines that wait to be sent. Beyond it the oldest are dropped.
+/// Maximum number of bytes of lines that wait to be sent. Beyond it the oldest are dropped.
 const QUEUE_BYTES_MAX: u64 = 64 << 20;
 
 /// Bytes of frames that are buffered for a slow client; then the session waits for it.
 const FRAME_BUFFER_BYTES: usize = 1 << 20;
 
-/// Most bytes of the reason in a close frame, by the websocket protocol.
+/// Maximum number of bytes of the reason in a close frame, by the websocket protocol.
 const CLOSE_REASON_BYTES_MAX: usize = 123;
 
 /// Code in close frames for errors of the server.

@@ -13,7 +13,7 @@ use std::cmp::Reverse;
 /// Entries of a list without the parameter `limit`.
 const LIMIT_DEFAULT: usize = 20;
 
-/// Most entries of a list.
+/// Maximum number of entries of a list.
 const LIMIT_MAX: usize = 500;
 
 /// Number of series by value, for each label.

@@ -23,7 +23,7 @@ use wire::response::prometheus::{
     put_timed_text, success,
 };
 
-/// Most points per series in a range query.
+/// Maximum number of points per series in a range query.
 const POINTS_MAX: i64 = 11_000;
 
 /// Runs a query at one point in time.

@@ -8,7 +8,7 @@ use model::sample::{Histogram, Sample};
 use model::{Labels, Projection, Run, Select, Selection, Signal, Tenant, TimeRange};
 use wire::prometheus::read::ReadQuery;
 
-/// Most samples of one query, which are all held at once. Prometheus' remote read has the same default.
+/// Maximum number of samples of one query, which are all held at once. Prometheus' remote read has the same default.
 const SAMPLES_MAX: u64 = 50_000_000;
 
 /// Approximate bytes that a sample takes in memory and in the response.

@@ -12,7 +12,7 @@ use std::cmp::Reverse;
 /// Entries of a list without the parameter `limit`.
 const LIMIT_DEFAULT: usize = 10;
 
-/// Most entries of a list.
+/// Maximum number of entries of a list.
 const LIMIT_MAX: usize = 10_000;
 
 /// Returns the statistics.

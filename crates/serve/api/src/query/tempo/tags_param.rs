@@ -27,7 +27,7 @@ const PARTIAL_TAGS: [&str; 15] = [
     "http.url",
 ];
 
-/// Most tags in a request.
+/// Maximum number of tags in a request.
 const TAGS_MAX: usize = 100;
 
 /// The query that finds traces with all `tags`, each in any of their spans; without tags it finds all traces.

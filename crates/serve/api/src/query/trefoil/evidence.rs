@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Most groups of exceptions in an answer.
+/// Maximum number of groups of exceptions in an answer.
 const EXCEPTIONS_MAX: usize = 3;
 
 /// Time for the facts about the service of a past alert.

@@ -27,7 +27,7 @@ struct StartResponse<'a> {
     version: &'a str,
     /// Whether requests must name a tenant.
     tenant_required: bool,
-    /// Most lines in one answer.
+    /// Maximum number of lines in one answer.
     lines_max: u64,
     /// Parts that this server has.
     features: Vec<&'static str>,

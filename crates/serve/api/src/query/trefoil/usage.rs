@@ -11,7 +11,7 @@ use usage::ledger::Month;
 use usage::report::{Order, Report, ReportRequest, report};
 use usage::{Dimension, Source, exposition};
 
-/// Most rows of each signal in an answer.
+/// Maximum number of rows of each signal in an answer.
 const ROWS_MAX: usize = 10_000;
 
 /// Approximate bytes of a row in an answer.

@@ -17,16 +17,16 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep, sleep_until};
 use wire::response::missing_data::add_warnings;
 use wire::response::tail::{DroppedLine, TailLine, frame};
 
-/// Most lines in a frame.
+/// Maximum number of lines in a frame.
 const FRAME_LINES_MAX: usize = 100;
 
 /// Interval of pings, which detect that the client is gone.
 const PING_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Most lines that wait to be sent. Beyond it the oldest are dropped.
+/// Maximum number of lines that wait to be sent. Beyond it the oldest are dropped.
 const QUEUED_LINES_MAX: usize = 10_000;
 
-/// Most dropped lines that a frame reports one by one.
+/// Maximum number of dropped lines that a frame reports one by one.
 const REPORTED_LINES_MAX: usize = 1000;
 
 /// Label of the entries and lines that stand for a warning.
