@@ -56,7 +56,7 @@ pub struct Token {
     pub sha256: String,
 }
 
-/// A token as it stands in files. Version 1 has no `tenants`, no `expires`, and only the first three permissions. Version 3
+/// A token as it is stored in files. Version 1 has no `tenants`, no `expires`, and only the first three permissions. Version 3
 /// adds `restriction` and the permission `metrics`.
 ///
 /// Every release rejects unknown fields, so none can read a restricted token as an unrestricted one.

@@ -105,7 +105,7 @@ pub struct AlertGroup {
     alerts: BTreeMap<Labels, Arc<Alert>>,
     /// See [`DueGroup::departed`]. Later messages about these alerts do not arrive here.
     departed: BTreeMap<Labels, Arc<Alert>>,
-    /// Whether the group was made for departed alerts, so that the root may stand in for its route.
+    /// Whether the group was made for departed alerts, so that the root route may replace its route.
     is_retired: bool,
     /// Memory of the alerts, which a notification copies.
     alerts_bytes: u64,
@@ -126,7 +126,7 @@ impl AlertGroup {
     }
 }
 
-/// Groups by receiver and by the time at which they are due, so that a receiver that is slow holds up no other.
+/// Groups by receiver and by the time at which they are due, so that a slow receiver does not delay the others.
 #[derive(Debug, Default)]
 struct Queues(BTreeMap<String, Queue>);
 

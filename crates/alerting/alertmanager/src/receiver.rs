@@ -91,7 +91,7 @@ trait Receiver: fmt::Debug + Send + Sync {
         Box::pin(async move { send_all(self.requests(delivery.format)?, delivery.client).await })
     }
 
-    /// Checks the certificates and keys that do not stand in `http_config`.
+    /// Checks the certificates and keys that are set outside `http_config`.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for settings and files that cannot be used.
@@ -377,7 +377,7 @@ fn secret(text: &Secret, file: &LocalPath) -> Result<String> {
     connect::secret(text.reveal(), file)
 }
 
-/// A template that stands in the set of default templates.
+/// Returns the action that calls the default template with this name.
 fn named(template: &str) -> String {
     format!("{{{{ template \"{template}\" . }}}}")
 }

@@ -62,7 +62,7 @@ pub struct Shift {
     pub person: Arc<str>,
     pub starts_ns: i64,
     pub ends_ns: i64,
-    /// Identity of the override by which this person stands in; empty for the usual turn.
+    /// Id of the override that puts this person on call; empty for a regular shift.
     #[serde(rename = "cover")]
     pub override_id: String,
 }
@@ -125,7 +125,7 @@ impl Schedule {
         Ok(Self { people: config.people.clone(), shared_people, starts, shift_minutes, zone })
     }
 
-    /// Shifts that overlap the time from `start_ns` to `end_ns`, with those who stand in. Of several `overrides` for one time the last
+    /// Shifts that overlap the time from `start_ns` to `end_ns`, with overrides applied. Of several `overrides` for one time the last
     /// counts, with all of its level.
     pub fn shifts<'a>(
         &self,

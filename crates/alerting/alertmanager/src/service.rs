@@ -142,7 +142,7 @@ impl AlertmanagerService {
         self.for_tenant(tenant).put(alerts)
     }
 
-    /// Applies `erasure` to all alerts from before it, also to those that are still on their way here.
+    /// Applies `erasure` to all alerts from before it, also to those that are still in flight to this node.
     pub fn erase(&self, erasure: &Erasure) {
         self.erasures.learn(erasure, self.environment.clock.now_ns());
     }

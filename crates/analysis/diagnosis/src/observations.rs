@@ -39,7 +39,7 @@ pub struct Observations {
     pub grid: Grid,
     /// Start of the range. Problems that ended before it are not reported.
     pub range_start_ns: i64,
-    /// Time before the end of the grid for which data may still be on its way. It is 0 for a range in the past.
+    /// Time before the end of the grid for which data may still arrive. It is 0 for a range in the past.
     pub unsettled_ns: i64,
     /// Spans in any order. The list is complete if `aggregates` is `None` or counts only services without spans, and is otherwise
     /// a sample that may be empty.

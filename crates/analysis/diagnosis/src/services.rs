@@ -18,7 +18,7 @@ pub fn summaries(system: &System<'_>) -> Vec<ServiceSummary> {
 fn summary(system: &System<'_>, node: &Node) -> ServiceSummary {
     let (timeline, requests, first) = (&system.timeline, &node.requests, system.first_step());
     let rate = |counts: &[f64]| {
-        // Time before the first data, and time whose data is on its way, would lower the rate.
+        // Time before the first data, and time whose data has not arrived yet, would lower the rate.
         trend(system, !counts.is_empty(), &|steps| {
             let end =
                 if steps.start < timeline.settled { steps.end.min(timeline.settled) } else { steps.end };

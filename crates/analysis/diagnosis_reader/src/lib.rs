@@ -36,7 +36,7 @@ pub use logs::queries_of_line;
 /// Minutes before the same time that are read of an earlier day. Its log volumes cover the whole grid of an hour.
 const EARLIER_MINUTES: usize = 50;
 const EARLIER_VOLUME_MINUTES: usize = 140;
-/// Earlier days are in the bucket, whose outage must not hold up the diagnosis of recent data.
+/// Earlier days are in the bucket, whose outage must not delay the diagnosis of recent data.
 const EARLIER_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(10);
 
 /// The stores, with the permissions and limits of one caller.

@@ -161,7 +161,8 @@ fn is_context(token: &str) -> bool {
     is_id || is_pair || token.bytes().all(|b| b"-|#".contains(&b))
 }
 
-/// Whether the pair `name` holds a message or an error. Other spellings than lower case with underscores would change fingerprints.
+/// Whether the pair `name` holds a message or an error. Only lower case with underscores counts, because accepting other
+/// spellings would change fingerprints.
 fn holds_text(name: &str) -> bool {
     !name.contains(|c: char| c.is_ascii_uppercase() || ".-".contains(c))
         && MESSAGE.names(LINES).chain(ERROR.names(LINES)).any(|known| is_named(name, known))

@@ -107,7 +107,7 @@ pub fn rename_metrics(text: &str, rename: &dyn Fn(&str) -> Option<String>) -> St
         if !name.contains('.') {
             return Some((start..end, name));
         }
-        // A name with dots stands in quotes between the braces.
+        // A name with dots is written in quotes between the braces.
         let after = text.get(end..)?;
         Some(match after.trim_start().strip_prefix('{') {
             Some(matchers) => (start..text.len() - matchers.len(), format!("{{{name:?}, ")),

@@ -420,7 +420,7 @@ fn translate_keys(file: &Value) -> Translation {
     translation
 }
 
-/// A tree of the keys in `settings`. A section that stands in a list describes the items.
+/// A tree of the keys in `settings`. A section inside a list describes the items.
 fn schema_of(settings: &[Setting]) -> Value {
     let key = |setting: &Setting| {
         let items = || ITEMS.iter().find(|(name, _)| *name == setting.name).map(|(_, settings)| *settings);

@@ -181,7 +181,7 @@ pub fn translate(setup: &Setup) -> Result<Migration> {
     Ok(Migration { directory: project.directory, config, has_variables, compose, local, notes })
 }
 
-/// Names the secrets that stand in `settings` themselves. Their original file may have been better protected than the new one.
+/// Names the secrets that are written literally in `settings`. Their original file may have been better protected than the new one.
 fn note_copied_secrets(settings: &Value, variables: &Variables, notes: &mut Notes) {
     let mut keys = public::secret_keys(settings, &|text| variables.show(text) == text);
     keys.sort_unstable();

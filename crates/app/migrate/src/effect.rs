@@ -1,4 +1,4 @@
-//! Effects of keys: what becomes of a key that stands in a file.
+//! Effects of keys: what becomes of a key that is set in a file.
 
 use config::keys::{Finding, Keys, UNKNOWN, Verdict};
 use std::borrow::Cow;

@@ -20,7 +20,7 @@ const SERVER_FLAGS: &[&str] = &[
     "help",
 ];
 
-/// Flags whose configuration key has another name. Limits stand in `limits_config`, whatever their flags begin with.
+/// Flags whose configuration key has another name. Limits belong in `limits_config`, whatever their flags begin with.
 const KEYS_OF_FLAGS: &[(&str, &str)] = &[
     ("auth.enabled", "auth_enabled"),
     ("auth.label-access-control-enabled", "label_access_control_enabled"),

@@ -5,7 +5,7 @@
 //! |---|---|
 //! | its whole path is nearly that key's | `memberlist.tls_enable`, `trefiol.requireToken` |
 //! | it has nearly that key's name, which no other key has | `server.require_token` |
-//! | it has nearly that key's name, which is common, and stands in a file where no product has such a key | `server.tls.cert_file` |
+//! | it has nearly that key's name, which is common, and is in a file where no product has such a key | `server.tls.cert_file` |
 //! | it has `firewall` in its path | `alertmanager.receivers_firewall.block.private_addresses` |
 //!
 //! A protective key without a value is rejected, too, unless its default protects. So is a misspelling of a key that decides which data

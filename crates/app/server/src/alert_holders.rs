@@ -21,7 +21,7 @@ pub fn add(holders: &mut Holders, context: &Context) {
     }
 }
 
-/// The alerts in the ruler, and on their way to Alertmanagers outside.
+/// The alerts in the ruler, and those that wait to be sent to external Alertmanagers.
 struct RuleAlerts {
     rules: RuleServices,
     alertmanager: Option<Arc<AlertmanagerService>>,

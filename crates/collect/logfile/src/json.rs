@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-/// Where a text stands in JSON: how deep, and whether inside of a string.
+/// State at a position in JSON: the nesting depth, and whether the position is inside a string.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Nesting {
     depth: u32,

@@ -1,4 +1,4 @@
-//! Times of log lines: where they stand in a line, how they are written, and which moments they mean.
+//! Times of log lines: where they occur in a line, how they are written, and which moments they mean.
 
 mod assumption;
 mod calendar;

@@ -1,4 +1,4 @@
-//! Samples of a series on their way out of a source.
+//! Samples of a series as they are read from a source.
 
 use base::Result;
 use hashbrown::HashMap;

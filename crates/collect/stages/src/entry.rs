@@ -1,4 +1,4 @@
-//! A line on its way through the stages.
+//! A log line with the state that the stages read and change.
 
 use crate::route::Route;
 use model::{Labels, LabelsBuilder, Tenant};

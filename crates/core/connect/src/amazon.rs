@@ -173,7 +173,7 @@ fn sign(
     let failed = |error: Box<dyn std::error::Error + Send + Sync>| {
         Error::invalid("a request cannot be signed for Amazon").with_source(error)
     };
-    // The authorizer panics on texts that cannot stand in headers.
+    // The authorizer panics on texts that are not valid header values.
     let texts = [credential.key_id.as_str(), region, credential.token.as_deref().unwrap_or_default()];
     for text in texts {
         HeaderValue::from_str(text).map_err(|error| failed(error.into()))?;

@@ -1,4 +1,4 @@
-//! Certificates and keys in PEM, which stand in the settings or in files that these name.
+//! Certificates and keys in PEM, given inline in the settings or in files that the settings name.
 
 use base::{Error, Result};
 use rustls::pki_types::pem::PemObject as _;

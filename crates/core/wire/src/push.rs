@@ -1,7 +1,7 @@
 //! A decoded push of log lines, common to all formats of Loki and OTLP.
 //!
-//! Texts are borrowed from the body of the request wherever it holds them unescaped. Streams, entries and metadata stand
-//! in three flat lists, so that decoding allocates a few times per push and not for each line.
+//! Texts are borrowed from the body of the request wherever it holds them unescaped. Streams, entries and metadata are kept in
+//! three flat lists, so that decoding allocates a few times per push and not for each line.
 
 use std::borrow::Cow;
 use std::ops::Range;

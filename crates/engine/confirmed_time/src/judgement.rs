@@ -40,12 +40,12 @@ pub struct Evidence {
     pub peers_confirmed_ns: Option<i64>,
     /// A time that the wall clocks of most peers have not passed.
     pub peers_wall_ns: Option<i64>,
-    /// There is only one peer, so its clock is as likely to be wrong as the own one.
+    /// There is only one peer, so its clock is as likely to be wrong as this node's.
     pub is_peer_alone: bool,
 }
 
 impl Evidence {
-    /// `peers` were compared with the own clock at `wall_ns`.
+    /// `peers` were compared with this node's clock at `wall_ns`.
     pub fn new(bucket_ns: Option<i64>, peers: &[PeerClock], wall_ns: i64) -> Self {
         let sorted = |ahead_ns: fn(&PeerClock) -> i64| {
             let mut times: Vec<_> =
@@ -63,7 +63,7 @@ impl Evidence {
     }
 
     /// Returns the earliest time of another clock that is clearly behind the wall clock of `own`, and who owns that clock. A
-    /// single peer counts only if the own clock is unconfirmed anyway.
+    /// single peer counts only if this node's clock is unconfirmed anyway.
     fn contradiction(&self, own: &Judgement) -> Option<(i64, &'static str)> {
         let peers_ns =
             self.peers_wall_ns.filter(|_| !self.is_peer_alone || own.unconfirmed_ns() > TOLERANCE_NS);

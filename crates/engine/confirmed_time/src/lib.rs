@@ -24,7 +24,7 @@ const CATALOGUE_PAUSE: Duration = Duration::from_millis(5);
 /// Time between two records while nothing but time passes. After a loss of power, the gap is longer by at most this much.
 const RECORD_INTERVAL_NS: i64 = 10 * MINUTE_NS;
 
-/// Time between two questions to the bucket while the clock is not confirmed.
+/// Interval between requests for the bucket's time while the clock is not confirmed.
 const BUCKET_INTERVAL_NS: i64 = 5 * MINUTE_NS;
 
 /// Time that the bucket has to tell its time.
@@ -58,7 +58,7 @@ struct State {
     bucket_time: Option<BucketTime>,
 }
 
-/// The last question to the bucket.
+/// The last request for the bucket's time.
 #[derive(Clone, Copy)]
 struct BucketTime {
     asked: Reading,

@@ -27,7 +27,7 @@ use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::sync::Arc;
 
-/// Text that stands in place of a hidden value.
+/// Text that replaces a hidden value.
 pub const MASK: &str = "***";
 
 /// A set of rules that hide values. Cheap to clone. The default hides nothing.

@@ -1,4 +1,4 @@
-//! A delta on its way from admission to its sum, and its identity.
+//! A delta sample that has been admitted but not yet added to its sum, and its identity.
 
 use base::unit::MS_NS;
 use model::RowRef;

@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-/// Memory that each byte of a push takes on its way: as sent, decompressed, in a batch and in a head.
+/// Memory that each byte of a push takes during ingestion: as sent, decompressed, in a batch and in a head.
 const BYTES_PER_PUSHED_BYTE: u64 = 4;
 
 /// Memory that the process may reach with its pushes: seven eighths of that of its container or host.

@@ -9,7 +9,7 @@ use push_admission::RateLimit;
 use push_admission::samples::Candidate;
 use wire::port::{PushError, PushOutcome};
 
-/// Rows of a signal on their way to the store, as far as signals differ.
+/// The steps of a push that differ between signals, implemented by the admitted rows of each signal.
 pub trait AdmittedRows: CheckedRows + Sized + Send + 'static {
     /// Signal of the rows.
     const SIGNAL: Signal;

@@ -15,7 +15,7 @@ use wire::series::MetricType;
 /// Size of all records of a tenant. A document may be a third larger, which leaves room for labels that new rules add.
 const STORED_BYTES: Limit = Limit::fixed(48 << 20);
 
-/// Memory for each byte of a record: the record, the parsed group, the indexes, and a snapshot or the samples on their way.
+/// Memory for each byte of a record: the record, the parsed group, the indexes, and a snapshot or the samples that are being stored.
 const MEMORY_FACTOR: u64 = 5;
 
 /// A change of the groups of a tenant. Applying it twice has the effect of applying it once.

@@ -112,7 +112,7 @@ pub struct WaitingSpan {
     pub peer: Option<String>,
     /// Whether the span sent a message that was received already. There may be further receivers.
     pub is_received: bool,
-    /// Whether the span has been on its way to the node where the spans of its trace meet. It stays where it is now.
+    /// Whether the span was already sent towards the node that pairs the spans of its trace. Such a span is not moved again.
     pub has_moved: bool,
 }
 

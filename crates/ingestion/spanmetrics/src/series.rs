@@ -226,9 +226,9 @@ impl SeriesTable {
         self.instance.clone()
     }
 
-    /// The group with `key`, for a change at `now_ns`. A new one has the labels that `set_labels` sets. Where a new group of a service
-    /// would exceed `max_series` ([`base::shares`]), one with fewer labels stands in ([`crate::overflow`]). The first byte of the key
-    /// names the family.
+    /// The group with `key`, for a change at `now_ns`. A new one has the labels that `set_labels` sets. Where a new group of a
+    /// service would exceed `max_series` ([`base::shares`]), a group with fewer labels is used instead ([`crate::overflow`]). The
+    /// first byte of the key names the family.
     pub fn group(
         &mut self,
         key: &[u8],

@@ -43,7 +43,7 @@ pub enum PeerState {
     Down,
 }
 
-/// The knowledge of one node.
+/// Tracks the sources of this node and of its peers, and their stops.
 #[derive(Debug)]
 pub struct Tracker {
     own_name: Arc<str>,

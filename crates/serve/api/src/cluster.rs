@@ -22,8 +22,8 @@ const FORWARDED: HeaderName = HeaderName::from_static("trefoil-forwarded");
 /// Marks a request that another node has passed on to the owner of the work. It is answered where it arrives.
 const FOR_OWNER: HeaderName = HeaderName::from_static("trefoil-for-owner");
 
-/// Precedes the path of a request with a label policy on its way to another node. An older node would ignore the policy, and finds no
-/// such path instead.
+/// Path prefix for a request with a label policy that is forwarded to another node. An older node would ignore the policy, so the
+/// prefix makes it reject the path as unknown.
 const POLICY_PATH: &str = "/with-label-policy";
 
 /// Members of the cluster, and the way to them.

@@ -22,7 +22,7 @@ pub enum Dialect {
     Plain,
     /// Pushes of spans and OTLP over HTTP, which pages of `trefoil.allowed_origins` may send.
     Telemetry(Protocol),
-    /// Credentials may stand in the URL.
+    /// Credentials may be given in the URL.
     Influx,
     /// The user name is a placeholder.
     Splunk,

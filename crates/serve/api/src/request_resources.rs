@@ -35,7 +35,8 @@ pub const SMALL_BODY_BYTES_MAX: u64 = 256 << 10;
 pub struct RequestResources {
     /// Memory for bodies, and for lists until their clients have read them.
     pub memory: ByteBudget,
-    /// For each kind, so that alerts do not wait for dashboards; and for small and large bodies, which may still be on their way.
+    /// Semaphores that limit concurrent requests. Each kind of object has its own, so that alerts do not wait for dashboards.
+    /// Large bodies are separate from small ones, because a large body may still be arriving during its turn.
     turns: [[Arc<Semaphore>; 2]; ObjectKind::ALL.len()],
 }
 

@@ -2,7 +2,7 @@
 
 use tokio::sync::watch;
 
-/// Way of a process to its end.
+/// Phase of the shutdown of a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
     Running,

@@ -17,7 +17,7 @@ pub fn recognize(text: &str) -> Language {
     let looks_like_traces = || {
         let scopes =
             ["resource.", "span.", "trace:", "span:", "rootServiceName", "status =", "duration >", "&&"];
-        // These words also stand in the joins of LogQL.
+        // These words also occur in the joins of LogQL.
         let is_join =
             ["| trace.", "in traceql("].iter().any(|join| text.contains(join)) && !text.contains("trace:id");
         text.starts_with('{') && !is_join && scopes.iter().any(|scope| text.contains(scope))

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 /// Lines among which the most frequent message is searched.
 const LINES: usize = 200;
 
-/// Shorter texts stand in many lines that say something else.
+/// Minimum length of the constant text of a message. Shorter texts also occur in many unrelated lines.
 const CONSTANT_CHARS_MIN: usize = 6;
 
 /// A message that many lines have.

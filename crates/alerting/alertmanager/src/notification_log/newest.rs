@@ -74,7 +74,7 @@ struct Delegation {
     receiver: String,
 }
 
-/// An entry on its way to another holder.
+/// An entry with its key, as it is sent to another holder.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SharedEntry(Key, Entry);
 
@@ -333,7 +333,7 @@ impl NotificationLog {
         recent.map(|(key, entry)| SharedEntry(*key, entry.clone())).collect()
     }
 
-    /// Takes the `entries` of a peer that are newer than the own ones, and returns the fingerprints of their firing alerts.
+    /// Takes the `entries` of a peer that are newer than this node's, and returns the fingerprints of their firing alerts.
     pub fn learn(&mut self, entries: Vec<SharedEntry>) -> Vec<u64> {
         let mut open = Vec::new();
         for SharedEntry(key, mut entry) in entries {

@@ -286,7 +286,7 @@ impl AlertmanagerState {
         message: &Message,
     ) -> Outcome {
         let Attempts { group, recipients, deadline, .. } = *attempts;
-        // The previous notification of this group may still be on its way, and make this one needless.
+        // The previous notification of this group may still be in flight, and make this one unnecessary.
         let key = target.key(message);
         let Ok(_order) = tokio::time::timeout_at(latest_start(deadline), self.delivery.in_order(&key)).await
         else {

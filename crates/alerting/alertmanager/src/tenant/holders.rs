@@ -22,7 +22,7 @@ use tokio::time::{Instant, timeout};
 /// Time for which a notification waits for the knowledge of peers. A later answer still counts for later notifications.
 const ANSWER_WAIT: Duration = Duration::from_secs(2);
 
-/// Time by which the questions to a peer overlap, because it dates its changes only roughly.
+/// Overlap of the time ranges of consecutive requests to a peer, because the peer records only approximate times of its changes.
 const OVERLAP_NS: i64 = 10 * SECOND_NS;
 
 /// The processes that hold alerts and evaluate rules. The defaults describe a process that is alone.
@@ -95,7 +95,7 @@ pub struct Knowledge {
     pub(super) now_ns: i64,
 }
 
-/// The newest question to each peer, by its name. Only one is under way at a time.
+/// The newest request to each peer, by the peer's name. Only one request to a peer is in flight at a time.
 #[derive(Default)]
 pub(super) struct Cursors(Mutex<HashMap<Arc<str>, Arc<tokio::sync::Mutex<Cursor>>>>);
 
@@ -140,7 +140,7 @@ impl AlertmanagerState {
             }
             Request::Tell(knowledge) => self.learn(knowledge),
             Request::Ask { since_ns } => {
-                // The clock may have been set back since the last question.
+                // The clock may have been set back since the last request.
                 let (state, since_ns) = (self.state.lock(), if since_ns > now_ns { 0 } else { since_ns });
                 let is_wanted =
                     |alert: &&Arc<Alert>| alert.provenance.is_none() && alert.updated_ns >= since_ns;
@@ -217,7 +217,7 @@ impl AlertmanagerState {
         task::run_blocking(move || self.learn(knowledge)).await;
     }
 
-    /// Lets the next question to each peer ask for all that it knows.
+    /// Makes the next request to each peer ask for all that it knows.
     pub(super) fn reset_cursors(&self) {
         self.cursors.0.lock().clear();
     }

@@ -1,4 +1,4 @@
-//! Shifts of on-call schedules, and people who stand in. Overrides are a document in the bucket.
+//! Shifts of on-call schedules, and their overrides. Overrides are a document in the bucket.
 
 use super::documents::new_id;
 use super::lists::{Document, Edit, Items, List, from_json};
@@ -237,7 +237,7 @@ impl Alertmanager {
         })
     }
 
-    /// Lets a person stand in, and returns the identity of the override.
+    /// Adds an override, and returns its id.
     ///
     /// # Errors
     /// [`ErrorKind::Invalid`] for an unknown schedule or person, and for a time that is over; errors of the bucket.
@@ -292,8 +292,8 @@ impl Alertmanager {
         })
     }
 
-    /// Lets people stand in as the events of a calendar say, in place of those of an earlier calendar. Returns the number of
-    /// shifts. The title of each event must name one person; overrides that were made by hand go first.
+    /// Imports the events of a calendar as overrides, replacing those of an earlier import. Returns the number of
+    /// shifts. The title of each event must name one person; overrides that were made by hand take precedence.
     ///
     /// # Errors
     /// [`ErrorKind::Missing`] for an unknown schedule; [`ErrorKind::Invalid`] with the event that cannot be used; errors of the bucket.

@@ -150,7 +150,7 @@ fn template_bytes(text: &str) -> u64 {
     }
     let count = |text: &str, bytes: &[u8]| text.bytes().filter(|byte| bytes.contains(byte)).count() as u64;
     let actions = text.split("{{").skip(1).map(|rest| {
-        // `}}` can stand in a text or a comment, so an action with one may reach up to the last `}}`.
+        // `}}` can occur in a string or a comment, so an action with one may reach up to the last `}}`.
         let action = rest.rsplit_once("}}").map_or(rest, |(action, _)| action).trim();
         COMMAND_BYTES * (1 + count(action, b"|(")) + OPERAND_BYTES * count(action, b" \t\r\n.")
     });

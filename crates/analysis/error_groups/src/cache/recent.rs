@@ -69,7 +69,7 @@ impl CacheAccess {
         let lock = self.lock_of(&key);
         let _turn = match lock.try_lock() {
             Ok(turn) => Some(turn),
-            // Readers who have waited in vain compute side by side, so that nobody waits for a chain of failures.
+            // Readers that have waited without getting a result compute concurrently, so that none waits for a chain of failures.
             Err(_) => Some(lock.lock().await).filter(|_| is_of_rules),
         };
         if let Some(value) = recent() {

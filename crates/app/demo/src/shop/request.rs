@@ -6,7 +6,7 @@ use super::{Activity, POOL_SIZE, Random, ShopLine, ShopSpan, SpanKind};
 use base::unit::{MS_NS, SECOND_NS};
 use std::ops::Range;
 
-/// Time of a call on its way, in each direction.
+/// Network latency of a call, in each direction.
 const NETWORK_NS: i64 = MS_NS / 2;
 
 /// One in so many requests to a service meets its everyday exception, from which it recovers.

@@ -30,7 +30,7 @@ const LEAK_S: i64 = 300;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Incident {
-    /// Calls from `checkout` to `payment` are slow on their way.
+    /// Calls from `checkout` to `payment` are delayed by the network.
     SlowNetwork,
     /// `stock` is killed for lack of memory, again and again.
     OomKills,

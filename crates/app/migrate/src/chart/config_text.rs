@@ -1,4 +1,5 @@
-//! A configuration that stands in the values as text. It may be a template of Helm, of which the sections without an action are read.
+//! A configuration that is embedded in the values as text. It may be a template of Helm, of which the sections without an action
+//! are read.
 
 use super::Chart;
 use crate::effect::{KeyEffect, ignored, refused};
@@ -80,7 +81,7 @@ fn parse(text: &str) -> Option<Value> {
     config::yaml::parse(text).ok().filter(|file| file.is_object() && !text.contains("{{"))
 }
 
-/// The lines of each top-level section, each with whether it stands in a condition or loop.
+/// The lines of each top-level section, each with whether it is inside a condition or loop.
 fn top_level_sections(text: &str) -> Vec<Vec<(&str, bool)>> {
     let (mut sections, mut depth) = (Vec::<Vec<_>>::new(), 0_usize);
     for line in text.lines() {

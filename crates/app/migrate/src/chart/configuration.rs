@@ -250,7 +250,7 @@ fn effect_in_values(chart: Chart, path: &str, effect: KeyEffect, own: &Value) ->
     }
 }
 
-/// Effect of a key of Trefoil's configuration `own` that stands in the values of its chart.
+/// Effect of a key of Trefoil's configuration `own` that is set in the values of its chart.
 fn effect_of_own_key(chart: Chart, key: &str, own: &Value) -> KeyEffect {
     let moved = OLD_STORES.iter().find_map(|(from, to)| {
         key.strip_prefix(from).filter(|rest| rest.starts_with('.')).map(|rest| format!("{to}{rest}"))

@@ -93,7 +93,7 @@ fn take_receivers(file: &mut Value, translated: &mut TranslatedValues) {
     }
 }
 
-/// Moves the rules that stand in the values of Loki's charts into `ConfigMap`s.
+/// Moves the rules that are defined in the values of Loki's charts into `ConfigMap`s.
 fn take_rules(file: &mut Value, translated: &mut TranslatedValues) {
     let groups = items(file, "loki.alerting_groups").to_vec();
     if !groups.is_empty() {

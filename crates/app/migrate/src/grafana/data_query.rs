@@ -53,7 +53,7 @@ impl Window {
 /// A query of Prometheus or Loki.
 #[derive(Clone, Debug)]
 pub struct DataQuery {
-    /// The query in PromQL, which no rule file takes for LogQL. A query of Loki stands in `logql(…)`.
+    /// The query in PromQL, which no rule file takes for LogQL. A Loki query is wrapped in `logql(…)`.
     pub promql: String,
     /// The text of a query of Loki.
     pub logql: Option<String>,

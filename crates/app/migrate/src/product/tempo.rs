@@ -490,7 +490,7 @@ pub fn complete(original: &Value, translation: &mut Translation) {
     }
 }
 
-/// Effects of a tenant's limits in a runtime file, where they stand in the same groups as in `overrides.defaults`.
+/// Effects of a tenant's limits in a runtime file, where they are in the same groups as in `overrides.defaults`.
 pub fn grouped_limits() -> impl Iterator<Item = (&'static str, KeyEffect)> {
     KEYS.iter().filter_map(|(path, effect)| Some((path.strip_prefix("overrides.defaults.")?, effect.clone())))
 }

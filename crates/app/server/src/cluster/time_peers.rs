@@ -19,13 +19,13 @@ use std::time::Duration;
 /// Its answer is the text of the node's doubt, or empty.
 const OPERATION: &str = "confirmed_time";
 
-/// Time for an answer to a question, and to a confirmation, which waits for the disk.
+/// Timeouts of a request for a peer's time, and of a confirmation, which waits for the disk.
 const QUESTION_TIMEOUT: Duration = Duration::from_secs(1);
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Serialize, Deserialize)]
 struct Message {
-    /// The time that the operator confirms, Unix nanoseconds; `None` in a question.
+    /// The time that the operator confirms, Unix nanoseconds; `None` if the request only reads the time.
     confirm_ns: Option<i64>,
 }
 

@@ -1,4 +1,4 @@
-//! The files of the stores, as the checks of the own disk need them.
+//! The files of the stores, as the checks of this node's disk need them.
 
 use crate::stores::Stores;
 use base::Result;

@@ -66,7 +66,7 @@ pub struct MissingRows {
     own_name: String,
     /// Stores of this node.
     stores: Vec<Arc<dyn Operate>>,
-    /// Version of the document and its content, by the name of the node. The own entry is never read.
+    /// Version of the document and its content, by the name of the node. This node's entry is never read.
     nodes: RwLock<BTreeMap<String, (u64, Ranges)>>,
 }
 

@@ -104,7 +104,7 @@ impl Settings {
         periods.filter(|period| self.has_retention && !period.is_zero()).min_by_key(|period| period.ns())
     }
 
-    /// The age from which the store may have removed or thinned out rows of `signal` without a delete request.
+    /// The age from which the store may have removed or downsampled rows of `signal` without a delete request.
     pub(super) fn shortest_lifetime_ns(&self, signal: Signal, limits: &Limits) -> Option<i64> {
         let mut ages = Vec::from_iter(self.shortest_retention(signal, limits));
         ages.extend(self.has_size_retention.then_some(Period(0)));

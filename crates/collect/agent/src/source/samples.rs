@@ -1,4 +1,4 @@
-//! Samples of metrics on their way to the outbox, as requests of remote write.
+//! Encodes samples as remote write requests for the outbox.
 
 use crate::graph::{GraphInput, SERIES_MAX, SeriesRow, compressed};
 use crate::outbox::{Intake, Protocol, SignalRequest};

@@ -1,5 +1,5 @@
-//! Records on their way to a handler, and the message that they make. Neither the time of reading nor the records that are read together
-//! have a part in what a record becomes.
+//! The records that are passed to a handler, and the message that is built from them. The result for a record depends neither on
+//! when it is read nor on the records that are read with it.
 
 use crate::batch::Record;
 use crate::encoding::{Encoding, TIME_HEADER};

@@ -58,7 +58,7 @@ pub struct TimeFinder {
     assumptions: Vec<Assumption>,
 }
 
-/// Counts the lines of a sample whose only times stand in sentences, such as `Last backup: 2026-12-01 03:00:00`.
+/// Counts the lines of a sample whose only times occur in sentences, such as `Last backup: 2026-12-01 03:00:00`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Mentions {
     /// Lines with such a time.
@@ -83,7 +83,7 @@ struct Sample {
     columns: Vec<(usize, usize)>,
     timed: usize,
     untimed: usize,
-    /// Number of times that stand in a sentence, the first of them, and whether another one differs from it.
+    /// Number of times that occur in a sentence, the first of them, and whether another one differs from it.
     mentioned: usize,
     first_mention: Option<WrittenTime>,
     has_other_mention: bool,

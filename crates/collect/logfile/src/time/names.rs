@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-/// Names of the months, one language in each row, in the form that stands in dates.
+/// Names of the months, one language in each row, in the form that is used in dates.
 const MONTHS: &[&str] = &[
     "january february march april may june july august september october november december",
     "januar februar märz april mai juni juli august september oktober november dezember",

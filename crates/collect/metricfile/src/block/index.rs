@@ -1,4 +1,4 @@
-//! The index of a block. Only its symbols and series are read: the series stand in the order of their chunks.
+//! The index of a block. Only its symbols and series are read: the series are stored in the order of their chunks.
 
 use crate::bytes::Reader;
 use base::{Error, Result};
@@ -201,7 +201,7 @@ impl SeriesCursor<'_> {
     }
 }
 
-/// Places of the chunks of a series. Their times stand in the chunks, too.
+/// Reads the references to the chunks of a series. Their time ranges are skipped, because the chunks contain the times too.
 fn chunk_references(reader: &mut Reader<'_>) -> Result<Vec<u64>> {
     let count = reader.count()?;
     let mut references = Vec::with_capacity(count);

@@ -129,7 +129,7 @@ impl<'a> Parser<'a> {
         self.expect(end).map(|()| inner)
     }
 
-    /// Parses an expression that may stand in braces.
+    /// Parses an expression that may be enclosed in braces.
     fn block(&mut self) -> Result<Node> {
         if self.skip("{") { self.expression_before("}") } else { self.expression() }
     }

@@ -1,4 +1,4 @@
-//! Holds an answer back until the request is on its way. Health endpoints made with `nc` answer as soon as they accept a connection,
+//! Holds an answer back until the request is being sent. Health endpoints made with `nc` answer as soon as they accept a connection,
 //! and the HTTP library rejects bytes that arrive before it has sent a request.
 
 use crate::address::Stream;

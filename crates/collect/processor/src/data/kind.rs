@@ -11,7 +11,7 @@ pub struct Kind {
     pub value: u32,
     /// Fields with records, and the kind of these.
     pub inner: &'static [(u32, &'static Kind)],
-    /// Whether the records stand in a message with further fields.
+    /// Whether the records are wrapped in a message with further fields.
     pub is_inner_wrapped: bool,
     /// Place among [`POINTS`], whose fields have other numbers; 0 for all others.
     pub form: usize,

@@ -38,7 +38,7 @@ impl SequenceBuilder<'_> {
             }
             HirKind::Class(class) => {
                 let bytes = byte_set(class)?;
-                // Other characters than ASCII take several bytes, but this piece matches one.
+                // Non-ASCII characters take several bytes, but this piece matches only one byte.
                 let piece = (!bytes.contains(u8::MAX)).then_some(RegexpPiece::One(bytes));
                 self.pieces.push(piece?);
             }

@@ -1,4 +1,4 @@
-//! Names and labels of series as they stand in the text formats.
+//! Names and labels of series as they are written in the text formats.
 
 use crate::WireError;
 use crate::series::MetricType;

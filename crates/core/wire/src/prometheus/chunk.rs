@@ -1,4 +1,4 @@
-//! Chunks of Prometheus' storage: the samples of a series, compressed. They stand in blocks and in answers to remote read
+//! Chunks of Prometheus' storage: the samples of a series, compressed. They are used in blocks and in answers to remote read
 //! (described in `tsdb/docs` of the repository of Prometheus).
 
 mod bits;

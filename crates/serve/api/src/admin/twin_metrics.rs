@@ -60,7 +60,7 @@ pub const TWINS: &[Twin] = &[
         )),
     ),
     with(GROUP_OF_USER, of("loki_prometheus_rule_group_rules", "cortex_prometheus_rule_group_rules")),
-    // Alerts only test whether there are any metadata entries. Every target has some, so the number of targets can stand in.
+    // Alerts only test whether there are any metadata entries. Every target has some, so the number of targets is used instead.
     with(
         &[("scrape_job", "scrape_job")],
         of("prometheus_target_metadata_cache_entries", "prometheus_target_scrape_pool_targets"),

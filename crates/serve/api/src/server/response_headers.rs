@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 /// Checks the headers in `trefoil.response_headers`.
 ///
 /// # Errors
-/// [`base::ErrorKind::Invalid`] for a text that cannot stand in a header.
+/// [`base::ErrorKind::Invalid`] for a text that is not valid in a header.
 pub fn parse(headers: &BTreeMap<String, String>) -> Result<HeaderMap> {
     let parse = |(name, value): (&String, &String)| {
         let header = HeaderName::try_from(name).ok().zip(HeaderValue::try_from(value).ok());

@@ -12,7 +12,7 @@ use query::promql::parse::ast::METRIC_NAME;
 use regex_syntax::hir::{Class, Hir, HirKind};
 use std::collections::{BTreeSet, HashSet};
 
-/// Maximum number of stored streams from which others are made for one selector.
+/// Maximum number of stored streams from which example streams are derived for one selector.
 const SIBLINGS_MAX: usize = 16;
 
 /// Maximum number of values that are tried for one regular expression, and their maximum length.

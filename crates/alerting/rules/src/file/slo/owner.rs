@@ -36,8 +36,8 @@ pub(crate) fn shares_budget(rule: &Rule, other: &Rule) -> bool {
     rule.record == ERROR_RATE && is_equal(SLO) && is_equal(OWNER) && !is_equal(SLI)
 }
 
-/// Returns the expression to evaluate for `rule`, and adds [`OWNER`] to the rates that it records. Other rules than those of SLOs
-/// do not change.
+/// Returns the expression to evaluate for `rule`, and adds [`OWNER`] to the rates that it records. Rules that do not belong to an
+/// SLO are not changed.
 pub(crate) fn separate_by_owner(rule: &mut Rule, policy: &Policy) -> String {
     let mut expr = rule.expr.clone();
     if !rule.labels.contains_key("slo") {

@@ -18,7 +18,7 @@ const PARTS_MAX: usize = 10_000;
 /// Targets that the same rules change.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Targets {
-    /// Labels of targets that stand in the file.
+    /// Labels of the static targets in the file.
     pub fixed: Vec<Value>,
     /// Sections such as `kubernetes_sd_configs`, each with its settings.
     pub found: Vec<(String, Value)>,

@@ -1,4 +1,4 @@
-//! Rules, monitors and other objects that stand in the values of kube-prometheus-stack, as `extraObjects`.
+//! Rules, monitors and other objects that are defined in the values of kube-prometheus-stack, as `extraObjects`.
 
 use crate::chart::TranslatedValues;
 use crate::chart::objects::{add_rules, template};

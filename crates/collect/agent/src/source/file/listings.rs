@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 const FILES_MAX: usize = 1000;
 /// Subfolders in which rotated files are looked for.
 const FOLDERS_MAX: usize = 100;
-/// A folder with fewer entries is listed anew for each question.
+/// A folder with fewer entries is listed again for each lookup.
 const SHARED_ENTRIES_MIN: usize = 32;
 /// Longest step of the times of a file system that has fractions of seconds, and of one that has none.
 const FINE_TICK: Duration = Duration::from_millis(20);

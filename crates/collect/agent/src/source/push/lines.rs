@@ -107,7 +107,7 @@ async fn text(State(receiver): State<Arc<LineReceiver>>, headers: HeaderMap, bod
     response(AnswerFormat::new(Protocol::Loki, &HeaderMap::new()).answer(received.await))
 }
 
-/// Memory of `count` entries with `text_bytes` on their way to the disk: as they came, behind the stages, and in a record.
+/// Memory of `count` entries with `text_bytes` until they are on the disk: as received, after the stages, and in a record.
 fn entry_bytes(count: usize, text_bytes: usize) -> u64 {
     2 * (count * size_of::<Entry>() + text_bytes) as u64
 }

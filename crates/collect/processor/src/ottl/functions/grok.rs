@@ -157,7 +157,7 @@ impl Reader<'_> {
     }
 }
 
-/// Compiles the pattern of a call, for which all arguments that matter must stand in the statement itself.
+/// Compiles the pattern of a call, for which all arguments that matter must be literals.
 pub fn prepare(arguments: &mut [Argument]) -> Result<()> {
     let literal = |at: usize| match arguments.get(at) {
         Some(Argument::Value(value)) => value.literal().map(Some),
@@ -188,7 +188,7 @@ fn extract<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a
             let (Some(name), Some(found)) = (name, captures.get(at)) else { continue };
             text_budget::reserve(1, found.len())?;
             let found = String::from_utf8_lossy(found.as_bytes()).into_owned();
-            // A group with a name of its own stands in the pattern as it is.
+            // A group with a name of its own is left unchanged in the pattern.
             let own =
                 name.strip_prefix('g').and_then(|number| grok.groups.get(number.parse::<usize>().ok()?));
             let (name, kind) = own.map_or((name.as_str(), ""), |(name, kind)| (name, kind));
@@ -212,7 +212,7 @@ fn typed(text: String, kind: &str) -> AnyValue<'static> {
 }
 
 impl Expression {
-    /// The value, if it stands in the statement itself.
+    /// The value, if it is a literal.
     fn literal(&self) -> Option<AnyValue<'static>> {
         match self {
             Self::Literal(value) => Some(value.clone()),

@@ -67,7 +67,7 @@ pub async fn find_by_id(documents: &TenantDashboards, kind: Kind, id: u64) -> Ht
     Ok(first)
 }
 
-/// A title as it stands in addresses.
+/// Converts a title to the form that is used in URLs.
 pub fn slug(title: &str) -> String {
     let words = title.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
     words.map(str::to_ascii_lowercase).collect::<Vec<_>>().join("-")
