@@ -125,7 +125,7 @@ pub async fn run(config: OtlpReceiverConfig, job: Arc<Job>, stop: Stop) -> Resul
         futures_util::future::OptionFuture::from(
             receiver.credentials.as_ref().map(|own| own.renew(stop.clone()))
         ),
-        receiver.send_samples(stop.clone()),
+        receiver.send_sampled_traces(stop.clone()),
         futures_util::future::join_all(servers),
         futures_util::future::join_all(packets),
     );
@@ -225,7 +225,7 @@ impl OtlpReceiver {
     }
 
     /// Sends the traces that the sampler keeps, until `stop` is set.
-    async fn send_samples(&self, mut stop: Stop) {
+    async fn send_sampled_traces(&self, mut stop: Stop) {
         let Some(sampling) = &self.sampler else { return };
         while !stop.is_set() {
             stop.sleep(SAMPLING_INTERVAL).await;

@@ -123,18 +123,18 @@ fn delete_index<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Val
 }
 
 fn limit<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
-    let most =
+    let len_max =
         usize::try_from(call.int(1, ctx)?).map_err(|_| Error::invalid("limit: the limit is negative"))?;
-    let first = call.list(2, ctx)?;
+    let priority_keys = call.list(2, ctx)?;
     call.change_map(ctx, |map, _| {
-        if map.len() <= most {
+        if map.len() <= len_max {
             return Ok(false);
         }
         let has_priority = |pair: &KeyValue<'_>| {
-            first.iter().any(|key| matches!(key, AnyValue::String(key) if *key == pair.key))
+            priority_keys.iter().any(|key| matches!(key, AnyValue::String(key) if *key == pair.key))
         };
         let reserved = map.iter().filter(|pair| has_priority(pair)).count();
-        let mut left = most.saturating_sub(reserved);
+        let mut left = len_max.saturating_sub(reserved);
         map.retain(|pair| {
             let is_kept = has_priority(pair) || left > 0;
             left -= usize::from(is_kept && !has_priority(pair));
@@ -236,20 +236,20 @@ impl<'a> Flattener<'a> {
 }
 
 fn truncate_all<'a>(call: &'a Call, ctx: &mut EvalContext<'_, 'a>) -> Result<Value<'a>> {
-    let most = usize::try_from(call.int(1, ctx)?)
+    let len_max = usize::try_from(call.int(1, ctx)?)
         .map_err(|_| Error::invalid("truncate_all: the limit is negative"))?;
     let (is_safe, marker) = (call.flag(2, true, ctx)?, call.text_or(3, "", ctx)?);
-    if marker.len() > most {
+    if marker.len() > len_max {
         return Err(Error::invalid("truncate_all: the marker is longer than the limit"));
     }
     call.change_map(ctx, |map, _| {
         let mut has_changed = false;
         for pair in map {
             let AnyValue::String(text) = &mut pair.value else { continue };
-            if text.len() <= most {
+            if text.len() <= len_max {
                 continue;
             }
-            let mut end = most - marker.len();
+            let mut end = len_max - marker.len();
             while is_safe && end > 0 && text[end] & 0xc0 == 0x80 {
                 end -= 1;
             }
