@@ -212,7 +212,7 @@ impl Writer {
     fn finish_block(&mut self) -> Result<()> {
         if let Some(builder) = self.builder.take().filter(|builder| builder.rows() > 0) {
             let (meta, bytes) = builder.finish()?;
-            // The sums are stored as segments, which queries read only from blocks that are marked as downsampled.
+            // The sums are stored as segments, so the block is marked as downsampled. That mark makes queries read the segments.
             let downsampled =
                 Some(Downsampling { interval_ns: self.interval_ns, rules: 0, has_segments: true });
             self.finished.push((BlockMeta { downsampled, ..meta }, bytes));
