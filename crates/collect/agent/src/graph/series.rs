@@ -84,7 +84,7 @@ pub fn of_batch(batch: &Batch, target: Labels, descriptions: Vec<MetricDescripti
 /// # Errors
 /// [`WireError`] for a damaged body.
 pub fn of_request(body: &[u8]) -> std::result::Result<Vec<SeriesRow>, WireError> {
-    let length = snap::raw::decompress_len(body).unwrap_or(usize::MAX);
+    let length = snap::raw::decompress_len(body).map_err(|error| WireError::invalid(error.to_string()))?;
     if length as u64 > MESSAGE_BYTES_MAX {
         return Err(WireError::too_large("the samples are too many for one request"));
     }
