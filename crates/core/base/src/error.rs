@@ -37,6 +37,8 @@ pub enum ErrorReason {
     TooManySeries,
     /// A query reads more bytes than its tenant may read.
     TooManyBytes,
+    /// A write has failed because the disk is full or a disk quota is used up.
+    DiskFull,
 }
 
 /// An error with its kind, a message and, optionally, the error that caused it.

@@ -7,10 +7,12 @@ use crate::backend::{Backend, Conflicts};
 use crate::fault_injection::FaultInjector;
 use crate::metrics::{BucketMetrics, Operation, RepairKind};
 use crate::mount_guard::MountGuard;
-use base::{Backoff, Error, ErrorKind, Result};
+use base::{Backoff, Error, ErrorKind, ErrorReason, Result};
 use config::storage::FaultInjectionConfig;
 use futures_util::future::BoxFuture;
 use object_store::Error as StoreError;
+use std::error::Error as _;
+use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -310,7 +312,8 @@ impl RequestExecutor {
             _ => ErrorKind::Unavailable,
         };
         // Only the text of `e` is kept: the error itself may hold a response with its connection.
-        Error::new(kind, format!("{}: {} {name}: {e}", self.address, operation.name()))
+        let error = Error::new(kind, format!("{}: {} {name}: {e}", self.address, operation.name()));
+        if is_disk_full(e) { error.with_reason(ErrorReason::DiskFull) } else { error }
     }
 
     fn retry_after(&self, e: &StoreError) -> Retry {
@@ -343,6 +346,12 @@ fn status_of(e: &StoreError) -> Option<u16> {
     let text = e.to_string();
     let (_, status) = text.split_once("status code: ")?;
     status.get(..3)?.parse().ok()
+}
+
+fn is_disk_full(e: &StoreError) -> bool {
+    std::iter::successors(e.source(), |&cause| cause.source())
+        .filter_map(|cause| cause.downcast_ref::<io::Error>())
+        .any(|cause| matches!(cause.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded))
 }
 
 /// Waits for `response` until `deadline`, which can become later meanwhile.

@@ -57,12 +57,17 @@ pub(crate) fn public_cause(error: &Error) -> Option<String> {
     })
 }
 
-/// Copies the error of a write that several callers share, so that [`WriteFailure::set_cause`] still recognises a timeout.
+/// Copies the error of a write that several callers share. The copy keeps the reason, and [`WriteFailure::set_cause`] still
+/// recognises a timeout in it.
 pub fn copy_error(error: &Error) -> Error {
-    if error.source().is_some_and(|source| source.is::<TimedOut>()) {
+    let copy = if error.source().is_some_and(|source| source.is::<TimedOut>()) {
         Error::new(error.kind(), error.message()).with_source(TimedOut)
     } else {
         Error::new(error.kind(), error.to_string())
+    };
+    match error.reason() {
+        Some(reason) => copy.with_reason(reason),
+        None => copy,
     }
 }
 

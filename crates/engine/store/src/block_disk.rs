@@ -1,11 +1,9 @@
 //! The space on the disk of the blocks, as far as a process knows it.
 
-use base::Error;
 use base::disk::DiskSpace;
 use base::unit::MS_NS;
 use model::PerSignal;
 use parking_lot::Mutex;
-use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
@@ -18,14 +16,6 @@ const REUSED_FREE_BYTES_MIN: u64 = 2 << 30;
 /// The space on the disk of `directory`. Some network file systems report a size of 0, which does not mean that they are full.
 pub fn space_of(directory: &Path) -> Option<DiskSpace> {
     DiskSpace::of(directory).filter(|space| space.total_bytes > 0)
-}
-
-/// Whether a write has failed for a full disk or quota. Errors of the bucket keep their cause only as text.
-pub fn is_lack_of_space(error: &Error) -> bool {
-    let text = error.to_string();
-    let number = text.split_once("(os error ").and_then(|(_, rest)| rest.split_once(')')?.0.parse().ok());
-    let kind = number.map(|number| io::Error::from_raw_os_error(number).kind());
-    matches!(kind, Some(io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded))
 }
 
 /// The disk of a bucket that is a directory. The stores of a process share it.

@@ -9,14 +9,13 @@ mod reserve;
 pub use measure::{Disk, DiskKind, measure};
 
 use crate::block::BlockMeta;
-use crate::block_disk::is_lack_of_space;
 use crate::catalogue::{Change, Tombstone};
 use crate::compact::CompactionMode;
 use crate::engine::{Engine, Phase};
 use crate::retention::pinned::PinReader;
 use crate::retention_rules::RowRetention;
-use base::Result;
 use base::unit::{DAY_NS, Period};
+use base::{ErrorReason, Result};
 use model::{BoxFuture, PerSignal, PinnedRows};
 use std::sync::Arc;
 
@@ -180,7 +179,7 @@ impl Engine {
         }
         let (change, mut deleted) = (Change { removed, ..Change::default() }, 0);
         while let Err(error) = self.catalogue.commit(&change).await {
-            if !is_lack_of_space(&error) || deleted == change.removed.len() {
+            if error.reason() != Some(ErrorReason::DiskFull) || deleted == change.removed.len() {
                 return Err(error);
             }
             // Twice as many each time, because every attempt takes a while.

@@ -37,6 +37,18 @@ async fn only_temporary_errors_are_retried() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_full_disk_is_recognised_by_the_cause_and_not_by_the_text() {
+    let reason_for = async |source: fn() -> io::Error| {
+        let send = || async { Err::<(), _>(StoreError::Generic { store: "test", source: source().into() }) };
+        crate::copy_error(&executor(0).execute(request(), send).await.unwrap_err()).reason()
+    };
+    assert_eq!(reason_for(|| io::ErrorKind::StorageFull.into()).await, Some(ErrorReason::DiskFull));
+    assert_eq!(reason_for(|| io::ErrorKind::QuotaExceeded.into()).await, Some(ErrorReason::DiskFull));
+    // Retention deletes blocks early for this reason, so the text of a remote store must not give it.
+    assert_eq!(reason_for(|| io::Error::other("no space left on device (os error 28)")).await, None);
+}
+
+#[tokio::test(start_paused = true)]
 async fn all_attempts_together_keep_the_deadline() {
     let started = Instant::now();
     let failed = executor(1000).execute(request(), || async { Err::<(), _>(broken()) }).await.unwrap_err();

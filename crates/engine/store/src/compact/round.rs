@@ -2,11 +2,10 @@
 
 use super::CompactionMode;
 use crate::block::BlockMeta;
-use crate::block_disk::is_lack_of_space;
 use crate::division::Rank;
 use crate::engine::Engine;
 use base::metrics::Gauge;
-use base::{Error, ErrorKind, Result};
+use base::{Error, ErrorKind, ErrorReason, Result};
 use hashbrown::HashSet;
 use model::{Tenant, TimeRange};
 use std::collections::VecDeque;
@@ -91,7 +90,7 @@ impl Round<'_> {
         }
         self.is_stopped = error.kind() == ErrorKind::Cancelled || self.engine.bucket.is_outage(&error);
         // Without space, a later job of the day may need no rewrite, and make room for this one.
-        if !is_lack_of_space(&error) {
+        if error.reason() != Some(ErrorReason::DiskFull) {
             self.failed_days.insert((meta.tenant.clone(), meta.day()));
         }
         self.first_error.get_or_insert(error);
