@@ -386,8 +386,7 @@ fn refuse_all(effects: &Effects) -> Result<()> {
 }
 
 fn read_config(keys: Value) -> Result<AgentConfig> {
-    AgentConfig::from_value(keys)
-        .map_err(|error| anyhow::anyhow!(crate::public::value_error(&error.with_path())))
+    AgentConfig::from_value(keys).map_err(|error| anyhow::anyhow!(crate::public::value_error(&error)))
 }
 
 /// Reads a configuration with the keys of the agent.

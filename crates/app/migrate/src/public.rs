@@ -3,8 +3,8 @@
 
 use crate::tree;
 use config::masked::{self, MASK};
-use config::yaml::{self, ToTree, Tree};
-use serde::de::{MapAccess, Visitor};
+use config::yaml::{self, Mismatch, ToTree, Tree};
+use serde::de::{Error as _, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 use std::fmt;
@@ -119,35 +119,42 @@ pub fn syntax_error(error: &yaml::Error) -> String {
     }
 }
 
-/// An error that begins with the path of a key, without the parts of the file that it quotes if they may be secrets.
-pub fn value_error(error: &str) -> String {
-    masked::text(&unknown_key_error(error).or_else(|| type_error(error)).unwrap_or_else(|| error.to_owned()))
+/// An error about a value after the path of its key, without the parts of the file that it quotes if they may be secrets.
+pub fn value_error(error: &yaml::Error) -> String {
+    value_error_at(error.path(), error)
 }
 
-/// An error about an unknown key, without a value that has become a part of that key.
-fn unknown_key_error(error: &str) -> Option<String> {
-    let (path, rest) = error.split_once(": unknown field `")?;
-    let (key, known) = rest.split_at(rest.rfind("`, expected ").or_else(|| rest.rfind('`'))?);
-    Some(format!("{}: unknown field `{}{known}", tree::without_value(path), tree::without_value(key)))
-}
-
-/// An error about a value of the wrong type, without that value if it may be a secret.
-fn type_error(error: &str) -> Option<String> {
-    let (path, rest) = error.split_once(": invalid type: ")?;
-    let (found, expected) = rest.rsplit_once(", expected ")?;
-    let is_secret = |name: &str| masked::is_secret(name) || name.contains("header") || name == "params";
-    let has_secret_key = path.split('.').any(is_secret) && !expected.contains("boolean");
-    // Without its colon or the space behind that, a key and its value are one text, or continue the text in the line above.
-    let has_key = found
-        .strip_prefix("string ")
-        .is_some_and(|text| text.contains(' ') || COLLECTIONS.iter().any(|word| expected.contains(word)));
-    let path = tree::without_value(path);
-    let found = if (has_secret_key || has_key) && found.contains(['"', '`']) {
-        found.split([' ', '"', '`']).next().unwrap_or_default()
-    } else {
-        found
+/// Like [`value_error`], but names the place as `path`.
+pub fn value_error_at(path: &str, error: &yaml::Error) -> String {
+    let (path, message) = match error.mismatch() {
+        // Without the space behind its colon, a value becomes a part of its key.
+        Some(Mismatch::UnknownKey { key, known }) => (
+            tree::without_value(path),
+            yaml::Error::unknown_field(tree::without_value(key), known).to_string(),
+        ),
+        Some(Mismatch::WrongScalar { found_type, text, expected }) => {
+            let mut keys = path.split('.').chain(error.path().split('.'));
+            let has_secret_key = keys.any(may_hold_secret) && !expected.contains("boolean");
+            let message =
+                if has_secret_key || text.as_ref().is_some_and(|text| may_contain_key(text, expected)) {
+                    format!("invalid type: {found_type}, expected {expected}")
+                } else {
+                    error.to_string()
+                };
+            (tree::without_value(path), message)
+        }
+        None => (path, error.to_string()),
     };
-    Some(format!("{path}: invalid type: {found}, expected {expected}"))
+    masked::text(&if path.is_empty() { message } else { format!("{path}: {message}") })
+}
+
+fn may_hold_secret(key: &str) -> bool {
+    masked::is_secret(key) || key.contains("header") || key == "params"
+}
+
+/// Without its colon or the space behind that, a key and its value are one text, or continue the text in the line above.
+fn may_contain_key(text: &str, expected: &str) -> bool {
+    text.contains(' ') || COLLECTIONS.iter().any(|word| expected.contains(word))
 }
 
 impl Serialize for Section {

@@ -17,6 +17,7 @@ use crate::spelling::{self, Spelling};
 use crate::tree;
 use crate::walk::{self, Table};
 use config::Config;
+use config::yaml::{self, Mismatch};
 use serde_json::Value;
 
 const UNKNOWN_KEY: Reason = Reason::unknown_key("unknown key");
@@ -277,10 +278,10 @@ pub fn is_unset(value: &Value) -> bool {
     }
 }
 
-/// The hint that names the key which was meant, for an error of serde about an unknown key in a list; empty for other errors.
-pub fn suggestion_for(message: &str) -> String {
-    let mut names = message.strip_prefix("unknown field ").unwrap_or_default().split('`').skip(1).step_by(2);
-    let meant = names.next().and_then(|written| spelling::nearest(tree::without_value(written), names));
+/// The hint that names the key which was meant, for an error about an unknown key in a list; empty for other errors.
+pub fn suggestion_for(error: &yaml::Error) -> String {
+    let Some(Mismatch::UnknownKey { key, known }) = error.mismatch() else { return String::new() };
+    let meant = spelling::nearest(tree::without_value(key), known.iter().copied());
     meant.map(|meant| format!("; did you mean `{meant}`?")).unwrap_or_default()
 }
 

@@ -88,7 +88,10 @@ fn tenant_limits(tenant: &str, limits: &Value, defaults: &Limits) -> Result<(Lim
     let changed = translation.file.as_object().cloned().unwrap_or_default();
     let invalid = || format!("invalid overrides of tenant {tenant}");
     let mut limits = config::with_overrides(defaults, changed)
-        .map_err(|error| anyhow::anyhow!(public::value_error(&format!("{error:#}"))))
+        .map_err(|error| match std::error::Error::source(&error).and_then(|cause| cause.downcast_ref()) {
+            Some(cause) => anyhow::anyhow!(public::value_error(cause)),
+            None => anyhow::anyhow!(config::masked::text(&error.to_string())),
+        })
         .with_context(invalid)?;
     limits::check(&mut limits).with_context(invalid)?;
     let (mut warnings, inherited) = (effect::warnings(&translation.effects), policies::warnings(defaults));

@@ -107,10 +107,8 @@ pub(crate) fn resolve(sources: &Sources<'_>, original: &Value) -> Result<(Loaded
     warnings.extend(effect::warnings(&translation.effects));
     let set_limits = tree::at(&translation.file, "limits_config").cloned().unwrap_or_default();
     let mut config = Config::from_value(translation.file).map_err(|error| {
-        let meant = review::suggestion_for(error.message());
-        // The error begins with the path of the key and contains the value.
-        let error = error.with_path();
-        let hint = variables::hint(&error, sources.expand_env);
+        let meant = review::suggestion_for(&error);
+        let hint = variables::hint(&error.with_path(), sources.expand_env);
         anyhow::anyhow!("invalid configuration: {}{meant}{hint}", public::value_error(&error))
     })?;
     let is_set = |name: &str| tree::at(&set_limits, name).is_some();

@@ -83,7 +83,7 @@ pub fn of_tempo(file: &Value) -> Result<StorageConfig> {
 
 fn read(file: &Value) -> Result<StorageConfig> {
     let mut config = Config::from_value(product::translate(Product::Trefoil, file).file)
-        .map_err(|error| anyhow!("invalid {}", public::value_error(&error.with_path())))?;
+        .map_err(|error| anyhow!("invalid {}", public::value_error(&error)))?;
     storage::apply(&mut config, file)?;
     Ok(config.common.storage.clone())
 }

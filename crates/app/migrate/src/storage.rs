@@ -283,9 +283,8 @@ fn read<T: DeserializeOwned + Default + serde::Serialize>(
     };
     let translation = walk.translate_with(section, &reviewer);
     effect::check(&translation.effects)?;
-    config::yaml::read(translation.file).map_err(|error| {
-        anyhow::anyhow!("invalid {}", crate::public::value_error(&format!("{path}: {error}")))
-    })
+    config::yaml::read(translation.file)
+        .map_err(|error| anyhow::anyhow!("invalid {}", crate::public::value_error_at(path, &error)))
 }
 
 /// Sets the host names of one of Microsoft's separate clouds, which Loki calls `environment`.

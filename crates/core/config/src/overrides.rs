@@ -15,7 +15,8 @@ pub fn with_overrides(limits: &Limits, overrides: Map<String, Value>) -> Result<
         return Err(Error::bug("limits serialize to something else than an object"));
     };
     merge_section(&mut limits, overrides, Limits::SETTINGS)?;
-    crate::yaml::read(Value::Object(limits)).map_err(|error| Error::invalid(error.with_path()))
+    crate::yaml::read(Value::Object(limits))
+        .map_err(|error| Error::invalid(error.path().to_owned()).with_source(error))
 }
 
 fn merge_section(

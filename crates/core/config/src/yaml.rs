@@ -21,7 +21,7 @@ mod roles;
 mod tree;
 mod writer;
 
-pub use error::Error;
+pub use error::{Error, Mismatch};
 pub use parser::{Scalar, documents, scalars};
 pub use reader::WithLocation;
 pub use roles::{SECRET_TYPE_NAME, ValueRole};

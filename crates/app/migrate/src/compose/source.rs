@@ -320,7 +320,7 @@ impl Reader<'_> {
         let translation = product::translate_with_flags(Product::Trefoil, &file, &flags);
         self.notes.add_effects(self.name, &translation.effects);
         source.config = Config::from_value(self.variables.resolved(&translation.file))
-            .map_err(|error| anyhow!("invalid configuration: {}", public::value_error(&error.with_path())))?;
+            .map_err(|error| anyhow!("invalid configuration: {}", public::value_error(&error)))?;
         let resolved = self.variables.resolved(&file);
         storage::apply(&mut source.config, &resolved)?;
         self.note_differences(source, &resolved, &line.pairs)?;

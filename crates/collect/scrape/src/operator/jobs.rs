@@ -322,10 +322,12 @@ impl Source<'_> {
 
     /// The job with the keys in `fields`. Its own rules come after `rules` and those of the configuration.
     fn job(&self, job_name: String, fields: Fields, mut rules: Rules) -> Result<ScrapeConfig> {
-        let job = ScrapeConfig::from_value(fields.0.into()).map_err(|error| {
-            // The list of all expected keys is cut off, because it would bury the reason.
-            let error = error.to_string();
-            Error::invalid(error.split(", expected one of").next().unwrap_or_default())
+        let job = ScrapeConfig::from_value(fields.0.into()).map_err(|error| match error.mismatch() {
+            // The list of all known keys would bury the reason.
+            Some(config::yaml::Mismatch::UnknownKey { key, .. }) => {
+                Error::invalid(format!("unknown field `{key}`"))
+            }
+            _ => Error::invalid(error.to_string()),
         });
         let mut job = ScrapeConfig { job_name, ..job? };
         let mut enforced = Rules(Vec::new());

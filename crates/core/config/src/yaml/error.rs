@@ -11,11 +11,33 @@ pub struct Error(Box<Details>);
 #[derive(Debug, Default)]
 struct Details {
     message: String,
+    mismatch: Option<Mismatch>,
     /// Keys and indexes from the root down to the value, such as `.jobs[0].name`.
     path: String,
     location: Location,
     /// The parser's text for an error of syntax, which shows the lines around it.
     excerpt: Option<String>,
+}
+
+/// A way in which a document does not fit its type. Callers use it to suggest a key, or to leave a secret out of the message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Mismatch {
+    /// A section has a key that its type lacks.
+    UnknownKey {
+        /// The key as the document has it.
+        key: String,
+        /// The keys of the type.
+        known: &'static [&'static str],
+    },
+    /// A scalar is in a place that needs another type.
+    WrongScalar {
+        /// Name of the scalar's type, such as `string`.
+        found_type: &'static str,
+        /// The scalar, if it is a string.
+        text: Option<String>,
+        /// Description of the type that is needed.
+        expected: String,
+    },
 }
 
 const NO_BREAK_SPACE: &str = "a no-break space (U+00A0), which YAML does not take for a space; replace it";
@@ -30,6 +52,10 @@ impl Error {
         Self(Box::new(Details { message, ..Details::default() }))
     }
 
+    fn of_mismatch(message: String, mismatch: Option<Mismatch>) -> Self {
+        Self(Box::new(Details { message, mismatch, ..Details::default() }))
+    }
+
     pub(super) fn of_parser(error: &serde_saphyr::Error, document: &str) -> Self {
         let line = document.lines().position(has_no_break_space);
         let hint = line.map(|at| format!("; line {} has {NO_BREAK_SPACE}", at + 1)).unwrap_or_default();
@@ -37,6 +63,7 @@ impl Error {
         Self(Box::new(Details {
             message: text.rsplit_once(" at line ").map_or(text.as_str(), |(message, _)| message).to_owned()
                 + &hint,
+            mismatch: None,
             path: String::new(),
             location: error.location().as_ref().map(Location::of_parser).unwrap_or_default(),
             excerpt: Some(error.to_string() + &hint),
@@ -48,6 +75,16 @@ impl Error {
         &self.0.message
     }
 
+    /// The cause of the error, if it is one that callers treat specially.
+    pub fn mismatch(&self) -> Option<&Mismatch> {
+        self.0.mismatch.as_ref()
+    }
+
+    /// Keys and indexes from the root down to the value, such as `jobs[0].name`; empty for the root.
+    pub fn path(&self) -> &str {
+        self.0.path.strip_prefix('.').unwrap_or(&self.0.path)
+    }
+
     /// Place in the text.
     pub fn location(&self) -> Location {
         self.0.location
@@ -55,7 +92,7 @@ impl Error {
 
     /// The error after the path of its key, such as `jobs[0].name: …`.
     pub fn with_path(&self) -> String {
-        match self.0.path.strip_prefix('.').unwrap_or(&self.0.path) {
+        match self.path() {
             "" => self.to_string(),
             path => format!("{path}: {self}"),
         }
@@ -106,7 +143,25 @@ impl serde::de::Error for Error {
             return Self::new(format!("expected {expected}, but found a text with {NO_BREAK_SPACE}"));
         }
         let found = if found == Unexpected::Unit { Unexpected::Other("null") } else { found };
-        Self::new(format!("invalid type: {found}, expected {expected}"))
+        let scalar = match found {
+            Unexpected::Bool(_) => Some(("boolean", None)),
+            Unexpected::Unsigned(_) | Unexpected::Signed(_) => Some(("integer", None)),
+            Unexpected::Float(_) => Some(("floating point", None)),
+            Unexpected::Char(_) => Some(("character", None)),
+            Unexpected::Str(text) => Some(("string", Some(text.to_owned()))),
+            _ => None,
+        };
+        let mismatch = scalar.map(|(found_type, text)| Mismatch::WrongScalar {
+            found_type,
+            text,
+            expected: expected.to_string(),
+        });
+        Self::of_mismatch(format!("invalid type: {found}, expected {expected}"), mismatch)
+    }
+
+    fn unknown_field(key: &str, known: &'static [&'static str]) -> Self {
+        let message = serde::de::value::Error::unknown_field(key, known).to_string();
+        Self::of_mismatch(message, Some(Mismatch::UnknownKey { key: key.to_owned(), known }))
     }
 }
 
