@@ -272,6 +272,17 @@ impl DailyExport {
         first.ok_or_else(|| Error::corrupt(format!("{name} holds no date; set trefoil.daily_export.from")))
     }
 
+    /// Retention by size removes the oldest rows first, so a day is complete while the day before it still has rows.
+    async fn size_warning(&self, tenant: &Tenant, signal: Signal, day: Day) -> Result<Option<&'static str>> {
+        if !self.settings.has_size_retention {
+            return Ok(None);
+        }
+        let query = StreamQuery::new(tenant.clone(), signal, Day(day.0 - 1).range(), self.memory.clone());
+        Ok(self.node.store(signal).label_names(query).await?.is_empty().then_some(
+            "the day before has no data, so retention by size may have deleted some of this day's data too",
+        ))
+    }
+
     /// Writes `folder`. See [`DayFolder::write`] for `rows_min`.
     async fn export_day(
         &self,
@@ -293,12 +304,10 @@ impl DailyExport {
             pool: self.pool.clone(),
         })
         .await?;
+        let size_warning = self.size_warning(tenant, signal, day).await?;
         let warning = || {
-            let period = self.settings.shortest_retention(signal, &limits)?;
-            let text = format!(
-                "the day is older than a retention period of {period}, so some of its data may have been deleted"
-            );
-            (self.clock.now_ns() - day.range().start_ns > period.ns()).then_some(text)
+            let age_ns = self.clock.now_ns() - day.range().start_ns;
+            self.settings.age_warning(signal, &limits, age_ns).or_else(|| size_warning.map(str::to_owned))
         };
         if let Some(manifest) = folder.write(&export, rows_min, &warning).await? {
             self.registry.counter(&ROWS, &[signal.name()]).add(manifest.rows as f64);

@@ -19,7 +19,7 @@ pub struct Settings {
     pub(super) check_interval: Period,
     has_retention: bool,
     /// Whether retention removes blocks by their size or for free space, at an age that nobody can tell.
-    has_size_retention: bool,
+    pub(super) has_size_retention: bool,
 }
 
 fn invalid(key: &str, text: impl std::fmt::Display) -> Error {
@@ -98,16 +98,15 @@ impl Settings {
     }
 
     /// The shortest retention period of any rows of `signal`.
-    pub(super) fn shortest_retention(&self, signal: Signal, limits: &Limits) -> Option<Period> {
+    fn shortest_retention(&self, signal: Signal, limits: &Limits) -> Option<Period> {
         let periods = signal.stream_retention(limits).into_iter().map(|rule| rule.period);
         let periods = periods.chain([signal.retention_period(limits)]);
         periods.filter(|period| self.has_retention && !period.is_zero()).min_by_key(|period| period.ns())
     }
 
-    /// The age from which the store may have removed or downsampled rows of `signal` without a delete request.
-    pub(super) fn shortest_lifetime_ns(&self, signal: Signal, limits: &Limits) -> Option<i64> {
-        let mut ages = Vec::from_iter(self.shortest_retention(signal, limits));
-        ages.extend(self.has_size_retention.then_some(Period(0)));
+    /// The age from which the store may have downsampled, aggregated or sampled rows of `signal`.
+    fn earliest_reduction(signal: Signal, limits: &Limits) -> Option<Period> {
+        let mut ages = Vec::new();
         match signal {
             Signal::Line => {}
             Signal::Sample => {
@@ -116,7 +115,29 @@ impl Settings {
             }
             Signal::Span => ages.extend(Some(limits.trace_sampling_after).filter(|after| !after.is_zero())),
         }
-        ages.into_iter().map(|age| age.ns()).min()
+        ages.into_iter().min_by_key(|age| age.ns())
+    }
+
+    /// The age from which the store may have removed or reduced rows of `signal` without a delete request.
+    pub(super) fn shortest_lifetime_ns(&self, signal: Signal, limits: &Limits) -> Option<i64> {
+        let by_size = self.has_size_retention.then_some(Period(0));
+        let ages =
+            [self.shortest_retention(signal, limits), Self::earliest_reduction(signal, limits), by_size];
+        ages.into_iter().flatten().map(|age| age.ns()).min()
+    }
+
+    /// The warning for the export of a day that began `age_ns` ago, if a rule by age may have changed its rows.
+    pub(super) fn age_warning(&self, signal: Signal, limits: &Limits, age_ns: i64) -> Option<String> {
+        let has_passed = |period: &Period| age_ns > period.ns();
+        if let Some(period) = self.shortest_retention(signal, limits).filter(has_passed) {
+            return Some(format!(
+                "the day is older than a retention period of {period}, so some of its data may have been deleted"
+            ));
+        }
+        let period = Self::earliest_reduction(signal, limits).filter(has_passed)?;
+        Some(format!(
+            "the day is older than {period}, so its data may have been downsampled, aggregated or sampled"
+        ))
     }
 
     /// Opens the destination of `config` without sending a request. `storage` is the bucket of the server.

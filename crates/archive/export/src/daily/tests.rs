@@ -112,6 +112,37 @@ async fn days_wait_for_the_delay_and_are_caught_up_once() {
 }
 
 #[tokio::test]
+async fn under_retention_by_size_only_the_oldest_day_has_a_warning() {
+    let (store, bucket) = (MemoryStore::new(), Bucket::memory());
+    for day in 1..3 {
+        add_lines(&store, day * DAY_NS, 10).await;
+    }
+    for hours in [54, 78] {
+        let mut node = node(store.clone(), &bucket, hours);
+        node.settings.has_size_retention = true;
+        node.check().await;
+    }
+    assert!(
+        success(&bucket, 1).await.unwrap()["warnings"][0].as_str().unwrap().contains("retention by size")
+    );
+    assert_eq!(success(&bucket, 2).await.unwrap()["warnings"], json!([]));
+}
+
+#[test]
+fn a_day_has_a_warning_exactly_if_its_rows_may_have_changed_by_age() {
+    let settings = Settings::new(&config(json!({}))).unwrap().unwrap();
+    let mut limits = config(json!({})).limits_config;
+    limits.trace_sampling_after = Period(2 * DAY_NS);
+    for (signal, days) in Signal::ALL.into_iter().flat_map(|signal| (0..40).map(move |days| (signal, days))) {
+        let age_ns = days * DAY_NS + HOUR_NS;
+        let may_have_changed = settings.shortest_lifetime_ns(signal, &limits).is_some_and(|ns| ns < age_ns);
+        let warning = settings.age_warning(signal, &limits, age_ns);
+        assert_eq!(warning.is_some(), may_have_changed, "{signal:?} after {days} days");
+    }
+    assert!(settings.age_warning(Signal::Span, &limits, 2 * DAY_NS + HOUR_NS).unwrap().contains("sampled"));
+}
+
+#[tokio::test]
 async fn finished_days_are_listed_again_only_when_another_day_is_due() {
     let (store, bucket) = (MemoryStore::new(), Bucket::memory());
     add_lines(&store, 0, 10).await;
