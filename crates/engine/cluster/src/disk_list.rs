@@ -22,9 +22,13 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
+
+/// The doubt of a read for which [`DiskList::find_strangers`] has failed.
+pub(crate) const UNKNOWN_INGESTERS: &str = "the newest data may be missing if ingesters are running that this node has never reached, because \
+    their list cannot be read from the object store";
 
 /// First words of an object.
 const MAGIC: &str = "trefoil disk";
@@ -59,6 +63,8 @@ pub struct DiskList {
     /// Number of searches for strangers that have begun, and that of the last one that has finished.
     searches: AtomicU64,
     finished_search: tokio::sync::Mutex<u64>,
+    /// Whether the last search has failed.
+    has_search_failed: AtomicBool,
 }
 
 #[derive(Default)]
@@ -106,7 +112,7 @@ struct Content {
 impl DiskList {
     /// The list in `bucket`.
     pub fn new(bucket: Bucket, clock: Clock) -> Self {
-        let (state, searches, finished_search) = Default::default();
+        let (state, searches, finished_search, has_search_failed) = Default::default();
         Self {
             local: LocalList::new(&bucket),
             bucket,
@@ -115,6 +121,7 @@ impl DiskList {
             state,
             searches,
             finished_search,
+            has_search_failed,
         }
     }
 
@@ -317,7 +324,13 @@ impl DiskList {
         Box::pin(async move {
             // The periodic reading reports why the list cannot be read.
             let read = timeout(READ_TIMEOUT, self.bucket.unless_folder_away(PREFIX, Box::pin(finding))).await;
-            matches!(read, Ok(Ok(())))
+            let is_read = matches!(read, Ok(Ok(())));
+            let had_failed = self.has_search_failed.swap(!is_read, Ordering::Relaxed);
+            // Rules, exports and remote read have no response that could show the doubt.
+            if !is_read && !had_failed {
+                tracing::warn!("in queries, rules and exports, {UNKNOWN_INGESTERS}");
+            }
+            is_read
         })
     }
 

@@ -95,6 +95,8 @@ pub struct Engine {
     pub is_emptying_log: AtomicBool,
     /// Set when a flush has ended since the WAL was truncated.
     pub can_truncate_log: AtomicBool,
+    /// Whether the log has said during this outage that reads may miss the blocks of a cut-off ingester.
+    pub has_logged_unreported_blocks: AtomicBool,
     /// Held while the WAL is truncated. Once the store is closed and this is free, no more of its segments
     /// are removed.
     pub truncating: tokio::sync::Mutex<()>,
@@ -180,6 +182,7 @@ impl Engine {
             wal_rejected_record: AtomicBool::new(false),
             is_emptying_log: AtomicBool::new(false),
             can_truncate_log: AtomicBool::new(false),
+            has_logged_unreported_blocks: AtomicBool::new(false),
             truncating: tokio::sync::Mutex::default(),
             sync_points: SyncPoints::default(),
             wake: Notify::new(),

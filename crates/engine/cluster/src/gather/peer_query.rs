@@ -2,6 +2,7 @@
 //! missing.
 
 use super::{ANSWER_TIMEOUT, Network, RECENT, STREAMS, message};
+use crate::disk_list::UNKNOWN_INGESTERS;
 use crate::disks::{Disk, names_text};
 use crate::member::State;
 use crate::membership::MemberStatus;
@@ -25,9 +26,6 @@ const SMALL_CLUSTER: usize = 3;
 /// End of a warning on one side of a partition. It also reaches the receivers of the alert about frozen rules.
 const PARTITION_HINT: &str =
     "; this node is cut off from nodes that are still running, where queries and rules may work";
-
-const UNKNOWN_INGESTERS: &str = "the newest data may be missing if ingesters are running that this node has never reached, because \
-    their list cannot be read from the object store";
 
 /// Node that is queried, and the rows that are requested from it.
 #[derive(Clone, Debug)]
