@@ -14,6 +14,7 @@
 
 mod bodies;
 mod body_ends;
+mod column_choice;
 mod column_filter;
 mod contents;
 mod dictionary_column;

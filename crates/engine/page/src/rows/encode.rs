@@ -1,5 +1,6 @@
 //! Encodes the rows of a page into sections.
 
+use super::column_choice::prefers_columns;
 use super::dictionary_column::ValueColumn;
 use super::metadata_encoder::MetadataEncoder;
 use super::row_buffer::RowBuffer;
@@ -22,7 +23,7 @@ pub enum BodyEncoding {
     Text,
     /// Columns, if that is possible at all, regardless of their size.
     Columns,
-    /// Columns if they are clearly smaller than text.
+    /// Columns if they are clearly smaller than text, or hardly larger for lines with fields.
     #[default]
     Smallest,
 }
@@ -37,23 +38,6 @@ pub struct SealOptions {
     /// Whether more CPU time is spent for fewer bytes. Older releases cannot read all such pages.
     pub is_dense: bool,
 }
-
-/// Lines are stored in columns if text would take at least this percentage of their size. Restoring lines from columns takes up to
-/// three times as long as decompressing text.
-const COLUMNS_WORTH_PERCENT: usize = 130;
-
-/// Parts of the text, evenly distributed, that are compressed to estimate the size of all text.
-#[derive(Clone, Copy)]
-struct TextSample {
-    parts: usize,
-    part_bytes: usize,
-}
-
-/// Sample that decides clear cases quickly: text would take at least [`CLEARLY_WORTH_PERCENT`] of the size of columns.
-const SMALL_SAMPLE: TextSample = TextSample { parts: 8, part_bytes: 2 << 10 };
-const CLEARLY_WORTH_PERCENT: usize = 160;
-/// Sample for all other cases.
-const LARGE_SAMPLE: TextSample = TextSample { parts: 8, part_bytes: 64 << 10 };
 
 /// Assumed compression ratio, for the initial capacity of buffers.
 const COMPRESSION_RATIO: usize = 8;
@@ -115,7 +99,7 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Res
         }
         None if signal == Signal::Line => {
             let lines = encode_lines(rows, options);
-            let has_columns = write_lines(text, lines.as_ref(), encoding, &mut writer)?;
+            let has_columns = write_lines(text, lengths, lines.as_ref(), encoding, &mut writer)?;
             has_references = has_columns && lines.as_ref().is_some_and(|lines| lines.has_references);
             filter_keys = PageFilterKeys::for_lines(text, lengths, lines);
             has_columns
@@ -246,6 +230,7 @@ impl<'t> PageFilterKeys<'t> {
 /// Writes log lines, as columns if `encoded` has some and `encoding` permits it. Returns whether it wrote columns.
 fn write_lines(
     text: &[u8],
+    lengths: &[u32],
     encoded: Option<&EncodedLines>,
     encoding: BodyEncoding,
     writer: &mut SectionWriter,
@@ -255,35 +240,13 @@ fn write_lines(
         columns.bytes.reserve(text.len() / COMPRESSION_RATIO);
         columns.add(BODIES_TAG, text.len(), |_| Ok(Codec::Columns))?;
         encoded.write(&mut columns)?;
-        if encoding == BodyEncoding::Columns || are_columns_worth_it(text, columns.stored_bytes())? {
+        if encoding == BodyEncoding::Columns || prefers_columns(text, lengths, columns.stored_bytes())? {
             writer.append(columns);
             return Ok(true);
         }
     }
     writer.add_bytes(BODIES_TAG, text)?;
     Ok(false)
-}
-
-/// Whether `text` would take so much more than columns of `column_bytes` that these are worth the time to restore lines.
-fn are_columns_worth_it(text: &[u8], column_bytes: usize) -> Result<bool> {
-    Ok(estimate_text_bytes(text, SMALL_SAMPLE)? * 100 >= column_bytes * CLEARLY_WORTH_PERCENT
-        || estimate_text_bytes(text, LARGE_SAMPLE)? * 100 >= column_bytes * COLUMNS_WORTH_PERCENT)
-}
-
-/// Estimated size of `text`, compressed in one frame.
-fn estimate_text_bytes(text: &[u8], TextSample { parts, part_bytes }: TextSample) -> Result<usize> {
-    let mut writer = SectionWriter::default();
-    if text.len() <= parts * part_bytes {
-        writer.add_bytes(BODIES_TAG, text)?;
-        return Ok(writer.stored_bytes());
-    }
-    let starts = (0..parts).map(|at| at * (text.len() - part_bytes) / (parts - 1));
-    let mut sample = Vec::with_capacity(parts * part_bytes);
-    for part in starts.filter_map(|start| text.get(start..start + part_bytes)) {
-        sample.extend_from_slice(part);
-    }
-    writer.add_bytes(BODIES_TAG, &sample)?;
-    Ok(writer.stored_bytes() * text.len() / sample.len().max(1))
 }
 
 /// Filter keys of the trace ids at the start of bodies.

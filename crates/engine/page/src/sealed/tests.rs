@@ -107,6 +107,41 @@ fn golden_pages() {
     assert_reads(&fs::read(path("golden-columns-v1.page")).unwrap(), &rows);
 }
 
+/// The random id takes most bytes in both forms, so columns save little.
+#[test]
+fn short_lines_with_fields_get_columns_although_these_are_hardly_smaller() {
+    let formats: [fn(u64, u64, f64) -> String; 3] = [
+        |id, status, ms| {
+            format!(
+                r#"{{"level": "info", "msg": "handled request", "id": "{id:016x}", "status": {status}, "ms": {ms}}}"#
+            )
+        },
+        |id, status, ms| format!(r#"{{"id":"{id:016x}","status":{status},"ms":{ms}}}"#),
+        |id, status, ms| format!("level=info msg=handled id={id:016x} status={status} took={ms}ms"),
+    ];
+    for format in formats {
+        let line = |number: u64| {
+            let id = model::stream::fingerprint(&number.to_le_bytes());
+            let chance = model::stream::fingerprint(&id.to_le_bytes());
+            format(
+                id,
+                if chance.is_multiple_of(50) { 500 } else { 200 },
+                ((chance >> 8) % 100_000) as f64 / 100.0,
+            )
+        };
+        let texts: Vec<String> = (0..8000).map(line).collect();
+        let rows = texts.iter().zip(0..).map(|(text, ts_ns)| RowRef {
+            ts_ns,
+            body: text.as_bytes(),
+            metadata: model::LabelsRef::EMPTY,
+        });
+        let rows = [RowColumns::from_rows(rows)];
+        let (chosen, as_text) = (seal_runs(&rows), sealed_as(&rows, BodyEncoding::Text));
+        assert_eq!(chosen.page.kind(), PageKind::LineColumns, "{}", texts[0]);
+        assert!(chosen.body.len() * 90 <= as_text.body.len() * 100, "{}", texts[0]);
+    }
+}
+
 fn assert_golden(name: &str, sealed: &SealedPage, rows: &[RowColumns]) {
     assert_reads(&golden(name, &golden_content(sealed)), rows);
 }
