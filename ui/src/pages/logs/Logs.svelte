@@ -74,7 +74,6 @@
   const contextId = $derived(isMetric ? '' : route.get('context'))
   const isLive = $derived(route.get('live') === '1' && !isMetric && !contextId)
   const partial = $derived(route.get('partial') === '1')
-
   const loader = new LineLoader(() =>
     isMetric || isLive || contextId
       ? undefined
