@@ -38,6 +38,13 @@ async fn add_state(options: &BackupOptions, tenant: Option<&Tenant>) -> Result<(
     storage.check_mount().await.context("nothing was copied")?;
     let outcome = backup::back_up(&storage, &options.folder, tenant, &mut progress_bars()).await?;
     print_outcome(&outcome, &options.folder);
+    if outcome.blocks.blocks + outcome.blocks.present == 0 && outcome.lost.is_empty() {
+        eprintln!(
+            "The backup has no logs, metrics or traces, because {} has no blocks. If the server has data, run `POST /flush`, and give \
+             this command the same configuration and --data as the server.",
+            storage.address()
+        );
+    }
     let token_file = config.token_file();
     if token_file.exists() {
         eprintln!("The token file {} is not in the backup; copy it yourself.", token_file.display());
@@ -99,6 +106,7 @@ fn print_outcome(outcome: &BackupOutcome, folder: &Path) {
 async fn list(folder: &Path, tenant: Option<&Tenant>) -> Result<()> {
     let row = |state: StateSummary| {
         let mut status = match state.lost_blocks {
+            0 if state.blocks == 0 => "empty: no logs, metrics or traces".to_owned(),
             0 => "complete".to_owned(),
             lost => format!("incomplete: lacks {}", count_text(lost, "block")),
         };

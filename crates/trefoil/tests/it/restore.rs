@@ -205,3 +205,13 @@ async fn a_restored_copy_pages_nobody_until_it_is_told_to() {
     assert!(command(&old, &folder, &["restore"]).await.0);
     assert!(pages(&mut old).await);
 }
+
+#[tokio::test]
+async fn a_backup_without_blocks_warns_and_is_not_listed_as_complete() {
+    let server = Server::with_defaults();
+    let folder = server.dir().join("backup");
+    let (is_done, text) = command(&server, &folder, &["backup"]).await;
+    assert!(is_done && text.contains("The backup has no logs, metrics or traces"), "{text}");
+    let (_, text) = command(&server, &folder, &["backup", "--list"]).await;
+    assert!(text.contains("empty") && !text.contains("complete"), "{text}");
+}
