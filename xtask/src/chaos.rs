@@ -97,13 +97,24 @@ pub fn run(args: &[String]) -> Result<(), String> {
     };
     let (name, duration) = options.test();
     let mut test = Command::new("cargo");
-    test.args(["test", "-p", "trefoil", "--test", "it", "--", "--exact", name, "--ignored", "--nocapture"])
-        .env("TREFOIL_BINARY", program)
-        .env("TREFOIL_CHAOS_NODES", options.nodes.to_string())
-        .env(duration, (options.minutes * 60).to_string())
-        .env("TREFOIL_CHAOS_FAULTS", options.faults.as_deref().unwrap_or("all"))
-        .env("TREFOIL_CHAOS_EVALUATION_SECONDS", EVALUATION_SECONDS.to_string())
-        .env("TREFOIL_CHAOS_RECKLESS", u8::from(options.is_reckless).to_string());
+    test.args([
+        "test",
+        "-p",
+        "trefoil",
+        "--test",
+        "process",
+        "--",
+        "--exact",
+        name,
+        "--ignored",
+        "--nocapture",
+    ])
+    .env("TREFOIL_BINARY", program)
+    .env("TREFOIL_CHAOS_NODES", options.nodes.to_string())
+    .env(duration, (options.minutes * 60).to_string())
+    .env("TREFOIL_CHAOS_FAULTS", options.faults.as_deref().unwrap_or("all"))
+    .env("TREFOIL_CHAOS_EVALUATION_SECONDS", EVALUATION_SECONDS.to_string())
+    .env("TREFOIL_CHAOS_RECKLESS", u8::from(options.is_reckless).to_string());
     let new_seed = || std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
     test.env("TREFOIL_CHAOS_SEED", options.seed.unwrap_or_else(new_seed).to_string());
     if let Some(old_program) = old_program {

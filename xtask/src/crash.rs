@@ -29,7 +29,7 @@ fn run_tests(args: &[String], filter: &str) -> Result<(), String> {
                 "-p",
                 "trefoil",
                 "--test",
-                "it",
+                "process",
                 "--",
                 "--nocapture",
                 "--test-threads",

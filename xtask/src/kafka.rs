@@ -13,7 +13,7 @@ pub fn run(args: &[String]) -> Result<(), String> {
     };
     command::run(
         Command::new("cargo")
-            .args(["test", "-p", "trefoil", "--test", "it", "--", "kafka::soak"])
+            .args(["test", "-p", "trefoil", "--test", "process", "--", "kafka::soak"])
             .args(["--ignored", "--nocapture", "--test-threads", "1"])
             .env("TREFOIL_KAFKA_MINUTES", args.first().map_or("10", String::as_str))
             .env("TREFOIL_BINARY", program),

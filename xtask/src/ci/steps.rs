@@ -187,7 +187,7 @@ pub const STEPS: &[Step] = &[
     // With `cargo test`, tests share a process. This sample has test clocks beside each other, and suites that take turns.
     Step {
         name: "one-process",
-        command: "cargo test --workspace --test it -- passing_time::a_clock passing_time::retention alerts::one_rule \
+        command: "cargo test --test process -- passing_time::a_clock passing_time::retention alerts::one_rule \
                   crash::logs::kills security::",
         needs: &["test-programs"],
         paths: &["crates/trefoil/tests/it/harness", "crates/trefoil/tests/it/suite.rs"],

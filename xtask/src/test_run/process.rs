@@ -50,7 +50,9 @@ impl Test {
     /// Whether it is in the folder `tests/it` of its package.
     pub fn is_integration_test(&self) -> bool {
         let name = self.program.as_ref().and_then(|program| program.path.file_name());
-        name.is_some_and(|name| name.to_string_lossy().starts_with("it-"))
+        name.is_some_and(|name| {
+            ["it-", "process-"].iter().any(|start| name.to_string_lossy().starts_with(start))
+        })
     }
 
     /// Whether `path` is this test or a module around it.

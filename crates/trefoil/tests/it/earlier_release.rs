@@ -5,7 +5,7 @@
 //! what must be found. Add the directory of a new release with
 //!
 //! ```sh
-//! TREFOIL_BINARY=<program> TREFOIL_RELEASE=<commit> cargo test --workspace --test it write_data_directory -- --ignored
+//! TREFOIL_BINARY=<program> TREFOIL_RELEASE=<commit> cargo test --test process write_data_directory -- --ignored
 //! ```
 
 use crate::harness::{Server, http_client};

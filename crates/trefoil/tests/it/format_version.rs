@@ -3,7 +3,7 @@
 //! The ignored test needs the programs of two earlier releases:
 //!
 //! ```sh
-//! TREFOIL_FORMAT_1=<5c9e7080> TREFOIL_FORMAT_2=<b1a4c163> cargo test -p trefoil --test it format_version -- --ignored
+//! TREFOIL_FORMAT_1=<5c9e7080> TREFOIL_FORMAT_2=<b1a4c163> cargo test --test process format_version -- --ignored
 //! ```
 
 use crate::harness::{
