@@ -16,6 +16,7 @@ defaults:
 jobs:
   tests:
     uses: ./.github/workflows/tests.yml
+    with: {all: true}
 
   names:
     runs-on: ubuntu-24.04

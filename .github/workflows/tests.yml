@@ -1,4 +1,4 @@
-# Runs .ci/run and the tests of Docker for pushes and pull requests, and for the workflow `release`. See docs/internals/design/build.md#publish-a-release.
+# Runs .ci/run in parallel parts, and the tests of Docker. The workflows `nightly` and `release` call it for all suites.
 name: tests
 
 on:
@@ -6,12 +6,21 @@ on:
     branches: ["**"]
   pull_request:
   workflow_call:
+    inputs:
+      all:
+        description: Runs every suite, and repeats those that have passed before.
+        type: boolean
+        default: true
+      seeds:
+        description: The argument of .ci/seeds. Without it, the tests use their fixed seeds.
+        type: string
+        default: ""
 
 permissions:
   contents: read
 
 concurrency:
-  group: tests-${{ github.ref }}
+  group: tests-${{ github.workflow }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 defaults:
@@ -19,7 +28,11 @@ defaults:
     shell: bash
 
 jobs:
-  all:
+  ci:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [checks, tests, suites, busy-suites]
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     # The scripts install Debian's packages as root. The tests make namespaces and mounts, and some leave processes for init to collect.
@@ -30,7 +43,7 @@ jobs:
       TREFOIL_CI_CACHE: /var/cache/trefoil-ci
     steps:
       - uses: actions/checkout@v5
-        with: {persist-credentials: false}
+        with: {persist-credentials: false, fetch-depth: 0}
       - uses: actions/setup-node@v5
         with: {node-version: 20, package-manager-cache: false}
       - name: Install what the scripts expect
@@ -46,16 +59,35 @@ jobs:
           path: |
             /var/cache/trefoil-ci
             /usr/local/cargo/registry
-          key: ci-${{ hashFiles('Cargo.lock', '.ci/*', '**/requirements.txt') }}
-          restore-keys: ci-
-      - run: .ci/run
+          key: ci-${{ matrix.part }}-${{ github.sha }}
+          restore-keys: ci-${{ matrix.part }}-
+      - if: inputs.seeds
+        run: .ci/seeds "$SEEDS_NUMBER" | tee --append "$GITHUB_ENV"
+        env:
+          SEEDS_NUMBER: ${{ inputs.seeds }}
+      - name: Run .ci/run
+        run: |
+          if [[ $ALL == true ]]; then
+            options=(--all --again)
+          elif git cat-file -e "$BASE^{commit}"; then
+            options=("--since=$BASE")
+          else
+            # The branch is new, or its history has been rewritten.
+            options=("--since=origin/$DEFAULT_BRANCH")
+          fi
+          .ci/run "--part=$PART" "${options[@]}"
+        env:
+          ALL: ${{ inputs.all }}
+          BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
+          DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
+          PART: ${{ matrix.part }}
       - if: failure()
         uses: actions/upload-artifact@v6
         with:
-          name: logs
+          name: logs-${{ matrix.part }}
           path: |
-            /var/cache/trefoil-ci/target/ci/*.log
-            /var/cache/trefoil-ci/target/ci/*.xml
+            /var/cache/trefoil-ci/workspace/target/ci/*.log
+            /var/cache/trefoil-ci/workspace/target/ci/*.xml
 
   docker:
     runs-on: ubuntu-24.04

@@ -2,14 +2,16 @@
 
 mod selection;
 
-use crate::ci::steps::{self, Kind, STEPS, Step, Task};
-use crate::{ci, command, packages, source};
+use crate::ci::steps::{self, Kind, STEPS, Step, TESTS, Task};
+use crate::{ci, git, packages, source};
 use selection::{Project, Scope, Selection};
 use std::collections::BTreeSet;
-use std::process::Command;
 
-/// Changed files that the plan lists by name.
-const LISTED_FILES: usize = 12;
+/// The lints for this system, which need no second toolchain. Cargo locks its target folder, so they have their own.
+const HOST_LINTS: &str = "cargo clippy --workspace --all-targets --features bench/programs,fuzz/targets --keep-going \
+                          --target-dir $TARGET/lints -- -D warnings";
+/// The steps that need neither Linux nor its packages.
+const PORTABLE_STEPS: &[&str] = &["format", "tidy", "lints", TESTS];
 
 /// Prints the plan for the changes since the merge base with the revision in `args`, and runs it unless `args` has `--plan`.
 pub fn run(args: &[String]) -> Result<(), String> {
@@ -18,16 +20,16 @@ pub fn run(args: &[String]) -> Result<(), String> {
         return Err("usage: cargo x check [--plan] [BASE]".to_owned());
     }
     let files = changed_files(bases.first().map(|base| base.as_str()))?;
-    files.iter().take(LISTED_FILES).for_each(|file| println!("  {file}"));
-    if files.len() > LISTED_FILES {
-        println!("  and {} more", files.len() - LISTED_FILES);
-    }
+    git::print_files(&files);
     let project = Project {
         packages: packages::all(),
         sources: source::all(),
         exists: |path| source::root().join(path).exists(),
     };
-    let selection = Selection::of(&files, &project);
+    let mut selection = Selection::of(&files, &project);
+    if std::env::consts::OS != "linux" {
+        selection.steps.retain(|name, _| PORTABLE_STEPS.contains(name));
+    }
     print_plan(&selection);
     let tasks: Vec<Task> =
         selection.steps.into_iter().map(|(name, scope)| task(name, scope)).collect::<Result<_, _>>()?;
@@ -44,8 +46,9 @@ pub fn run(args: &[String]) -> Result<(), String> {
 
 fn task(name: &str, scope: Scope) -> Result<Task, String> {
     let step = match *steps::find(name)? {
-        // Without the ignored tests, nothing has to be installed.
-        step if name == "tests" => Step { command: "cargo x test", needs: &["test-programs"], ..step },
+        // The test command compiles only the packages that it gets.
+        step if name == TESTS => Step { needs: &[], ..step },
+        step if name == "lints" => Step { command: HOST_LINTS, needs: &[], ..step },
         step => step,
     };
     let args = match scope {
@@ -60,43 +63,32 @@ fn print_plan(selection: &Selection) {
         println!("Every step runs, because no rule knows {}.", selection.unknown_files.join(", "));
     }
     println!("This check runs:");
-    let mut left = vec!["the ignored tests".to_owned()];
-    for Step { name, kind, .. } in STEPS {
+    let mut left = vec!["the ignored tests".to_owned(), "the full campaigns".to_owned()];
+    for step @ Step { name, .. } in STEPS {
         match selection.steps.get(name) {
             Some(Scope::All) => println!("  {name}"),
             Some(Scope::Parts(parts)) => {
                 println!("  {name}: {}", Vec::from_iter(parts.iter().map(String::as_str)).join(" "));
                 left.push(format!("the rest of {name}"));
             }
-            None if *kind == Kind::Install || STEPS.iter().any(|step| step.needs.contains(name)) => {}
+            None if step.is_preparation() => {}
             None => left.push((*name).to_owned()),
         }
     }
-    println!("It leaves to .ci/run: {}.", left.join(", "));
+    println!("It leaves to CI: {}.", left.join(", "));
 }
 
 /// The files in which the working tree differs from the merge base with `base`. By default that is `main`, or else the last commit's
 /// parent.
 fn changed_files(base: Option<&str>) -> Result<BTreeSet<String>, String> {
-    let branch = base.unwrap_or("main");
-    let merge_base = git(&["merge-base", branch, "HEAD"])
+    let (branch, root) = (base.unwrap_or("main"), source::root());
+    let merge_base = git::output(&root, &["merge-base", branch, "HEAD"])
         .map_err(|error| format!("{error}\nName the revision to compare with: cargo x check BASE"))?;
-    let files = files_changed_since(merge_base.trim())?;
+    let files = git::files_changed_since(&root, &merge_base)?;
     if files.is_empty() && base.is_none() {
         println!("Nothing differs from {branch}. The last commit has changed:");
-        return files_changed_since("HEAD~");
+        return git::files_changed_since(&root, "HEAD~");
     }
     println!("Changed since the merge base with {branch}:");
     Ok(files)
-}
-
-fn files_changed_since(revision: &str) -> Result<BTreeSet<String>, String> {
-    // A moved file concerns both of its places.
-    let tracked = git(&["diff", "--name-only", "--no-renames", "-z", revision, "--"])?;
-    let untracked = git(&["ls-files", "--others", "--exclude-standard", "-z"])?;
-    Ok((tracked + &untracked).split_terminator('\0').map(str::to_owned).collect())
-}
-
-fn git(args: &[&str]) -> Result<String, String> {
-    command::output(Command::new("git").args(args).current_dir(source::root()))
 }

@@ -1,101 +1,142 @@
-//! `cargo x ci [STEPS...]`: runs the steps of continuous integration side by side, and reports their failures and times.
+//! `cargo x ci [OPTIONS] [NAMES...]`: chooses the steps of continuous integration, and runs them in a copy of the checkout.
 
+mod base;
 mod budget;
+mod execution;
 mod job;
+mod plan;
 mod report;
 mod scheduler;
 pub mod steps;
 mod times;
+mod workspace;
 
-use crate::command;
-use budget::{Budget, Calibration};
-use job::Job;
-use report::{Outcome, Report, StepResult};
-use scheduler::Scheduler;
-use std::fs::{self, File};
-use std::path::{Path, PathBuf};
-use std::thread;
-use std::time::{Duration, Instant};
-use steps::{STEPS, Step, Task};
+pub use execution::run_tasks;
 
-const POLL_INTERVAL: Duration = Duration::from_millis(250);
-const PROGRESS_INTERVAL: Duration = Duration::from_secs(60);
+use crate::records::Records;
+use crate::{command, git, source};
+use base::CheckedCommits;
+use plan::Plan;
+use std::path::PathBuf;
+use std::process::Command;
+use workspace::Workspace;
 
-/// Runs the steps in `names` and those that they need. Without names, all steps run, and their CPU time must be within the budget.
-pub fn run(names: &[String]) -> Result<(), String> {
-    let task = |step: &Step| Task { step: *step, args: Vec::new() };
-    if !names.is_empty() {
-        let tasks: Result<_, _> = names.iter().map(|name| steps::find(name).map(task)).collect();
-        return run_tasks(tasks?);
-    }
-    let (budget, folder) = (Budget::read()?, RunFolder::create()?);
-    let calibration = Calibration::start(&folder.path);
-    let report = execute(&STEPS.iter().map(task).collect::<Vec<_>>(), &folder.path)?;
-    report.print();
-    let verdict = calibration.finish().and_then(|seconds| budget.check(report.own_cpu_seconds(), seconds));
-    match &verdict {
-        Ok(text) | Err(text) => println!("{text}"),
-    }
-    report.verdict()?;
-    verdict.map(drop).map_err(|_| "all steps passed, but the check of their CPU time did not".to_owned())
+/// The command of `cargo x` that runs the named steps and suites in the copy.
+pub const EXECUTE_COMMAND: &str = "ci-execute";
+
+const USAGE: &str = "\
+cargo x ci [OPTIONS] [NAMES...]: runs the tests, the lints and the type checks, the suites that the changes select, and one in rotation
+  NAMES             run only these steps or suites
+  --all             run every suite
+  --since=REVISION  select the suites by the changes since this revision
+  --part=PART       run only one part: checks, tests, suites or busy-suites
+  --again           forget what has passed before
+  --plan            only print what would run";
+
+#[derive(Default)]
+struct Options<'a> {
+    names: Vec<String>,
+    since: Option<&'a str>,
+    part: Option<&'a str>,
+    is_all: bool,
+    is_again: bool,
+    is_plan: bool,
 }
 
-/// Runs `tasks` and the steps that they need.
-pub fn run_tasks(tasks: Vec<Task>) -> Result<(), String> {
-    let folder = RunFolder::create()?;
-    let report = execute(&steps::with_needs(tasks)?, &folder.path)?;
-    report.print();
-    report.verdict()
-}
-
-/// The folder with the logs and times of a run, and with its copy of the program. It stays until the next run.
-struct RunFolder {
-    path: PathBuf,
-    _lock: File,
-}
-
-impl RunFolder {
-    fn create() -> Result<Self, String> {
-        let path = command::target_folder().join("ci");
-        let failed = |error: std::io::Error| format!("{}: {error}", path.display());
-        fs::create_dir_all(&path).map_err(failed)?;
-        let lock = File::create(path.with_extension("lock")).map_err(failed)?;
-        lock.try_lock().map_err(|error| format!("another run seems to use {}: {error}", path.display()))?;
-        fs::remove_dir_all(&path).and_then(|()| fs::create_dir(&path)).map_err(failed)?;
-        Ok(Self { path, _lock: lock })
-    }
-}
-
-/// Runs every task whose needs pass, and prints the log of each when it ends.
-fn execute(tasks: &[Task], folder: &Path) -> Result<Report, String> {
-    println!("The logs of running steps are in {}.", folder.display());
-    let mut scheduler = Scheduler::new(tasks.iter().map(|task| task.step));
-    let (mut report, mut jobs, mut last_progress) = (Report::start(), Vec::new(), Instant::now());
-    loop {
-        while let Some(index) = scheduler.start_next() {
-            println!("== {} {} starts", report.clock(), tasks[index].step.name);
-            jobs.push((index, Job::start(&tasks[index], folder)?));
-        }
-        if jobs.is_empty() {
-            return Ok(report);
-        }
-        thread::sleep(POLL_INTERVAL);
-        for (index, mut job) in std::mem::take(&mut jobs) {
-            let Some(result) = job.poll()? else {
-                job.new_failures().iter().for_each(|line| println!("== {} {line}", report.clock()));
-                jobs.push((index, job));
-                continue;
-            };
-            let skipped = scheduler.finish(index, result.outcome == Outcome::Passed);
-            print!("{}", job.titled_log());
-            report.add(result);
-            skipped.into_iter().for_each(|step| report.add(StepResult::skipped(step)));
-        }
-        if last_progress.elapsed() >= PROGRESS_INTERVAL {
-            last_progress = Instant::now();
-            for (_, job) in &jobs {
-                println!("== {} {}", report.clock(), job.progress());
+impl<'a> Options<'a> {
+    fn parse(args: &'a [String]) -> Result<Self, String> {
+        let mut options = Self::default();
+        for arg in args {
+            match arg.split_once('=').unwrap_or((arg, "")) {
+                ("--all", "") => options.is_all = true,
+                ("--again", "") => options.is_again = true,
+                ("--plan", "") => options.is_plan = true,
+                ("--since", revision) if !revision.is_empty() => options.since = Some(revision),
+                ("--part", part) if !part.is_empty() => options.part = Some(part),
+                _ if arg.starts_with('-') => return Err(format!("unknown option {arg}\n{USAGE}")),
+                _ => options.names.push(arg.clone()),
             }
         }
+        if [options.is_all, options.since.is_some(), !options.names.is_empty()]
+            .iter()
+            .filter(|is| **is)
+            .count()
+            > 1
+        {
+            return Err(format!("--all, --since and names exclude each other\n{USAGE}"));
+        }
+        Ok(options)
     }
+}
+
+/// Prints the plan for `args`, and runs it.
+pub fn run(args: &[String]) -> Result<(), String> {
+    if args.iter().any(|arg| arg == "--help") {
+        println!("{USAGE}");
+        return Ok(());
+    }
+    let (options, checkout, cache) = (Options::parse(args)?, source::root(), cache_folder()?);
+    let checked = CheckedCommits::new(&cache, &checkout);
+    let mut plan = if options.is_all {
+        Plan::everything()
+    } else if options.names.is_empty() {
+        plan_for_changes(options.since, &checked)?
+    } else {
+        Plan::named(&options.names)?
+    };
+    if let Some(part) = options.part {
+        plan.keep_part(part)?;
+    }
+    print!("{plan}");
+    if options.is_plan {
+        return Ok(());
+    }
+    // Another base, or a part of the steps, says nothing about the whole commit.
+    let is_whole = options.names.is_empty() && options.part.is_none() && options.since.is_none();
+    let commit = checked.unchanged_head().filter(|_| is_whole);
+    let workspace = Workspace::update(&cache, &checkout)?;
+    if options.is_again && records_folder()?.exists() {
+        std::fs::remove_dir_all(records_folder()?)
+            .map_err(|error| format!("the records cannot be removed: {error}"))?;
+    }
+    let mut execute = Command::new("cargo");
+    execute.args(["x", EXECUTE_COMMAND]).args(plan.names());
+    execute.env("CARGO_TARGET_DIR", workspace.folder.join("target")).env(CACHE_VARIABLE, &cache);
+    command::run_in(&mut execute, &workspace.folder).map_err(|_| "CI has not passed".to_owned())?;
+    commit.map_or(Ok(()), |commit| checked.add(&commit))
+}
+
+/// Runs the steps and suites in `names` in this checkout, except those that have passed with the same inputs.
+pub fn execute(names: &[String]) -> Result<(), String> {
+    let plan = Plan::named(names)?;
+    execution::run_recorded(plan.tasks(), &Records::create(&records_folder()?)?, plan.is_everything())
+}
+
+fn plan_for_changes(since: Option<&str>, checked: &CheckedCommits) -> Result<Plan, String> {
+    let checkout = source::root();
+    let base = checked.base(since)?;
+    let files = git::files_changed_since(&checkout, &base.commit)?;
+    println!("{} files have changed since {:.9}, {}.", files.len(), base.commit, base.reason);
+    git::print_files(&files);
+    let read = |file: &str| std::fs::read_to_string(checkout.join(file)).unwrap_or_default();
+    let changes = files
+        .iter()
+        .map(|file| (file.as_str(), if file.ends_with(".rs") { read(file) } else { String::new() }));
+    // A repair of a failed run has the same base, and so meets the same suite.
+    let commits = git::output(&checkout, &["rev-list", "--count", &base.commit])?;
+    Ok(Plan::for_changes(&changes.collect::<Vec<_>>(), commits.parse().unwrap_or_default()))
+}
+
+const CACHE_VARIABLE: &str = "TREFOIL_CI_CACHE";
+
+/// The folder with the tools, the copy of the checkout and the records. `.ci/tools.sh` has the same default.
+fn cache_folder() -> Result<PathBuf, String> {
+    let default = || Some(std::env::home_dir()?.join(".cache/trefoil-ci"));
+    let folder = std::env::var_os(CACHE_VARIABLE).map(PathBuf::from).or_else(default);
+    let folder = folder.and_then(|folder| std::path::absolute(folder).ok());
+    folder.ok_or_else(|| format!("name a folder for the cache in {CACHE_VARIABLE}"))
+}
+
+fn records_folder() -> Result<PathBuf, String> {
+    Ok(cache_folder()?.join("records"))
 }

@@ -1,8 +1,9 @@
 //! Running of other programs.
 
 use crate::source;
+use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Command, Output, Stdio};
 use testkit::ChildGuard;
 
 /// Runs `command` in the folder of the project. Fails if it does.
@@ -46,6 +47,24 @@ pub fn target_folder() -> PathBuf {
 /// Runs `command` and returns its standard output. Fails if it does, with that output in the message.
 pub fn output(command: &mut Command) -> Result<String, String> {
     let done = command.stderr(Stdio::inherit()).output();
+    text_of(done, command)
+}
+
+/// Runs `command` with `input` as its standard input, and returns its standard output.
+pub fn filter(command: &mut Command, input: &str) -> Result<String, String> {
+    let child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
+    let done = child.and_then(|mut child| {
+        let stdin = child.stdin.take();
+        std::thread::scope(|scope| {
+            // A command that stops reading says why by its status.
+            scope.spawn(|| stdin.map(|mut stdin| stdin.write_all(input.as_bytes())));
+            child.wait_with_output()
+        })
+    });
+    text_of(done, command)
+}
+
+fn text_of(done: io::Result<Output>, command: &Command) -> Result<String, String> {
     let done = done.map_err(|error| format!("{command:?} cannot be started: {error}"))?;
     let text = String::from_utf8_lossy(&done.stdout).into_owned();
     if done.status.success() {

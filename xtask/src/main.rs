@@ -10,17 +10,23 @@ mod conformance;
 mod crash;
 mod demo;
 mod fuzz;
+mod git;
 mod ignored;
+mod inputs;
 mod junit;
 mod kafka;
 mod monitoring;
 mod needs;
 mod packages;
+mod records;
 mod signals;
 mod simulate;
 mod source;
+mod suites;
 mod test_build;
 mod test_run;
+#[cfg(test)]
+mod testing;
 mod tidy;
 
 use std::process::ExitCode;
@@ -30,7 +36,7 @@ cargo x demo [OPTIONS...]     build the program and start its demo
 cargo x tidy                  check imports between crates and modules, names, file sizes and format pages
 cargo x test [PARTS...]       run the Rust tests: all, or PACKAGE, PACKAGE/MODULE or PACKAGE/MODULE::TEST; --help lists the options
 cargo x check [BASE]          run the steps and tests that the changes since main, or since BASE, can have broken; --plan: only list them
-cargo x ci [STEPS...]         run all steps of continuous integration, or the named ones with those that they need
+cargo x ci [NAMES...]         run the tests, the lints and the suites that the changes select; --all: every suite; --help lists the options
 cargo x ignored [NEEDS...]    run the ignored tests whose needs come from packages, or those with NEEDS; --list: only count them
 cargo x conformance [ARGS...] compare responses with recorded ones of Loki, if they are available; --cluster: of five processes
 cargo x crash [ROUNDS]        kill the release binary under load and check that it loses no acknowledged rows
@@ -57,6 +63,7 @@ fn main() -> ExitCode {
         "demo" => demo::run(rest),
         "tidy" => tidy::run(),
         "ci" => ci::run(rest),
+        ci::EXECUTE_COMMAND => ci::execute(rest),
         "check" => check::run(rest),
         "test" => test_run::run(rest),
         "ignored" => ignored::run(rest),

@@ -6,7 +6,7 @@ use crate::test_build::Program;
 use std::collections::BTreeMap;
 use std::process::Command;
 
-/// When the tests with a need run.
+/// When continuous integration can provide a need. A row of `suites::SUITES` then runs its tests.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum When {
     /// Packages provide it; `.ci/servers` and `.ci/clients` install them.
@@ -14,8 +14,10 @@ enum When {
     AsRoot,
     /// Root gives up its right to read every file.
     WithFilePermissions,
-    /// Only when the need is named: it is an outside test set, a program built from source, or much time.
-    ByHand,
+    /// It is a corpus outside the repository, and this environment variable names its folder.
+    Variable(&'static str),
+    /// It is a program built from source, much time, or another system. Its tests run only when they are named.
+    Never,
 }
 
 const NEEDS: &[(&str, When)] = &[
@@ -33,23 +35,27 @@ const NEEDS: &[(&str, When)] = &[
     ("Chromium and the packages of the UI", When::Always),
     ("MinIO, nftables and user namespaces", When::Always),
     ("a file system with creation times", When::Always),
-    ("Linux with glibc", When::Always),
     ("root", When::AsRoot),
     ("a user who cannot read every file", When::WithFilePermissions),
-    ("the shared test data", When::ByHand),
-    ("the storage testbench", When::ByHand),
-    ("public calendars", When::ByHand),
-    ("Loki's test scripts", When::ByHand),
-    ("Prometheus' test scripts", When::ByHand),
-    ("a Kubernetes API server", When::ByHand),
-    ("a control group of 1 GB", When::ByHand),
-    ("an optimised program in TREFOIL_BINARY", When::ByHand),
-    ("the program of a new release", When::ByHand),
-    ("the programs of earlier releases", When::ByHand),
-    ("three nodes of Apache Kafka", When::ByHand),
-    ("a long run in a process of its own", When::ByHand),
-    ("a long run: cargo x kafka", When::ByHand),
-    ("a long run: cargo x chaos --replace", When::ByHand),
+    ("Loki's recorded answers", When::Variable("TREFOIL_LOKI_ANSWERS")),
+    ("Loghub's samples", When::Variable("TREFOIL_LOGHUB")),
+    ("a corpus of queries", When::Variable("TREFOIL_QUERY_CORPUS")),
+    ("Loki's test scripts", When::Variable("TREFOIL_LOGQLTEST")),
+    ("Prometheus' test scripts", When::Variable("TREFOIL_PROMQLTEST")),
+    // These tests are ignored only on other systems.
+    ("Linux", When::Never),
+    ("Linux with glibc", When::Never),
+    ("the storage testbench", When::Never),
+    ("public calendars", When::Never),
+    ("a Kubernetes API server", When::Never),
+    ("a control group of 1 GB", When::Never),
+    ("an optimised program in TREFOIL_BINARY", When::Never),
+    ("the program of a new release", When::Never),
+    ("the programs of earlier releases", When::Never),
+    ("three nodes of Apache Kafka", When::Never),
+    ("a long run in a process of its own", When::Never),
+    ("a long run: cargo x kafka", When::Never),
+    ("a long run: cargo x chaos --replace", When::Never),
 ];
 
 /// A row of [`NEEDS`].
@@ -64,11 +70,26 @@ impl Need {
         })
     }
 
+    /// All needs that continuous integration can provide.
+    pub fn all_for_ci() -> impl Iterator<Item = Self> {
+        (0..NEEDS.len()).filter(|index| NEEDS[*index].1 != When::Never).map(Self)
+    }
+
+    pub fn name(self) -> &'static str {
+        NEEDS[self.0].0
+    }
+
+    /// The environment variable that names its folder, if it is a corpus.
+    pub fn corpus_variable(self) -> Option<&'static str> {
+        if let When::Variable(name) = NEEDS[self.0].1 { Some(name) } else { None }
+    }
+
     pub fn is_provided_in_ci(self) -> bool {
         match NEEDS[self.0].1 {
             When::Always | When::WithFilePermissions => true,
             When::AsRoot => command::is_root(),
-            When::ByHand => false,
+            When::Variable(name) => std::env::var_os(name).is_some(),
+            When::Never => false,
         }
     }
 
@@ -83,9 +104,11 @@ pub fn count(needs: impl Iterator<Item = Need>) -> String {
     for need in needs {
         *counts.entry(need).or_default() += 1;
     }
-    let lines: Vec<_> =
-        counts.iter().map(|(need, count)| format!("{count:>5}  needs {}", NEEDS[need.0].0)).collect();
-    lines.join("\n")
+    let line = |(need, count): (Need, usize)| {
+        let variable = need.corpus_variable().map(|name| format!(" in {name}")).unwrap_or_default();
+        format!("{count:>5}  needs {}{variable}", need.name())
+    };
+    counts.into_iter().map(line).collect::<Vec<_>>().join("\n")
 }
 
 /// The needs of the ignored tests of `program`, by their names.

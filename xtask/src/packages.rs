@@ -17,6 +17,11 @@ pub struct Package {
     pub has_doc_tests: bool,
 }
 
+/// The package of the program.
+pub const PROGRAM: &str = "trefoil";
+/// Packages whose tests start the program. A manifest cannot say that, because the program is no library.
+pub const STARTING_THE_PROGRAM: &[&str] = &["simulation"];
+
 impl Package {
     /// Reads the imports from the text of a manifest.
     pub fn parse(folder: &str, manifest: &str) -> Self {
@@ -32,6 +37,9 @@ impl Package {
             } else if section.ends_with("dependencies]") {
                 package.imports.push(key);
             }
+        }
+        if STARTING_THE_PROGRAM.contains(&package.name.as_str()) {
+            package.test_imports.push(PROGRAM.to_owned());
         }
         package
     }
@@ -56,6 +64,26 @@ pub fn all() -> Vec<Package> {
         }
     }
     packages
+}
+
+/// The package that contains `file`. Packages can be nested.
+pub fn containing<'a>(packages: &'a [Package], file: &str) -> Option<&'a Package> {
+    let around = packages.iter().filter(|package| file.starts_with(&package.folder));
+    around.max_by_key(|package| package.folder.len())
+}
+
+/// `package`, and the packages whose code its tests contain.
+pub fn with_imports<'a>(packages: &'a [Package], package: &'a Package) -> BTreeSet<&'a str> {
+    let mut names = BTreeSet::from([package.name.as_str()]);
+    let mut unvisited: Vec<&String> = package.imports.iter().chain(&package.test_imports).collect();
+    while let Some(name) = unvisited.pop() {
+        if let Some(imported) = packages.iter().find(|package| package.name == *name)
+            && names.insert(name)
+        {
+            unvisited.extend(&imported.imports);
+        }
+    }
+    names
 }
 
 /// The package `name`, and the packages whose code or tests contain its code.

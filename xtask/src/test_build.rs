@@ -1,8 +1,11 @@
-//! The programs that `cargo test --workspace` builds.
+//! Builds the test programs of all packages, or of some.
 
+use crate::packages::{PROGRAM, Package, STARTING_THE_PROGRAM};
 use crate::{command, source};
+use std::collections::BTreeSet;
+use std::fs;
 use std::path::PathBuf;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 /// No test may ask the metadata service of the machine for credentials.
 pub const NO_METADATA_SERVICE: (&str, &str) = ("AWS_METADATA_ENDPOINT", "http://127.0.0.1:9");
@@ -30,11 +33,71 @@ impl Program {
     }
 }
 
-/// Builds all programs and returns them.
-pub fn programs() -> Result<Vec<Program>, String> {
-    let build = ["test", "--workspace", "--no-run", "--message-format=json-render-diagnostics"];
-    let messages = command::output(Command::new("cargo").args(build).current_dir(source::root()))?;
-    let programs: Vec<Program> = messages.lines().filter_map(parse_program).collect();
+/// Builds the test programs of all packages, and returns them.
+pub fn all_programs() -> Result<Vec<Program>, String> {
+    build(&["--workspace".to_owned()])
+}
+
+/// Builds the test programs of `packages`, which compiles only them and their imports, and returns them.
+pub fn programs_of(packages: &[&Package]) -> Result<Vec<Program>, String> {
+    if packages.iter().any(|package| STARTING_THE_PROGRAM.contains(&package.name.as_str())) {
+        command::build_debug()?;
+    }
+    build(&selection(packages)?)
+}
+
+/// The options of cargo that select the test programs of `packages`.
+///
+/// Cargo gives libraries the features that the named packages ask for, and compiles them again for other features. The program asks
+/// for all that the workspace uses, so it is always named. It is not compiled unless one of its targets is named, too.
+fn selection(packages: &[&Package]) -> Result<Vec<String>, String> {
+    let mut options = BTreeSet::new();
+    for package in packages {
+        for target in test_targets(package) {
+            options.extend([target, format!("--package={}", package.name)]);
+        }
+    }
+    if options.is_empty() {
+        let names: Vec<&str> = packages.iter().map(|package| package.name.as_str()).collect();
+        return Err(format!("there are no tests in {}", names.join(", ")));
+    }
+    options.insert(format!("--package={PROGRAM}"));
+    Ok(options.into_iter().collect())
+}
+
+/// The option of cargo for each target of `package` that has tests.
+fn test_targets(package: &Package) -> Vec<String> {
+    let folder = source::root().join(&package.folder);
+    let manifest = fs::read_to_string(folder.join("Cargo.toml")).unwrap_or_default();
+    let section = |header: &str| manifest.split("\n[").find(|section| section.starts_with(header));
+    let is_tested = |file: &str, header: &str| {
+        folder.join(file).exists() && !section(header).is_some_and(|text| text.contains("\ntest = false"))
+    };
+    let mut targets = Vec::new();
+    targets.extend(is_tested("src/lib.rs", "lib]").then(|| "--lib".to_owned()));
+    targets.extend(is_tested("src/main.rs", "[bin]]").then(|| format!("--bin={}", package.name)));
+    if let Some(declared) = section("[test]]") {
+        targets.extend(declared.split('"').nth(1).map(|name| format!("--test={name}")));
+        return targets;
+    }
+    for path in fs::read_dir(folder.join("tests")).into_iter().flatten().flatten().map(|entry| entry.path()) {
+        if path.extension().is_some_and(|extension| extension == "rs") || path.join("main.rs").exists() {
+            targets.extend(path.file_stem().map(|name| format!("--test={}", name.display())));
+        }
+    }
+    targets
+}
+
+fn build(selection: &[String]) -> Result<Vec<Program>, String> {
+    let mut cargo = Command::new("cargo");
+    cargo.args(["test", "--no-run", "--message-format=json-render-diagnostics"]).args(selection);
+    let done = cargo.current_dir(source::root()).stderr(Stdio::inherit()).output();
+    let done = done.map_err(|error| format!("cargo cannot be started: {error}"))?;
+    if !done.status.success() {
+        return Err("the tests do not compile".to_owned());
+    }
+    let programs: Vec<Program> =
+        String::from_utf8_lossy(&done.stdout).lines().filter_map(parse_program).collect();
     if !programs.iter().any(|program| program.has_tests) {
         return Err("the messages of cargo name no test program".to_owned());
     }
@@ -52,20 +115,4 @@ fn parse_program(message: &str) -> Option<Program> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_profile_tells_tests_from_the_server() {
-        let message = |test: bool, executable: &str| {
-            format!(
-                r#"{{"manifest_path":"/a/Cargo.toml","target":{{"test":true}},"profile":{{"test":{test}}},"executable":{executable}}}"#
-            )
-        };
-        for has_tests in [true, false] {
-            let expected = Program { path: "/t/b".into(), package: "/a".into(), has_tests };
-            assert_eq!(parse_program(&message(has_tests, r#""/t/b""#)), Some(expected));
-        }
-        assert_eq!(parse_program(&message(false, "null")), None);
-    }
-}
+mod tests;

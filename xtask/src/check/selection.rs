@@ -1,15 +1,23 @@
 //! Chooses the steps and tests for a set of changed files. In doubt it chooses more.
 
-use crate::ci::steps::{Kind, STEPS};
-use crate::packages::{self, Package};
+use crate::ci::steps::STEPS;
+use crate::inputs::{self, WORKSPACE_FILES, is_documentation};
+use crate::packages::{self, PROGRAM, Package};
 use crate::source::Source;
-use crate::test_run::{PROCESS_TESTS, PROGRAM};
+use crate::suites::{self, ALERTING, CLUSTER, STORAGE};
+use crate::test_run::PROCESS_TESTS;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The module of process tests that runs after every change of the program. It starts a server, and runs the commands against it.
 const SMOKE_TESTS: &str = "command_line";
-/// Files that can change the result of every Rust test.
-const WORKSPACE_FILES: &[&str] = &["Cargo.toml", "Cargo.lock", ".cargo/"];
+/// The modules of process tests that guard stored data and pages, after the paths that they guard.
+const GUARDS: &[(&[&str], &[&str])] = &[
+    (STORAGE, &["chaos", "crash", "earlier_release", "life_cycle", "marker"]),
+    (CLUSTER, &["chaos", "cluster", "crash", "life_cycle"]),
+    (ALERTING, &["alert_histories", "alerts", "cluster_alerts"]),
+];
+/// The settings of the formatter and the linter.
+const LINT_SETTINGS: &[&str] = &["clippy.toml", "rustfmt.toml"];
 
 /// The parts of the project that the choice depends on.
 pub struct Project {
@@ -22,7 +30,7 @@ pub struct Project {
 
 impl Project {
     fn package_of(&self, file: &str) -> Option<&Package> {
-        self.packages.iter().find(|package| file.starts_with(&package.folder))
+        packages::containing(&self.packages, file)
     }
 }
 
@@ -54,17 +62,20 @@ impl Selection {
         selection.add("tidy", Scope::All);
         for file in files {
             let is_for_steps = selection.add_steps(file, project);
-            if file.starts_with("crates/") || project.package_of(file).is_some() {
+            let is_rust =
+                inputs::starts_with_any(file, &[WORKSPACE_FILES, LINT_SETTINGS, &["crates/"]].concat())
+                    || project.package_of(file).is_some();
+            if is_rust {
                 selection.add("format", Scope::All);
                 selection.add("lints", Scope::All);
             }
             let is_for_tests = selection.add_tests(file, project);
-            if !is_for_steps && !is_for_tests && !is_documentation(file) {
+            if !is_rust && !is_for_steps && !is_for_tests && !is_documentation(file) {
                 selection.unknown_files.push(file.clone());
             }
         }
         if !selection.unknown_files.is_empty() {
-            let checks = STEPS.iter().filter(|step| step.kind != Kind::Install);
+            let checks = STEPS.iter().filter(|step| !step.is_preparation());
             selection.steps = checks.map(|step| (step.name, Scope::All)).collect();
         }
         selection
@@ -82,9 +93,15 @@ impl Selection {
     /// Adds the steps whose paths include `file`, and returns whether there are any.
     fn add_steps(&mut self, file: &str, project: &Project) -> bool {
         let mut is_known = false;
-        for step in STEPS.iter().filter(|step| step.paths.iter().any(|path| file.starts_with(path))) {
+        for step in STEPS {
+            let is_for_suite = suites::find(step.name).is_some_and(|suite| suite.has_path(file));
+            if !is_for_suite && !inputs::starts_with_any(file, step.paths) {
+                continue;
+            }
             is_known = true;
             let scope = match step.name {
+                // These suites are too slow for each change of the server.
+                "scenes" | "guides" | "deploy" | "pods" if file.starts_with("crates/") => continue,
                 // The UI knows which scenes depend on a file.
                 "scenes" => Scope::of([file]),
                 "guides" => guides(file, project),
@@ -97,12 +114,13 @@ impl Selection {
 
     /// Adds the Rust tests that depend on `file`, and returns whether there are any.
     fn add_tests(&mut self, file: &str, project: &Project) -> bool {
-        if WORKSPACE_FILES.iter().any(|path| file.starts_with(path)) {
+        if inputs::starts_with_any(file, WORKSPACE_FILES) {
             self.add("tests", Scope::All);
             return true;
         }
         // A change of a file is like a change of the sources that read it.
-        let readers = project.sources.iter().filter(|source| reads(&source.text, file));
+        let reads_it = |code| inputs::outside_paths(code).iter().any(|path| inputs::leads_to(path, file));
+        let readers = project.sources.iter().filter(|source| reads_it(&source.text));
         let mut is_known = false;
         for path in readers.filter_map(|source| source.path.to_str()).chain([file]) {
             if let Some(package) = project.package_of(path) {
@@ -118,30 +136,12 @@ impl Selection {
     }
 }
 
-/// Whether tidy is the only check that `file` needs.
-fn is_documentation(file: &str) -> bool {
-    file.starts_with("docs/") || file.ends_with(".md") || file == "LICENSE"
-}
-
-/// Whether `code` has a string that leads out of its package to `file`, or to a folder that contains it.
-fn reads(code: &str, file: &str) -> bool {
-    code.split('"').filter_map(|text| text.rsplit_once("../")).any(|(_, path)| {
-        let start = path.split('{').next().unwrap_or_default();
-        // A placeholder may complete a name.
-        let is_open = start.len() < path.len() || start.ends_with('/');
-        let leads_to = |file: &str| {
-            file.strip_prefix(start).is_some_and(|rest| is_open || rest.is_empty() || rest.starts_with('/'))
-        };
-        !start.is_empty() && (leads_to(file) || file.strip_prefix("crates/").is_some_and(leads_to))
-    })
-}
-
 /// The arguments of `cargo x test` for a change of `file` in `package`.
 fn tests(file: &str, package: &Package, project: &Project) -> Vec<String> {
     if let Some(module) = process_test_module(file) {
         return changed_process_tests(module, project);
     }
-    if package.name != PROGRAM && (file.contains("/tests/") || file.ends_with("/tests.rs")) {
+    if package.name != PROGRAM && inputs::is_test_file(file) {
         return vec![package.name.clone()];
     }
     let mut names = packages::with_importers(&project.packages, &package.name);
@@ -153,6 +153,8 @@ fn tests(file: &str, package: &Package, project: &Project) -> Vec<String> {
         let is_about = |module: &&str| module.split('_').any(|word| subjects.contains(&singular(word)));
         modules
             .extend(process_tests(project).map(|(module, _)| module).filter(is_about).chain([SMOKE_TESTS]));
+        let guards = GUARDS.iter().filter(|(paths, _)| inputs::starts_with_any(file, paths));
+        modules.extend(guards.flat_map(|(_, modules)| modules.iter().copied()));
     }
     names
         .into_iter()

@@ -3,6 +3,7 @@
 use super::report::{Outcome, StepResult};
 use super::steps::{Kind, Step, Task};
 use super::times::{self, Timing};
+use crate::records::Records;
 use crate::{command, source, test_build, test_run};
 use std::ffi::OsString;
 use std::fs::{self, File};
@@ -28,8 +29,8 @@ pub struct Job {
 }
 
 impl Job {
-    /// Starts `task`, with its files in `folder`.
-    pub fn start(task: &Task, folder: &Path) -> Result<Self, String> {
+    /// Starts `task`, with its files in `folder`. Rust tests that have passed with the same inputs in `records` are not repeated.
+    pub fn start(task: &Task, folder: &Path, records: Option<&Records>) -> Result<Self, String> {
         let (step, stem, program) = (task.step, folder.join(task.step.name), folder.join("trefoil"));
         let failed = |error: std::io::Error| format!("the step {} cannot be started: {error}", step.name);
         let log = File::create(stem.with_extension("log")).map_err(failed)?;
@@ -40,6 +41,7 @@ impl Job {
         command.env(test_run::TIMES_VARIABLE, stem.with_extension("times"));
         command.env("TREFOIL_CI_JUNIT", stem.with_extension("xml"));
         command.envs([test_build::NO_METADATA_SERVICE]);
+        command.envs(records.map(Records::variable));
         if matches!(step.kind, Kind::Compile { .. }) {
             command.env("RUSTC_WRAPPER", source::root().join(".ci/measure"));
         } else if step.needs.contains(&"program") {

@@ -13,6 +13,8 @@ const SLOW_SECONDS: f64 = 2.0;
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Outcome {
     Passed,
+    /// An earlier run has passed it with the same inputs.
+    PassedBefore,
     Failed,
     TimedOut,
     /// A step that it needs has not passed.
@@ -23,6 +25,7 @@ impl Outcome {
     fn text(self) -> &'static str {
         match self {
             Self::Passed => "passed",
+            Self::PassedBefore => "passed before",
             Self::Failed => "FAILED",
             Self::TimedOut => "TIMED OUT",
             Self::Skipped => "NOT RUN",
@@ -42,8 +45,9 @@ pub struct StepResult {
 }
 
 impl StepResult {
-    pub fn skipped(step: Step) -> Self {
-        Self { step, outcome: Outcome::Skipped, wall_seconds: 0.0, cpu_seconds: 0.0, parts: Vec::new() }
+    /// The result of a step that this run does not start.
+    pub fn not_started(step: Step, outcome: Outcome) -> Self {
+        Self { step, outcome, wall_seconds: 0.0, cpu_seconds: 0.0, parts: Vec::new() }
     }
 
     /// The CPU time without installs and libraries, which depend on what the machine has cached.
@@ -109,6 +113,7 @@ impl Report {
             Outcome::Skipped => {
                 println!("== {clock} {name} {outcome}: it needs {}", result.step.needs.join(", "));
             }
+            Outcome::PassedBefore => println!("== {clock} {name} {outcome}, with the same inputs"),
             _ => println!("== {clock} {name} {outcome} after {:.0} s", result.wall_seconds),
         }
         self.results.push((result, clock));
@@ -143,7 +148,8 @@ impl Report {
 
     /// Fails unless every step has passed.
     pub fn verdict(&self) -> Result<(), String> {
-        let failed = self.results.iter().filter(|(result, _)| result.outcome != Outcome::Passed);
+        let has_passed = |outcome| matches!(outcome, Outcome::Passed | Outcome::PassedBefore);
+        let failed = self.results.iter().filter(|(result, _)| !has_passed(result.outcome));
         let names: Vec<&str> = failed.map(|(result, _)| result.step.name).collect();
         if names.is_empty() {
             Ok(())
@@ -181,7 +187,7 @@ mod tests {
             report.add(StepResult { step, outcome: Outcome::Passed, wall_seconds: 1.0, cpu_seconds, parts });
         }
         assert_eq!((report.own_cpu_seconds(), report.verdict()), (104.0, Ok(())));
-        report.add(StepResult::skipped(*steps::find("tests").unwrap()));
+        report.add(StepResult::not_started(*steps::find("tests").unwrap(), Outcome::Skipped));
         assert_eq!(report.verdict(), Err("these steps have not passed: tests".to_owned()));
     }
 }

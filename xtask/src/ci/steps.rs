@@ -1,4 +1,7 @@
-//! The table of steps that `cargo x ci` and `cargo x check` share.
+//! The table of steps that `cargo x ci` and `cargo x check` share. `suites::SUITES` says which changes select the slow ones.
+
+use crate::inputs::{self, Inputs};
+use crate::suites;
 
 /// A command that checks something, or prepares another step.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -9,7 +12,8 @@ pub struct Step {
     pub command: &'static str,
     /// Earlier steps that must have passed.
     pub needs: &'static [&'static str],
-    /// `cargo x check` runs the step when the path of a changed file begins with one of these.
+    /// The starts of the paths of all files that a check reads. `cargo x check` runs it when one has changed, and `cargo x ci` does not
+    /// repeat it until then. A step without any is a suite, or finds out by itself what it must repeat.
     pub paths: &'static [&'static str],
     pub kind: Kind,
     pub timeout_seconds: u64,
@@ -35,14 +39,43 @@ pub struct Task {
     pub args: Vec<String>,
 }
 
+impl Step {
+    /// Whether it runs only for the steps that need it.
+    pub fn is_preparation(&self) -> bool {
+        self.kind == Kind::Install || STEPS.iter().any(|step| step.needs.contains(&self.name))
+    }
+
+    /// The step `tests` with the servers and clients that its suites need.
+    pub fn with_other_programs(self) -> Self {
+        let needs = &["test-programs", "install-servers", "install-clients", "install-kafka", "install-web"];
+        Self { command: ".ci/tests", needs, ..self }
+    }
+}
+
+impl Task {
+    /// The command and the files on which its result depends, or `None` if it has no record.
+    pub fn subject(&self, inputs: &Inputs) -> Option<String> {
+        let files = match suites::find(self.step.name) {
+            // A suite runs the program, which any crate can change.
+            Some(suite) => inputs.list(|file| suite.has_path(file) || !inputs::is_documentation(file)),
+            None if self.step.paths.is_empty() => return None,
+            None => inputs.list(|file| inputs::starts_with_any(file, self.step.paths)),
+        };
+        Some(format!("{} {:?}\n{files}", self.step.command, self.args))
+    }
+}
+
+/// The step that runs the README's test command.
+pub const TESTS: &str = "tests";
+
 /// A suite takes one slot if it mostly waits, and all if it keeps two cores busy.
 pub const SUITE_SLOTS: usize = 2;
 
 const MINUTE: u64 = 60;
 const INSTALL: Step =
     Step { name: "", command: "", needs: &[], paths: &[], kind: Kind::Install, timeout_seconds: 30 * MINUTE };
-const CHECK: Step = Step { kind: Kind::Check, timeout_seconds: 20 * MINUTE, ..INSTALL };
-const WEB_CHECK: Step = Step { needs: &["install-web"], paths: &["ui/", ".ci/web"], ..CHECK };
+pub const CHECK: Step = Step { kind: Kind::Check, timeout_seconds: 20 * MINUTE, ..INSTALL };
+const WEB_CHECK: Step = Step { needs: &["install-web"], paths: &["ui/", ".ci/web", ".ci/tools.sh"], ..CHECK };
 const SUITE: Step = Step { kind: Kind::Suite { slots: 1 }, ..CHECK };
 const BUSY_SUITE: Step =
     Step { kind: Kind::Suite { slots: SUITE_SLOTS }, timeout_seconds: 30 * MINUTE, ..CHECK };
@@ -70,16 +103,22 @@ pub const STEPS: &[Step] = &[
         needs: &["install-servers"],
         ..INSTALL
     },
-    Step { name: "format", command: "cargo fmt --all --check", paths: RUST, ..CHECK },
-    // `cargo x check` always runs it.
+    Step { name: "install-lints", command: ".ci/lints install", ..INSTALL },
+    Step { name: "format", command: "cargo fmt --all --check", ..CHECK },
     Step { name: "tidy", command: "cargo x tidy", ..CHECK },
+    Step {
+        name: "licences",
+        command: ".ci/deny licenses bans sources",
+        paths: &["Cargo.toml", "Cargo.lock", "deny.toml", ".ci/deny"],
+        ..CHECK
+    },
     Step { name: "web-lints", command: ".ci/web lints", ..WEB_CHECK },
     Step { name: "web-types", command: ".ci/web types", ..WEB_CHECK },
     Step { name: "web-unit", command: ".ci/web unit", ..WEB_CHECK },
     Step {
         name: "web-built",
         command: ".ci/web built",
-        paths: &["ui/", ".ci/web", "crates/serve/api/src/web/files"],
+        paths: &["ui/", ".ci/web", ".ci/tools.sh", "crates/serve/api/src/web/"],
         ..WEB_CHECK
     },
     Step {
@@ -87,11 +126,12 @@ pub const STEPS: &[Step] = &[
         command: ".ci/deploy lints",
         needs: &["install-deploy"],
         paths: &[
-            ".ci/deploy",
+            ".ci/",
             ".github/",
             "deploy/",
             "tests/alert_histories/",
             "tests/clients/",
+            "tests/gcs/",
             "tests/grafana/",
             "tests/guides/",
             "tests/harness/",
@@ -99,6 +139,13 @@ pub const STEPS: &[Step] = &[
             "tests/loki/",
             "tests/tempo/",
         ],
+        ..CHECK
+    },
+    Step {
+        name: "collector-lints",
+        command: ".ci/collectors lints",
+        needs: &["install-collectors"],
+        paths: &["tests/collectors/", "tests/harness/", ".ci/collectors"],
         ..CHECK
     },
     // The tests wait for it, so it goes before the lints.
@@ -109,47 +156,25 @@ pub const STEPS: &[Step] = &[
         kind: Kind::Compile { niceness: 12 },
         ..BACKGROUND
     },
-    // Cargo locks its target folder, so the lints have their own.
-    Step {
-        name: "lints",
-        command: "cargo clippy --workspace --all-targets --features bench/programs,fuzz/targets --keep-going \
-                  --target-dir $TARGET/lints -- -D warnings",
-        paths: RUST,
-        ..BACKGROUND
-    },
-    Step {
-        name: "scenes",
-        command: ".ci/web scenes",
-        needs: &["program", "install-web"],
-        paths: &["ui/", ".ci/web"],
-        ..BUSY_SUITE
-    },
-    Step {
-        name: "guides",
-        command: ".ci/guides",
-        needs: &["program", "install-servers"],
-        paths: &["README.md", "docs/guide/", "tests/guides/", "deploy/packages/trefoil.yaml", ".ci/guides"],
-        ..SUITE
-    },
+    Step { name: "lints", command: ".ci/lints", needs: &["install-lints"], ..BACKGROUND },
+    Step { name: "scenes", command: ".ci/web scenes", needs: &["program", "install-web"], ..BUSY_SUITE },
+    Step { name: "guides", command: ".ci/guides", needs: &["program", "install-servers"], ..SUITE },
     Step {
         name: "deploy",
         command: ".ci/deploy tests",
         needs: &["program", "install-servers", "install-deploy"],
-        paths: &["deploy/", "tests/harness/", "docs/guide/access/sign-in-kubernetes.md", ".ci/deploy"],
         ..SUITE
     },
     Step {
         name: "pods",
         command: ".ci/deploy pods",
         needs: &["program", "install-servers", "install-deploy"],
-        paths: &["deploy/", "tests/harness/", ".ci/deploy"],
         ..SUITE
     },
     Step {
         name: "kafka-trial",
         command: ".ci/kafka trial $PROGRAM",
         needs: &["program", "install-kafka"],
-        paths: &["crates/collect/kafka/", "tests/kafka/", ".ci/kafka"],
         timeout_seconds: 10 * MINUTE,
         ..SUITE
     },
@@ -157,14 +182,6 @@ pub const STEPS: &[Step] = &[
         name: "keycloak",
         command: ".ci/keycloak",
         needs: &["program", "install-keycloak"],
-        paths: &[
-            "crates/access/identity/",
-            "crates/access/sessions/",
-            "docs/guide/access/identity-providers.md",
-            "tests/harness/",
-            "tests/keycloak/",
-            ".ci/keycloak",
-        ],
         timeout_seconds: 10 * MINUTE,
         ..SUITE
     },
@@ -172,16 +189,6 @@ pub const STEPS: &[Step] = &[
         name: "collectors",
         command: ".ci/collectors",
         needs: &["program", "install-servers", "install-collectors"],
-        paths: &[
-            "crates/app/migrate/src/agent",
-            "crates/collect/operators/",
-            "crates/collect/processor/",
-            "crates/collect/receivers/",
-            "crates/collect/stages/",
-            "docs/reference/collectors/",
-            "tests/collectors/",
-            ".ci/collectors",
-        ],
         ..SUITE
     },
     // With `cargo test`, tests share a process. This sample has test clocks beside each other, and suites that take turns.
@@ -190,29 +197,22 @@ pub const STEPS: &[Step] = &[
         command: "cargo test --test process -- passing_time::a_clock passing_time::retention alerts::one_rule \
                   crash::logs::kills security::",
         needs: &["test-programs"],
-        paths: &["crates/trefoil/tests/it/harness", "crates/trefoil/tests/it/suite.rs"],
         ..SUITE
     },
-    // These seeds have many kinds of faults for their cost. The first two are clusters.
     Step {
         name: "simulation",
-        command: "$TARGET/debug/simulation --seeds 8,32,12,20,22,23,25,28,49 --keep-going --trefoil $PROGRAM",
+        command: "$TARGET/debug/simulation --ci --keep-going --trefoil $PROGRAM",
         needs: &["program", "test-programs"],
-        paths: &["testkit/simulation/"],
         ..BUSY_SUITE
     },
-    // `cargo x check` finds the paths of these tests in the manifests and sources.
     Step {
-        name: "tests",
-        command: ".ci/tests",
-        needs: &["test-programs", "install-servers", "install-clients", "install-kafka", "install-web"],
+        name: TESTS,
+        command: "cargo x test",
+        needs: &["test-programs"],
         timeout_seconds: 40 * MINUTE,
         ..BUSY_SUITE
     },
 ];
-
-/// The settings of the workspace. `cargo x check` finds the folders of its members in the manifest.
-const RUST: &[&str] = &[".cargo/", "Cargo.toml", "Cargo.lock", "clippy.toml", "rustfmt.toml"];
 
 /// The step with this name.
 pub fn find(name: &str) -> Result<&'static Step, String> {

@@ -1,6 +1,7 @@
 //! The share of the host that each test takes.
 
-use super::{PROGRAM, Test};
+use super::Test;
+use crate::packages::PROGRAM;
 
 /// Many tests wait more than they compute.
 pub const SLOTS_PER_CORE: usize = 3;

@@ -1,7 +1,7 @@
 //! The tests that a command line chooses.
 
-use super::{PROCESS_TESTS, PROGRAM, Test};
-use crate::packages::Package;
+use super::{PROCESS_TESTS, Test};
+use crate::packages::{PROGRAM, Package};
 use crate::source;
 
 /// Packages, each with a module or a test in it, or with `None` for all of its tests. Without any, all tests are chosen.
@@ -20,8 +20,9 @@ impl<'a> Parts<'a> {
         args.iter().map(parse).collect::<Result<_, _>>().map(Self)
     }
 
-    pub fn has_package(&self, package: &str) -> bool {
-        self.0.is_empty() || self.0.iter().any(|(name, _)| *name == package)
+    /// The `packages` that a part names.
+    pub fn packages<'b>(&self, packages: &'b [Package]) -> Vec<&'b Package> {
+        packages.iter().filter(|package| self.0.iter().any(|(name, _)| *name == package.name)).collect()
     }
 
     /// Whether a part is this very test.

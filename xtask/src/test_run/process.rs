@@ -1,7 +1,8 @@
 //! One test, and the process that runs it.
 
-use super::{PROGRAM, TIMES_VARIABLE};
+use super::TIMES_VARIABLE;
 use crate::needs::{self, Need};
+use crate::packages::PROGRAM;
 use crate::test_build::{NO_METADATA_SERVICE, Program};
 use crate::{command, source};
 use std::ffi::OsString;
@@ -26,6 +27,8 @@ pub struct Test {
     pub name: String,
     /// The reason for which it is ignored.
     pub need: Option<Need>,
+    /// Whether it runs with the full length, if it is a campaign.
+    pub is_full: bool,
     /// `None` for the examples in the doc comments of the package, which count as one test.
     program: Option<Program>,
 }
@@ -38,21 +41,25 @@ impl Test {
             package: program.package_name(),
             need: needs.get(&name).copied(),
             name,
+            is_full: false,
             program: Some(program.clone()),
         };
         Ok(program.list_tests(&[])?.into_iter().map(test).collect())
     }
 
     pub fn examples_of(package: String) -> Self {
-        Self { package, name: "doc".to_owned(), need: None, program: None }
+        Self { package, name: "doc".to_owned(), need: None, is_full: false, program: None }
     }
 
     /// Whether it is in the folder `tests/it` of its package.
     pub fn is_integration_test(&self) -> bool {
-        let name = self.program.as_ref().and_then(|program| program.path.file_name());
-        name.is_some_and(|name| {
-            ["it-", "process-"].iter().any(|start| name.to_string_lossy().starts_with(start))
-        })
+        matches!(self.program_name().as_str(), "it" | "process")
+    }
+
+    /// The name of its program, without the hash. Two programs of a package can have tests with the same name.
+    pub fn program_name(&self) -> String {
+        let file = self.program.as_ref().and_then(|program| program.path.file_name());
+        file.unwrap_or_default().to_string_lossy().split('-').next().unwrap_or_default().to_owned()
     }
 
     /// Whether `path` is this test or a module around it.
@@ -62,9 +69,9 @@ impl Test {
 
     /// Runs the test with its output in the file `log`; a pipe would stay open while a server that it has left behind runs. The error
     /// has that output.
-    pub fn run(&self, is_full: bool, log: &Path) -> Result<(), String> {
+    pub fn run(&self, log: &Path) -> Result<(), String> {
         let timeout = if self.need.is_none_or(Need::is_provided_in_ci) { TIMEOUT } else { Duration::MAX };
-        let status = run_with_timeout(&mut self.command(is_full), log, timeout);
+        let status = run_with_timeout(&mut self.command(), log, timeout);
         let output = String::from_utf8_lossy(&fs::read(log).unwrap_or_default()).into_owned();
         let _ = fs::remove_file(log);
         let passed = if self.program.is_some() { "test result: ok. 1 passed;" } else { "test result: ok." };
@@ -77,7 +84,7 @@ impl Test {
         Err(format!("{}\n{failure}", output.trim()))
     }
 
-    fn command(&self, is_full: bool) -> Command {
+    fn command(&self) -> Command {
         let Some(program) = &self.program else {
             // With the program among the packages, libraries have the features of the whole workspace.
             let mut cargo = Command::new("cargo");
@@ -105,7 +112,7 @@ impl Test {
         ]);
         command.current_dir(&program.package).env("CARGO_MANIFEST_DIR", &program.package);
         command.envs([NO_METADATA_SERVICE, ("TREFOIL_TEST_NAME", &self.name)]);
-        command.envs(is_full.then_some((testkit::FULL_CAMPAIGNS_VARIABLE, "1")));
+        command.envs(self.is_full.then_some((testkit::FULL_CAMPAIGNS_VARIABLE, "1")));
         command
     }
 
@@ -152,7 +159,7 @@ mod tests {
         let own = std::env::current_exe().unwrap();
         let run = |path: &Path, name: &str| {
             let program = Program { path: path.to_owned(), package: source::root(), has_tests: true };
-            Test { program: Some(program), ..Test::named(name) }.run(false, &log("outcome"))
+            Test { program: Some(program), ..Test::named(name) }.run(&log("outcome"))
         };
         assert_eq!(run(&own, "xtask/junit::tests::skipped_tests_have_not_run"), Ok(()));
         assert!(run(&own, "xtask/missing").unwrap_err().ends_with("without running the test"));

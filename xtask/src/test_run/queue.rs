@@ -10,8 +10,8 @@ use std::time::Duration;
 /// Tests of servers mostly wait. The remaining slots go to the tests that only compute, so that the cores stay busy.
 const SERVER_SLOTS_PER_CORE: usize = 2;
 
-/// Runs all `tests`, and adds their results to `summary`.
-pub fn run(tests: Vec<Test>, is_full: bool, summary: &mut Summary) {
+/// Runs all `tests`, adds their results to `summary`, and calls `on_pass` for each that passes.
+pub fn run(tests: &[Test], summary: &mut Summary, mut on_pass: impl FnMut(&Test)) {
     let mut waiting: Vec<(Load, &Test)> = tests.iter().map(|test| (Load::of(test), test)).collect();
     waiting.sort_by_key(|(load, _)| *load);
     let (mut running, cores): (Vec<(Load, &Test)>, _) = (Vec::new(), command::cores());
@@ -26,12 +26,15 @@ pub fn run(tests: Vec<Test>, is_full: bool, summary: &mut Summary) {
                     waiting.len()
                 ));
                 running.push((load, test));
-                scope.spawn(move || sender.send((test, test.run(is_full, &log))));
+                scope.spawn(move || sender.send((test, test.run(&log))));
             }
             let Some((_, oldest)) = running.first() else { return };
             summary.show_progress(oldest);
             if let Ok((test, result)) = results.recv_timeout(Duration::from_secs(1)) {
                 running.retain(|(_, other)| !std::ptr::eq(*other, test));
+                if result.is_ok() {
+                    on_pass(test);
+                }
                 summary.add(test, result);
             }
         }

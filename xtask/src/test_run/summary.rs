@@ -19,16 +19,20 @@ pub struct Summary {
     passed: usize,
     failed: Vec<Test>,
     skipped: Vec<Test>,
-    is_full: bool,
     started: Instant,
     shown: Instant,
 }
 
 impl Summary {
-    pub fn new(total: usize, skipped: Vec<Test>, is_full: bool) -> Self {
-        println!("Running {total} tests, the slowest first.");
+    /// Starts a run of `waiting` tests. Tests that have `passed_before` count as passed.
+    pub fn new(waiting: usize, passed_before: usize, skipped: Vec<Test>) -> Self {
+        if passed_before > 0 {
+            println!("{passed_before} tests have passed before with the same inputs, and are not repeated.");
+        }
+        println!("Running {waiting} tests, the slowest first.");
+        let total = waiting + passed_before;
         let now = Instant::now();
-        Self { total, passed: 0, failed: Vec::new(), skipped, is_full, started: now, shown: now }
+        Self { total, passed: passed_before, failed: Vec::new(), skipped, started: now, shown: now }
     }
 
     /// Counts the result of `test`. A failure is printed at once.
@@ -77,9 +81,11 @@ impl Summary {
             println!("{counts}");
             return Ok(());
         }
-        let option = if self.is_full { format!(" {FULL}") } else { String::new() };
-        let commands: Vec<_> =
-            self.failed.iter().map(|test| format!("  cargo x test{option} {test}")).collect();
+        let command = |test: &Test| {
+            let option = if test.is_full { format!(" {FULL}") } else { String::new() };
+            format!("  cargo x test{option} {test}")
+        };
+        let commands: Vec<_> = self.failed.iter().map(command).collect();
         Err(format!("Failed; these commands repeat them:\n{}\n{counts}", commands.join("\n")))
     }
 }
@@ -94,14 +100,16 @@ mod tests {
 
     #[test]
     fn a_failure_ends_with_its_command_and_the_counts() {
-        let mut summary = Summary::new(2, vec![Test::named("wal/c")], true);
+        let mut summary = Summary::new(2, 3, vec![Test::named("wal/c")]);
+        let mut campaign = Test::named("wal/b::c");
+        campaign.is_full = true;
         summary.add(&Test::named("wal/a"), Ok(()));
-        summary.add(&Test::named("wal/b::c"), Err(String::new()));
+        summary.add(&campaign, Err(String::new()));
         assert!(
             summary
                 .finish()
                 .unwrap_err()
-                .ends_with("  cargo x test --full wal/b::c\n1 passed, 1 failed, 1 skipped")
+                .ends_with("  cargo x test --full wal/b::c\n4 passed, 1 failed, 1 skipped")
         );
     }
 }

@@ -9,7 +9,11 @@ fn project() -> Project {
         ("crates/engine/policy", "[dev-dependencies]\nlogql = { workspace = true }"),
         ("crates/access/auth", "[dependencies]\npolicy.workspace = true"),
         ("crates/serve/api", "[dependencies]\nlogql.workspace = true\npromql.workspace = true"),
-        ("crates/trefoil", "[dependencies]\napi.workspace = true\nauth.workspace = true"),
+        ("crates/core/wal", ""),
+        (
+            "crates/trefoil",
+            "[dependencies]\nwal.workspace = true\napi.workspace = true\nauth.workspace = true",
+        ),
     ];
     let sources = [
         ("crates/engine/logql/tests/it/main.rs", r#"format!("{}/../../../tests/scripts/logql/{kind}")"#),
@@ -59,6 +63,15 @@ fn a_test_and_the_files_that_it_reads_select_only_its_crate() {
 fn process_tests_are_selected_by_the_words_of_the_path() {
     let selected = parts("tests", &["crates/serve/api/src/rules/list.rs"]);
     assert_eq!(selected, "api trefoil/command_line trefoil/rule_limits");
+}
+
+#[test]
+fn storage_selects_the_tests_that_guard_stored_data() {
+    let file = "crates/core/wal/src/writer.rs";
+    for module in ["crash", "chaos", "life_cycle"] {
+        assert!(parts("tests", &[file]).contains(&format!("trefoil/{module}")), "{module}");
+    }
+    assert_eq!(parts("simulation", &[file]), "all");
 }
 
 #[test]
@@ -115,5 +128,7 @@ fn the_manifests_of_the_project_lead_from_the_lowest_crate_to_the_program() {
     let packages = packages::all();
     let importers = packages::with_importers(&packages, "base");
     assert!(importers.contains(PROGRAM) && !importers.contains("xtask"));
-    assert!(crate::source::root().join(format!("{PROCESS_TESTS}{SMOKE_TESTS}.rs")).exists());
+    for module in GUARDS.iter().flat_map(|(_, modules)| *modules).chain([&SMOKE_TESTS]) {
+        assert!(crate::source::root().join(format!("{PROCESS_TESTS}{module}.rs")).exists(), "{module}");
+    }
 }

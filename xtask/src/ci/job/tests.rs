@@ -1,34 +1,12 @@
 use super::*;
+use crate::ci::steps::CHECK;
+use crate::testing::Folder;
 use std::io::Read;
 use std::time::Duration;
 
-/// A folder that is removed when this is dropped.
-struct Folder(PathBuf);
-
-impl Folder {
-    fn new(test: &str) -> Self {
-        let path = std::env::temp_dir().join(format!("xtask-{test}-{}", std::process::id()));
-        fs::create_dir_all(&path).unwrap();
-        Self(path)
-    }
-
-    fn start(&self, script: &str, timeout_seconds: u64) -> Job {
-        let step = Step {
-            name: "step",
-            command: "sh -c",
-            needs: &[],
-            paths: &[],
-            kind: Kind::Check,
-            timeout_seconds,
-        };
-        Job::start(&Task { step, args: vec![script.to_owned()] }, &self.0).unwrap()
-    }
-}
-
-impl Drop for Folder {
-    fn drop(&mut self) {
-        fs::remove_dir_all(&self.0).unwrap();
-    }
+fn start(folder: &Folder, script: &str, timeout_seconds: u64) -> Job {
+    let step = Step { name: "step", command: "sh -c", timeout_seconds, ..CHECK };
+    Job::start(&Task { step, args: vec![script.to_owned()] }, &folder.0, None).unwrap()
 }
 
 fn wait(job: &mut Job) -> StepResult {
@@ -41,28 +19,32 @@ fn wait(job: &mut Job) -> StepResult {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_step_has_its_status_its_output_and_the_cpu_time_of_its_children() {
     let folder = Folder::new("status");
-    let mut job = folder.start("(i=0; while [ $i -lt 20000 ]; do i=$((i+1)); done); echo a; echo b >&2", 600);
+    let mut job =
+        start(&folder, "(i=0; while [ $i -lt 20000 ]; do i=$((i+1)); done); echo a; echo b >&2", 600);
     let result = wait(&mut job);
     assert_eq!((result.outcome, job.titled_log().as_str()), (Outcome::Passed, "-- the log of step\na\nb\n"));
     assert!(result.cpu_seconds > 0.005, "{}", result.cpu_seconds);
-    assert_eq!(wait(&mut folder.start("exit 3", 600)).outcome, Outcome::Failed);
+    assert_eq!(wait(&mut start(&folder, "exit 3", 600)).outcome, Outcome::Failed);
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_step_that_hangs_is_ended_even_if_it_ignores_the_request() {
     let folder = Folder::new("timeout");
-    let result = wait(&mut folder.start("trap '' TERM; sleep 120", 1));
+    let result = wait(&mut start(&folder, "trap '' TERM; sleep 120", 1));
     assert!(result.outcome == Outcome::TimedOut && result.wall_seconds < 100.0);
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn processes_that_a_step_leaves_behind_are_ended() {
     let folder = Folder::new("leftover");
     let pipe = folder.0.join("pipe");
     assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
-    let mut job = folder.start(&format!("exec >'{}'; (sleep 120; echo alive) &", pipe.display()), 600);
+    let mut job = start(&folder, &format!("exec >'{}'; (sleep 120; echo alive) &", pipe.display()), 600);
     let (mut reader, mut text) = (File::open(&pipe).unwrap(), String::new());
     assert_eq!(wait(&mut job).outcome, Outcome::Passed);
     drop(job);
@@ -71,9 +53,10 @@ fn processes_that_a_step_leaves_behind_are_ended() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_failed_test_is_announced_once() {
     let folder = Folder::new("announce");
-    let mut job = folder.start("echo 'PASS a'; echo 'FAIL b'", 600);
+    let mut job = start(&folder, "echo 'PASS a'; echo 'FAIL b'", 600);
     wait(&mut job);
     assert_eq!(job.new_failures(), ["step reports: FAIL b"]);
     assert!(job.new_failures().is_empty());

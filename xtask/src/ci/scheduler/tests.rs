@@ -1,8 +1,8 @@
 use super::*;
-use crate::ci::steps::STEPS;
+use crate::ci::steps::{CHECK, STEPS};
 
 fn step(name: &'static str, needs: &'static [&'static str], kind: Kind) -> Step {
-    Step { name, command: "", needs, paths: &[], kind, timeout_seconds: 1 }
+    Step { name, needs, kind, ..CHECK }
 }
 
 fn start_all(scheduler: &mut Scheduler) -> Vec<usize> {

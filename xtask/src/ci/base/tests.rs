@@ -1,0 +1,49 @@
+use super::*;
+use crate::testing::Folder;
+
+fn clone_of(origin: &Folder, name: &str) -> Folder {
+    let clone = Folder::new(name);
+    clone.git(&["clone", "--quiet", origin.0.to_str().unwrap(), "."]);
+    clone
+}
+
+fn base(cache: &Folder, checkout: &Folder) -> String {
+    CheckedCommits::new(&cache.0, &checkout.0).base(None).unwrap().commit
+}
+
+#[test]
+#[ignore = "needs git"]
+fn local_work_is_compared_with_what_has_landed_also_in_a_clone_of_it() {
+    let (cache, origin) = (Folder::new("landed-cache"), Folder::repository("landed-origin"));
+    origin.commit("old", 0);
+    let landed = origin.commit("landed", 10);
+    let work = clone_of(&origin, "landed-work");
+    let first = work.commit("first", 11);
+    work.commit("second", 12);
+    assert_eq!(base(&cache, &work), landed);
+    assert_eq!(base(&cache, &clone_of(&work, "landed-clone")), landed);
+
+    work.git(&["remote", "remove", "origin"]);
+    assert_eq!(base(&Folder::new("landed-empty-cache"), &work), landed);
+
+    CheckedCommits::new(&cache.0, &work.0).add(&first).unwrap();
+    assert_eq!(base(&cache, &work), first);
+}
+
+#[test]
+#[ignore = "needs git"]
+fn a_new_clone_does_not_trust_its_own_commit() {
+    let (cache, origin) = (Folder::new("new-cache"), Folder::repository("new-origin"));
+    let only = origin.commit("only", 0);
+    assert!(CheckedCommits::new(&cache.0, &origin.0).base(None).err().unwrap().ends_with("pass --all"));
+    let commits = [("old", 5), ("recent", 9), ("last", 10)].map(|(file, hour)| origin.commit(file, hour));
+    let clone = clone_of(&origin, "new-clone");
+    assert_eq!(base(&cache, &clone), commits[0]);
+
+    let checked = CheckedCommits::new(&cache.0, &clone.0);
+    assert_eq!(checked.base(Some("HEAD~3")).unwrap().commit, only);
+    assert!(checked.base(Some("missing")).is_err());
+    assert_eq!(checked.unchanged_head().as_ref(), commits.last());
+    clone.write("untracked", "");
+    assert_eq!(checked.unchanged_head(), None);
+}
