@@ -28,8 +28,13 @@ const LINES: u64 = 24_000;
 
 /// Each line has the kilobytes read, the whole rows returned by the store, the allocations and the kilobytes allocated, and then the work.
 const BUDGETS: &str = include_str!("costs.txt");
-/// Work may exceed its figures by half and by these amounts, which cover background tasks and the order in which reads end.
-const MARGINS: Costs = [2, 0, 600, 600];
+/// Work may exceed its figures by this share and by its margins.
+const TOLERANCE_PERCENT: u64 = 10;
+/// The figures of pushes are equal in every run. The margin is for platforms whose locks and threads allocate more.
+const PUSH_MARGINS: Costs = [0, 0, 16, 4];
+/// The figures are the highest of several runs. Background work adds 150 allocations and 213 kilobytes to a query in some runs, and
+/// these margins are twice that.
+const MARGINS: Costs = [2, 0, 300, 430];
 
 type Costs = [u64; 4];
 
@@ -165,7 +170,9 @@ async fn pushes_and_queries_keep_their_budgets() {
         };
         println!("{} : {work}", costs.map(|cost| format!("{cost:>7}")).concat());
         let figures = figures.split_whitespace().map(|figure| figure.parse::<u64>().unwrap());
-        let budgets = figures.zip(MARGINS).map(|(figure, margin)| figure + figure / 2 + margin);
+        let margins = if work.starts_with("a push") { PUSH_MARGINS } else { MARGINS };
+        let budgets =
+            figures.zip(margins).map(|(figure, margin)| figure + figure * TOLERANCE_PERCENT / 100 + margin);
         if budgets.zip(costs).any(|(budget, cost)| cost > budget) {
             exceeded.push(work);
         }
