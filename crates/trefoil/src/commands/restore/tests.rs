@@ -9,14 +9,17 @@ fn another_user_than_the_owner_of_the_storage_is_warned() {
 }
 
 #[test]
+fn nothing_is_handed_over_in_a_directory_of_the_same_user() {
+    let directory = tempfile::tempdir().unwrap();
+    assert!(Handover::prepare(&directory.path().join("data/bucket")).is_none());
+}
+
+#[test]
+#[ignore = "needs root"]
 fn root_gives_what_it_has_restored_to_the_owner_and_follows_no_link() {
     let directory = tempfile::tempdir().unwrap();
     let path = |name: &str| directory.path().join(name);
-    assert!(Handover::prepare(&path("data/bucket")).is_none());
-    // Only root can go on.
-    if std::os::unix::fs::chown(directory.path(), Some(4321), Some(4321)).is_err() {
-        return;
-    }
+    std::os::unix::fs::chown(directory.path(), Some(4321), Some(4321)).unwrap();
     std::fs::write(path("other"), "").unwrap();
     for tenant in ["data/bucket/first", "data/bucket/second"] {
         let (handover, block) = (Handover::prepare(&path("data/bucket")).unwrap(), format!("{tenant}/block"));
