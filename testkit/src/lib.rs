@@ -1,11 +1,15 @@
-//! Ports, child processes, rotated logs and schemas for the tests, the benchmarks and the development tasks.
+//! Ports, child processes, rotated logs, schemas and outside corpora for the tests, the benchmarks and the development tasks.
 
 mod campaign;
 mod child;
+mod corpus;
+mod exceptions;
 mod ports;
 pub mod rotation;
 pub mod schemas;
 
 pub use campaign::{FULL_CAMPAIGNS_VARIABLE, campaign};
 pub use child::ChildGuard;
+pub use corpus::{Corpus, python};
+pub use exceptions::{Exception, assert_only_exceptions_differ};
 pub use ports::free_ports;

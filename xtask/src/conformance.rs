@@ -1,12 +1,11 @@
 //! `cargo x conformance`: sends recorded requests to a new server and compares its responses with those of
-//! Loki. The recordings are not part of the project: they are in the directory `conformance/loki` below
-//! `TREFOIL_SHARED`, by default `../shared`. With `--cluster`, five processes with separate roles answer.
+//! Loki. The recordings are not part of the project: `TREFOIL_LOKI_ANSWERS` names their folder.
+//! With `--cluster`, five processes with separate roles answer.
 
 use crate::command::{self, Server};
-use crate::source;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -20,8 +19,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(30);
 pub fn run(args: &[String]) -> Result<(), String> {
     let is_cluster = args.iter().any(|arg| arg == "--cluster");
     let args = args.iter().filter(|arg| *arg != "--cluster");
-    let recordings = recordings_directory()
-        .ok_or("no recordings found; set TREFOIL_SHARED to the directory that contains conformance/loki")?;
+    let recordings = testkit::Corpus::LokiAnswers.folder()?;
     let program = match std::env::var_os("TREFOIL_BINARY") {
         Some(program) => program.into(),
         None => command::build_release()?,
@@ -39,7 +37,7 @@ pub fn run(args: &[String]) -> Result<(), String> {
         }
         servers.push(start(&mut server, port)?);
     }
-    let compared = Command::new("python3")
+    let compared = testkit::python()
         .arg(recordings.join("diff.py"))
         .args(["--corpus", "visible.jsonl", "--golden", "golden", "--push"])
         .args(["--b", &format!("http://127.0.0.1:{port}")])
@@ -53,15 +51,8 @@ pub fn run(args: &[String]) -> Result<(), String> {
     match compared {
         Ok(status) if status.success() => Ok(()),
         Ok(status) => Err(format!("the comparison failed: {status}")),
-        Err(error) => Err(format!("python3 cannot be started: {error}")),
+        Err(error) => Err(format!("Python cannot be started: {error}")),
     }
-}
-
-fn recordings_directory() -> Option<PathBuf> {
-    let shared = std::env::var_os("TREFOIL_SHARED").map(PathBuf::from);
-    let shared = shared.or_else(|| Some(source::root().parent()?.join("shared")))?;
-    let recordings = shared.join("conformance/loki");
-    recordings.join("diff.py").is_file().then_some(recordings)
 }
 
 /// Command that runs a server with the configuration of the recorded Loki.

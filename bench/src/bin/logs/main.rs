@@ -37,7 +37,7 @@ fn options() -> Result<Options> {
     let mut options = Options {
         mb: 200,
         streams: 1000,
-        lines: default_lines(),
+        lines: std::env::var_os(testkit::Corpus::Loghub.variable()).map(PathBuf::from),
         keep: false,
         write_path: false,
         trefoil: bench::built_server()?,
@@ -60,14 +60,6 @@ fn options() -> Result<Options> {
         }
     }
     Ok(options)
-}
-
-/// Directory of real log files beside the project, if there is one.
-fn default_lines() -> Option<PathBuf> {
-    let shared = std::env::var_os("TREFOIL_SHARED").map(PathBuf::from);
-    let beside = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../shared");
-    let folder = shared.unwrap_or(beside).join("data/loghub");
-    folder.is_dir().then_some(folder)
 }
 
 #[tokio::main]

@@ -4,28 +4,7 @@ use crate::harness::{Server, http_client, run, run_on, trefoil};
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-
-fn shared() -> PathBuf {
-    std::env::var_os("TREFOIL_SHARED")
-        .map_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared"), PathBuf::from)
-}
-
-/// Real log files if there are any, otherwise a generated one in `dir`.
-fn log_files(dir: &Path) -> Vec<PathBuf> {
-    let real = std::fs::read_dir(shared().join("data/loghub"));
-    let paths = real.into_iter().flatten().map(|entry| entry.unwrap().path());
-    let mut logs: Vec<PathBuf> = paths.filter(|path| path.extension().is_some_and(|e| e == "log")).collect();
-    if logs.is_empty() {
-        eprintln!("no real log files found; using a generated one");
-        let path = dir.join("generated.log");
-        let lines = (0..9000)
-            .map(|n| format!("{n} GET /item/{} \"naïve 日本語\" took={}ms\r\n", n % 70, n * 7 % 900));
-        std::fs::write(&path, lines.collect::<String>()).unwrap();
-        logs.push(path);
-    }
-    logs.sort();
-    logs
-}
+use testkit::Corpus;
 
 /// Lines of a file without their line breaks (`\n` or `\r\n`).
 fn read_lines(path: &Path) -> Vec<String> {
@@ -35,11 +14,24 @@ fn read_lines(path: &Path) -> Vec<String> {
 #[tokio::test(flavor = "multi_thread")]
 async fn loaded_files_are_returned_unchanged() {
     let dir = tempfile::tempdir().unwrap();
-    let files = log_files(dir.path());
+    let path = dir.path().join("generated.log");
+    let lines =
+        (0..9000).map(|n| format!("{n} GET /item/{} \"naïve 日本語\" took={}ms\r\n", n % 70, n * 7 % 900));
+    std::fs::write(&path, lines.collect::<String>()).unwrap();
+    push_and_check(&[path]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Loghub's samples"]
+async fn real_log_files_are_returned_unchanged() {
+    push_and_check(&Corpus::Loghub.files("log").unwrap()).await;
+}
+
+async fn push_and_check(files: &[PathBuf]) {
     let mut server = Server::new("");
     server.start().await;
     let mut push = trefoil(&["push", "--label", "app=files", "--addr", &server.url()]);
-    let printed = run(push.args(&files));
+    let printed = run(push.args(files));
     let lines: Vec<Vec<String>> = files.iter().map(|path| read_lines(path)).collect();
     let count: usize = lines.iter().map(Vec::len).sum();
     assert!(printed.err.starts_with(&format!("{count} lines, ")), "{}", printed.err);
@@ -48,9 +40,9 @@ async fn loaded_files_are_returned_unchanged() {
     let query = format!("query them with: trefoil query '{{app=\"files\"}}' --addr {}\n", server.url());
     assert!(printed.err.ends_with(&query), "{}", printed.err);
 
-    check_files(&server, &files, &lines);
+    check_files(&server, files, &lines);
     server.flush().await;
-    check_files(&server, &files, &lines);
+    check_files(&server, files, &lines);
 }
 
 fn check_files(server: &Server, files: &[PathBuf], lines: &[Vec<String>]) {
@@ -320,10 +312,9 @@ fn check_reads_the_receivers_of_an_alertmanager() {
 }
 
 #[test]
-#[ignore = "needs the shared test data"]
+#[ignore = "needs Loki's recorded answers"]
 fn a_configuration_of_loki_is_valid() {
-    let file = shared().join("conformance/loki/loki-reference.yaml");
-    assert!(file.is_file(), "{} is not here (TREFOIL_SHARED names the folder)", file.display());
+    let file = Corpus::LokiAnswers.folder().unwrap().join("loki-reference.yaml");
     let flag = format!("-config.file={}", file.display());
     let mut command = trefoil(&[&flag, "-config.expand-env=true", "-verify-config"]);
     command.env("CONF_HTTP_PORT", "3100").env("CONF_GRPC_PORT", "9095");

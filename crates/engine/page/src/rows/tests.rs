@@ -313,15 +313,9 @@ fn only_needed_sections_are_fetched() {
 
 /// Searches lines of sixteen systems for parts of them, which lie in literals, in values or in both, and for absent texts.
 #[test]
-#[ignore = "needs the shared test data"]
+#[ignore = "needs Loghub's samples"]
 fn searches_of_real_lines_return_what_naive_filtering_does() {
-    let here = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
-    let shared =
-        std::env::var_os("TREFOIL_SHARED").map_or_else(|| here.join("../../../../shared"), Into::into);
-    let files = std::fs::read_dir(shared.join("data/loghub"))
-        .expect("no real lines here; TREFOIL_SHARED names the directory that has them");
-    let files = files.map(|file| file.unwrap().path());
-    for file in files.filter(|path| path.extension().is_some_and(|e| e == "log")) {
+    for file in testkit::Corpus::Loghub.files("log").unwrap() {
         let text = std::fs::read(&file).unwrap();
         let rows = text.split(|byte| *byte == b'\n').zip(0i64..).map(|(text, n)| RowRef {
             ts_ns: n * 37_000_111,

@@ -1,8 +1,7 @@
 //! Compares the engine, over the in-memory store, with recorded answers of Loki.
 //!
-//! The corpus (data set, calls, answers) lies in the folder `TREFOIL_SHARED`, or in `shared` beside the
-//! repository. Without it, or without Python, the test is skipped. `SHOW=logql.vector` prints the differences
-//! in a category, and `PLACEMENT=7` distributes the data over runs by that seed.
+//! `TREFOIL_LOKI_ANSWERS` names the corpus, whose programs need Python with PyYAML. `PLACEMENT=7` distributes the data over
+//! runs by that seed.
 
 mod compare;
 
@@ -12,26 +11,33 @@ use model::memory_store::MemoryStore;
 use model::{Append, BatchBuilder, Direction, Labels, Limits, RowRef, Signal, Tenant};
 use query::logql::run::{InstantQuery, LogEngine, RangeQuery};
 use serde_json::Value;
-use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::Path;
 use std::sync::Arc;
+use testkit::{Corpus, Exception};
 
-/// Least percentage of equal answers.
-const EQUAL_PERCENT: f64 = 99.0;
-
-fn corpus() -> Option<PathBuf> {
-    let here = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let shared =
-        std::env::var_os("TREFOIL_SHARED").map_or_else(|| here.join("../../../../shared"), PathBuf::from);
-    let folder = shared.join("conformance/loki");
-    folder.join("visible.jsonl").exists().then_some(folder)
-}
+/// Calls whose answers differ, by their ids.
+const EXCEPTIONS: &[Exception] = &[
+    Exception {
+        reason: "Loki loses a label that logfmt extracts under another name in a sum by that label",
+        cases: &["c2689762505f"],
+    },
+    Exception { reason: "Loki fails on a label name that is not ASCII", cases: &["c78002de7f7b"] },
+    Exception {
+        reason: "the limit on series counts only the final result",
+        cases: &["899c16a0bbd9", "0f7fb15a11fa"],
+    },
+    Exception {
+        reason: "the HTTP API rejects a negative step before the engine does, with the words of Loki",
+        cases: &["6aecf4012810"],
+    },
+    Exception { reason: "a range includes its start, even if it ends there too", cases: &["fe4c7f74a8b8"] },
+    Exception { reason: "Loki loses the series of a sum that selects a tenant", cases: &["dfd7db667fa5"] },
+];
 
 /// Reads the rows and calls of the corpus with `conformance/dump.py`.
-fn dump(folder: &Path) -> Option<(Vec<Value>, Vec<Value>)> {
+fn dump(folder: &Path) -> (Vec<Value>, Vec<Value>) {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/it/conformance/dump.py");
-    let output = Command::new("python3").arg(script).arg(folder).output().ok()?;
+    let output = testkit::python().arg(script).arg(folder).output().expect("Python starts");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let (mut rows, mut calls) = (Vec::new(), Vec::new());
     for line in String::from_utf8_lossy(&output.stdout).lines() {
@@ -41,7 +47,7 @@ fn dump(folder: &Path) -> Option<(Vec<Value>, Vec<Value>)> {
             None => calls.push(item["call"].take()),
         }
     }
-    Some((rows, calls))
+    (rows, calls)
 }
 
 fn labels(object: &Value) -> Labels {
@@ -137,10 +143,9 @@ fn request(call: &Value) -> Option<Request> {
 }
 
 #[test]
-#[ignore = "needs the shared test data"]
+#[ignore = "needs Loki's recorded answers"]
 fn answers_equal_those_of_loki() {
-    let folder = corpus().expect("no corpus, set TREFOIL_SHARED");
-    let (rows, calls) = dump(&folder).expect("python3 does not run");
+    let (rows, calls) = dump(&Corpus::LokiAnswers.folder().unwrap());
     let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
     let store = load(&runtime, &rows);
     let store = match std::env::var("PLACEMENT").ok().and_then(|seed| seed.parse().ok()) {
@@ -148,33 +153,21 @@ fn answers_equal_those_of_loki() {
         None => store,
     };
     let engine = LogEngine::new(Arc::new(store), Pool::new(0).expect("threads"));
-    let show = std::env::var("SHOW").ok();
-    let mut table: BTreeMap<String, (usize, usize)> = BTreeMap::new();
+    let (mut compared, mut differences) = (0, Vec::new());
     for call in &calls {
-        let category = call["cat"].as_str().unwrap_or("").to_owned();
         let Some(request) = request(call) else { continue };
         let limits = limits_of(call["tenant"].as_str().unwrap_or(""));
         let outcome = match request {
             Request::Range(query) => runtime.block_on(engine.range(query, &limits)),
             Request::Instant(query) => runtime.block_on(engine.instant(query, &limits)),
         };
-        let verdict = compare(call, &outcome);
-        if let Verdict::Different(why) = &verdict
-            && show.as_ref().is_some_and(|show| category.starts_with(show.as_str()))
-        {
-            let params = &call["params"];
-            println!("[{category}] {} {}\n    {params}\n    {why}", call["id"], params["query"]);
+        compared += 1;
+        if let Verdict::Different(how) = compare(call, &outcome) {
+            let id = call["id"].as_str().expect("an id").to_owned();
+            differences.push((id, format!("{} {}\n    {how}", call["cat"], call["params"])));
         }
-        let (equal, all) = table.entry(category).or_default();
-        *equal += usize::from(matches!(verdict, Verdict::Equal));
-        *all += 1;
     }
-    let (mut equal, mut all) = (0, 0);
-    for (category, (same, of)) in &table {
-        println!("{category:40} {same:4} of {of:4}");
-        (equal, all) = (equal + same, all + of);
-    }
-    let percent = 100.0 * equal as f64 / all.max(1) as f64;
-    println!("{equal} of {all} answers are equal: {percent:.2} %");
-    assert!(percent >= EQUAL_PERCENT, "{percent:.2} % of the answers are equal, not {EQUAL_PERCENT} %");
+    println!("{} of {compared} answers differ", differences.len());
+    assert!(compared > 2300, "only {compared} calls were compared");
+    testkit::assert_only_exceptions_differ(&differences, EXCEPTIONS);
 }

@@ -1,4 +1,4 @@
-//! Runs Loki's own test scripts (`pkg/logql/internal/logqltest/testdata`), if `TREFOIL_LOGQLTEST` names their folder, and
+//! Runs Loki's own test scripts (`pkg/logql/internal/logqltest/testdata`) from the folder that `TREFOIL_LOGQLTEST` names, and
 //! prints the number of passed queries for each file.
 
 mod compare;
@@ -9,20 +9,24 @@ use model::memory_store::MemoryStore;
 use model::{Append as _, Direction, Limits, QueryResult, Tenant};
 use query::logql::run::{InstantQuery, LogEngine, RangeQuery};
 use script::{Command, EPOCH_NS, Eval, Times};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
+use testkit::{Corpus, Exception};
 
-/// Queries whose answers differ on purpose, with the reason. `docs/reference/differences-from-loki.md` explains them.
-const EXCEPTIONS: &[(&str, &str)] = &[
-    (r#"count_over_time({app="m"} | name="" [1m])"#, EMPTY_METADATA),
-    (r#"count_over_time({app="m"} | name=~".*" [1m])"#, EMPTY_METADATA),
-    (
-        r#"count_over_time({app="a"} | logfmt | __error_details__="" | took > 1s [1m])"#,
-        "the details of an error can be filtered",
-    ),
+/// Queries whose answers differ on purpose. `docs/reference/differences-from-loki.md` explains them.
+const EXCEPTIONS: &[Exception] = &[
+    Exception {
+        reason: "metadata without a value is no label",
+        cases: &[
+            r#"count_over_time({app="m"} | name="" [1m])"#,
+            r#"count_over_time({app="m"} | name=~".*" [1m])"#,
+        ],
+    },
+    Exception {
+        reason: "the details of an error can be filtered",
+        cases: &[r#"count_over_time({app="a"} | logfmt | __error_details__="" | took > 1s [1m])"#],
+    },
 ];
-
-const EMPTY_METADATA: &str = "metadata without a value is no label";
 
 /// Evaluates a query over `store`.
 fn answer(
@@ -77,13 +81,12 @@ fn run(path: &Path) -> (usize, Vec<(String, String)>) {
             Ok(Command::Eval(eval)) => {
                 query_count += 1;
                 if let Err(error) = compare::check(&eval, answer(&runtime, &pool, store.clone(), &eval)) {
-                    failures
-                        .push((eval.query.clone(), format!("{name}:{line}: {}\n    {error}", eval.query)));
+                    failures.push((eval.query.clone(), format!("{name}:{line}\n    {error}")));
                 }
             }
             Err(error) => {
                 query_count += 1;
-                failures.push((String::new(), format!("{name}:{line}: {error}")));
+                failures.push((format!("{name}:{line}"), error));
             }
         }
     }
@@ -93,24 +96,12 @@ fn run(path: &Path) -> (usize, Vec<(String, String)>) {
 #[test]
 #[ignore = "needs Loki's test scripts"]
 fn scripts_of_loki() {
-    let folder = std::env::var_os("TREFOIL_LOGQLTEST").expect("TREFOIL_LOGQLTEST is not set");
-    let entries = std::fs::read_dir(&folder).expect("the folder of scripts");
-    let paths = entries.map(|entry| entry.expect("an entry").path());
-    let mut paths: Vec<PathBuf> =
-        paths.filter(|path| path.extension().is_some_and(|extension| extension == "logqltest")).collect();
-    paths.sort();
-    assert!(!paths.is_empty(), "no scripts in TREFOIL_LOGQLTEST");
-    let mut unexpected = Vec::new();
-    for path in paths {
+    let mut differences = Vec::new();
+    for path in Corpus::LokiScripts.files("logqltest").unwrap() {
         let (query_count, failures) = run(&path);
         let name = path.file_name().unwrap_or_default().display();
         println!("{name}: {} of {query_count} pass", query_count - failures.len());
-        for (query, failure) in failures {
-            match EXCEPTIONS.iter().find(|(exception, _)| *exception == query) {
-                Some((_, reason)) => println!("  {query} may differ: {reason}"),
-                None => unexpected.push(failure),
-            }
-        }
+        differences.extend(failures);
     }
-    assert!(unexpected.is_empty(), "{} results differ\n{}", unexpected.len(), unexpected.join("\n"));
+    testkit::assert_only_exceptions_differ(&differences, EXCEPTIONS);
 }

@@ -1,20 +1,17 @@
 //! Compares the parser with recorded answers of Loki: accepted queries, error messages and formatted text.
-//! The recordings lie in the folder `TREFOIL_SHARED`, or in `shared` beside the repository; without them the
-//! test is skipped.
+//! `TREFOIL_LOKI_ANSWERS` names the corpus.
 
 use query::logql;
 use serde_json::Value;
 use std::io::Read;
-use std::path::PathBuf;
+use std::path::Path;
+use testkit::{Corpus, Exception};
 
-/// Known differences with their reasons.
-const KNOWN: &[(&str, &str)] =
-    &[(r#"{app="\xff"}"#, "strings in queries are UTF-8 here, and invalid bytes are replaced")];
-
-fn folder() -> PathBuf {
-    let beside = || PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../../../shared");
-    std::env::var_os("TREFOIL_SHARED").map_or_else(beside, PathBuf::from).join("conformance/loki")
-}
+/// Calls that the parser treats differently, by their ids.
+const EXCEPTIONS: &[Exception] = &[Exception {
+    reason: "strings in queries are UTF-8 here, and invalid bytes are replaced",
+    cases: &["d315da48834f"],
+}];
 
 /// Resolves a reference `{"$": n}` to the string at position n.
 fn resolve<'a>(value: &'a Value, strings: &'a [Value]) -> Option<&'a str> {
@@ -25,6 +22,7 @@ fn resolve<'a>(value: &'a Value, strings: &'a [Value]) -> Option<&'a str> {
 }
 
 struct Case {
+    id: String,
     query: String,
     path: String,
     status: u64,
@@ -32,13 +30,13 @@ struct Case {
     text: String,
 }
 
-fn cases() -> Option<Vec<Case>> {
-    let packed = std::fs::File::open(folder().join("golden/visible.json.gz")).ok()?;
+fn cases(folder: &Path) -> Option<Vec<Case>> {
+    let packed = std::fs::File::open(folder.join("golden/visible.json.gz")).ok()?;
     let mut golden = Vec::new();
     flate2::read::GzDecoder::new(packed).read_to_end(&mut golden).ok()?;
     let golden: Value = serde_json::from_str(&String::from_utf8_lossy(&golden)).ok()?;
     let strings = golden["strings"].as_array()?;
-    let calls = std::fs::read_to_string(folder().join("visible.jsonl")).ok()?;
+    let calls = std::fs::read_to_string(folder.join("visible.jsonl")).ok()?;
     let cases = calls.lines().filter_map(|line| {
         let call: Value = serde_json::from_str(line).ok()?;
         let answer = &golden["answers"][call["id"].as_str()?];
@@ -47,6 +45,7 @@ fn cases() -> Option<Vec<Case>> {
         let error: Option<Value> = serde_json::from_str(text).ok();
         let error = error.as_ref().and_then(|v| v["error"].as_str());
         Some(Case {
+            id: call["id"].as_str()?.to_owned(),
             query: call["query"].as_str()?.to_owned(),
             path: call["path"].as_str()?.to_owned(),
             status: answer["status"].as_u64()?,
@@ -80,13 +79,14 @@ fn difference(case: &Case) -> Option<String> {
 }
 
 #[test]
-#[ignore = "needs the shared test data"]
+#[ignore = "needs Loki's recorded answers"]
 fn the_parser_agrees_with_loki() {
-    let cases = cases().unwrap_or_else(|| panic!("no conformance data at {}", folder().display()));
+    let folder = Corpus::LokiAnswers.folder().unwrap();
+    let cases = cases(&folder).unwrap_or_else(|| panic!("cannot read the answers in {}", folder.display()));
     let cases: Vec<Case> = cases.into_iter().filter(|case| matches!(case.status, 200 | 400 | 500)).collect();
     assert!(cases.len() > 2000, "only {} cases", cases.len());
-    let unknown = |case: &&Case| !KNOWN.iter().any(|(query, _)| *query == case.query);
-    let differences: Vec<String> = cases.iter().filter(unknown).filter_map(difference).collect();
+    let differences: Vec<_> =
+        cases.iter().filter_map(|case| Some((case.id.clone(), difference(case)?))).collect();
     println!("{} cases, {} differences", cases.len(), differences.len());
-    assert!(differences.is_empty(), "{}", differences.join("\n"));
+    testkit::assert_only_exceptions_differ(&differences, EXCEPTIONS);
 }

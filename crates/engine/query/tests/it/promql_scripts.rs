@@ -4,8 +4,7 @@
 //! Every query is evaluated again with the same samples in other runs and another order. An instant query is also
 //! evaluated as the middle step of a range query. The results must be equal.
 //!
-//! If `TREFOIL_PROMQLTEST` names a folder, its scripts are run too, and the number of passed queries is printed for
-//! each file.
+//! Prometheus' own scripts are run in the same way from the folder that `TREFOIL_PROMQLTEST` names.
 
 mod compare;
 mod script;
@@ -19,14 +18,44 @@ use query::shared::eval::window::Steps;
 use script::{Command, Eval};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use testkit::{Corpus, Exception};
 
 const MINUTE_NS: i64 = 60_000_000_000;
 
-/// Scripts of Prometheus whose results may differ, with the reason.
-const EXCEPTIONS: &[(&str, &str)] = &[(
-    "start_timestamps.test",
-    "samples have no start time; a counter that began within the request has a sample of 0 there instead",
-)];
+/// Queries in the scripts of Prometheus 3.14.0 whose results differ, by file and line.
+const EXCEPTIONS: &[Exception] = &[
+    Exception {
+        reason: "samples have no start time; a counter that began within the request has a sample of 0 there instead",
+        cases: &[
+            "start_timestamps.test:8",
+            "start_timestamps.test:13",
+            "start_timestamps.test:18",
+            "start_timestamps.test:24",
+            "start_timestamps.test:42",
+            "start_timestamps.test:66",
+            "start_timestamps.test:74",
+            "start_timestamps.test:82",
+            "start_timestamps.test:144",
+            "start_timestamps.test:169",
+            "start_timestamps.test:189",
+            "start_timestamps.test:207",
+            "start_timestamps.test:210",
+            "start_timestamps.test:213",
+            "start_timestamps.test:217",
+            "start_timestamps.test:234",
+            "start_timestamps.test:240",
+            "start_timestamps.test:246",
+            "start_timestamps.test:259",
+            "start_timestamps.test:276",
+            "start_timestamps.test:284",
+            "start_timestamps.test:289",
+        ],
+    },
+    Exception {
+        reason: "the function start_timestamp is not supported",
+        cases: &["start_timestamps.test:305", "start_timestamps.test:310"],
+    },
+];
 
 /// Number of random partitions of the samples with which each query is evaluated.
 const SCATTER_SEEDS: u64 = 3;
@@ -97,7 +126,8 @@ impl Runner {
         }
         let at_ns = eval.steps.start_ns;
         let steps = Steps { start_ns: at_ns - MINUTE_NS, end_ns: at_ns + MINUTE_NS, step_ns: MINUTE_NS };
-        let Ok(range) = self.evaluate(self.store.clone(), &eval.query, steps, false) else { return Ok(()) };
+        let range = self.evaluate(self.store.clone(), &eval.query, steps, false);
+        let range = range.map_err(|error| format!("fails as a range query: {error}"))?;
         let MetricAnswer::Matrix(matrix) = range.answer else {
             return Err("the range query does not return a matrix".to_owned());
         };
@@ -113,8 +143,8 @@ impl Runner {
         }
     }
 
-    /// Runs a script. Returns the number of queries and the failures.
-    fn run(&mut self, path: &Path) -> (usize, Vec<String>) {
+    /// Runs a script. Returns the number of queries and the failures, each with its file and line.
+    fn run(&mut self, path: &Path) -> (usize, Vec<(String, String)>) {
         let text = std::fs::read_to_string(path).expect("a readable script");
         let name = path.file_name().unwrap_or_default().display().to_string();
         let (mut query_count, mut failures) = (0, Vec::new());
@@ -128,12 +158,13 @@ impl Runner {
                 Ok(Command::Eval(eval)) => {
                     query_count += 1;
                     if let Err(error) = self.check(&eval) {
-                        failures.push(format!("{name}:{}: {}\n    {error}", eval.line, eval.query));
+                        failures
+                            .push((format!("{name}:{}", eval.line), format!("{}\n    {error}", eval.query)));
                     }
                 }
                 Err(error) => {
                     query_count += 1;
-                    failures.push(format!("{name}:{error}"));
+                    failures.push((name.clone(), error));
                 }
             }
         }
@@ -146,25 +177,19 @@ fn queries_return_the_results_in_the_scripts() {
     let paths = scripts(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/scripts/promql/eval"));
     assert!(!paths.is_empty(), "no scripts");
     let mut runner = Runner::new();
-    let failures: Vec<String> = paths.iter().flat_map(|path| runner.run(path).1).collect();
-    assert!(failures.is_empty(), "{} results differ\n{}", failures.len(), failures.join("\n"));
+    let failures: Vec<_> = paths.iter().flat_map(|path| runner.run(path).1).collect();
+    testkit::assert_only_exceptions_differ(&failures, &[]);
 }
 
 #[test]
 #[ignore = "needs Prometheus' test scripts"]
 fn scripts_of_prometheus() {
-    let folder = std::env::var_os("TREFOIL_PROMQLTEST").expect("TREFOIL_PROMQLTEST is not set");
-    let paths = scripts(Path::new(&folder));
-    assert!(!paths.is_empty(), "no scripts in TREFOIL_PROMQLTEST");
-    let (mut runner, mut unexpected) = (Runner::new(), Vec::new());
-    for path in paths {
+    let (mut runner, mut differences) = (Runner::new(), Vec::new());
+    for path in Corpus::PrometheusScripts.files("test").unwrap() {
         let (query_count, failures) = runner.run(&path);
-        let name = path.file_name().unwrap_or_default().display().to_string();
+        let name = path.file_name().unwrap_or_default().display();
         println!("{name}: {} of {query_count} pass", query_count - failures.len());
-        match EXCEPTIONS.iter().find(|(exception, _)| *exception == name) {
-            Some((_, reason)) => println!("  {} may differ: {reason}", failures.len()),
-            None => unexpected.extend(failures),
-        }
+        differences.extend(failures);
     }
-    assert!(unexpected.is_empty(), "{} results differ\n{}", unexpected.len(), unexpected.join("\n"));
+    testkit::assert_only_exceptions_differ(&differences, EXCEPTIONS);
 }

@@ -340,17 +340,10 @@ fn golden_block_with_time_slices() {
 
 /// Log lines of sixteen systems, one stream each.
 #[test]
-#[ignore = "needs the shared test data"]
+#[ignore = "needs Loghub's samples"]
 fn real_log_lines_are_returned_unchanged() {
-    let here = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
-    let shared =
-        std::env::var_os("TREFOIL_SHARED").map_or_else(|| here.join("../../../../shared"), Into::into);
-    let files = std::fs::read_dir(shared.join("data/loghub"))
-        .expect("no real lines here; TREFOIL_SHARED names the directory that has them");
     let mut streams: Streams = Vec::new();
-    for file in
-        files.map(|file| file.unwrap().path()).filter(|path| path.extension().is_some_and(|e| e == "log"))
-    {
+    for file in testkit::Corpus::Loghub.files("log").unwrap() {
         let text = std::fs::read(&file).unwrap();
         let lines = text.split(|byte| *byte == b'\n').zip(0i64..).map(|(text, n)| RowRef {
             ts_ns: 1_700_000_000_000_000_000 + n * 37_000_111,

@@ -194,15 +194,23 @@ fn numbers(call: &Value, golden: &Value, actual: Vec<(Labels, Points)>) -> std::
         .collect();
     let mode = call["mode"].as_str().unwrap_or("auto");
     let (mut a, mut b) = (expected, actual);
+    if mode == "count" {
+        // `label_replace` has merged series, so the points of one time may have any order.
+        for (_, points) in a.iter_mut().chain(&mut b) {
+            points.sort_by(|x, y| x.0.cmp(&y.0).then(x.1.total_cmp(&y.1)));
+        }
+    }
     if mode == "topk" || mode == "approx" {
         (a, b) = (values_by_time(&a), values_by_time(&b));
     } else if mode != "ordered" {
         a.sort_by(|x, y| x.0.cmp(&y.0));
         b.sort_by(|x, y| x.0.cmp(&y.0));
-    } else if !a.iter().zip(&b).all(|(x, y)| x.0 == y.0 || close(x.1[0].1, y.1[0].1)) {
-        return Err(format!("other order: expected {a:?}\n    actual {b:?}"));
+    } else if a.iter().zip(&b).all(|(x, y)| close(x.1[0].1, y.1[0].1)) {
+        // The values are in the same order. Series with equal values may have any order.
+        a.sort_by(|x, y| x.0.cmp(&y.0));
+        b.sort_by(|x, y| x.0.cmp(&y.0));
     } else {
-        return Ok(());
+        return Err(format!("other order: expected {a:?}\n    actual {b:?}"));
     }
     if a.len() != b.len() {
         let only = |a: &[(Labels, Points)], b: &[(Labels, Points)]| {

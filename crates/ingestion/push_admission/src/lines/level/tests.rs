@@ -2,7 +2,6 @@ use super::*;
 use proptest::prelude::*;
 use serde_json::Value;
 use std::io::Read as _;
-use std::path::PathBuf;
 
 fn detector() -> LevelDetector {
     LevelDetector::new(&Limits::default()).unwrap()
@@ -256,14 +255,6 @@ proptest! {
     }
 }
 
-/// Directory with recorded responses of Loki.
-fn recorded() -> PathBuf {
-    let given = std::env::var_os("TREFOIL_SHARED").map(PathBuf::from);
-    let shared =
-        given.unwrap_or_else(|| PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../../../shared"));
-    shared.join("conformance/loki")
-}
-
 /// Resolves references to the string table of the recording.
 fn expand(value: &Value, strings: &[Value]) -> Value {
     match value {
@@ -278,9 +269,9 @@ fn expand(value: &Value, strings: &[Value]) -> Value {
 
 /// Detected levels equal those of Loki in all recorded lines of queries without a pipeline, except where colours hide the level from Loki.
 #[test]
-#[ignore = "needs the shared test data"]
+#[ignore = "needs Loki's recorded answers"]
 fn levels_are_those_that_loki_found() {
-    let dir = recorded();
+    let dir = testkit::Corpus::LokiAnswers.folder().unwrap();
     let mut text = Vec::new();
     let file = std::fs::File::open(dir.join("golden/visible.json.gz")).unwrap();
     flate2::read::GzDecoder::new(file).read_to_end(&mut text).unwrap();
