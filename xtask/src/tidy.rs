@@ -9,6 +9,7 @@ mod layers;
 mod links;
 mod manual;
 mod names;
+mod outside_paths;
 mod pages;
 mod sizes;
 mod tenant_state;
@@ -33,6 +34,8 @@ fn findings() -> Vec<String> {
     let markdown = source::markdown();
     let mut findings = layers::check(&source::root());
     findings.extend(banned::check(&sources));
+    findings.extend(outside_paths::check(&sources));
+    findings.extend(outside_paths::check(&source::below(&["fuzz/fuzz_targets"], &["rs"])));
     findings.extend(clocks::check(&sources));
     findings.extend(cycles::check(&sources));
     findings.extend(dependencies::check(&source::root(), &sources));
@@ -50,5 +53,7 @@ fn findings() -> Vec<String> {
     findings
 }
 
+#[cfg(test)]
+mod testing;
 #[cfg(test)]
 mod tests;

@@ -65,3 +65,6 @@ fn find_cycle(imports: &Imports<'_>, start: &str) -> Option<Vec<String>> {
     }
     None
 }
+
+#[cfg(test)]
+mod tests;

@@ -7,7 +7,7 @@ use std::path::Path;
 
 pub fn check(root: &Path, sources: &[Source]) -> Vec<String> {
     let mut findings = Vec::new();
-    for layers::Crate { name, folder, .. } in layers::crates() {
+    for layers::Crate { name, folder, .. } in layers::crates(root) {
         let manifest = fs::read_to_string(root.join(&folder).join("Cargo.toml")).unwrap_or_default();
         let own: Vec<&Source> = sources.iter().filter(|source| source.crate_name() == name).collect();
         for dependency in layers::imports(&manifest) {
@@ -30,3 +30,6 @@ fn has_path(text: &str, path: &str) -> bool {
         !before.is_some_and(|c| c.is_alphanumeric() || c == '_')
     })
 }
+
+#[cfg(test)]
+mod tests;

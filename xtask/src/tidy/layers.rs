@@ -1,6 +1,5 @@
 //! Checks imports between crates. A new import changes the architecture, so [`CRATES_PAGE`] has the one list of them.
 
-use crate::source;
 use std::fs;
 use std::path::Path;
 
@@ -32,8 +31,8 @@ pub struct Crate {
 }
 
 /// All crates in the folders of the layers.
-pub fn crates() -> Vec<Crate> {
-    let (root, mut crates) = (source::root(), Vec::new());
+pub fn crates(root: &Path) -> Vec<Crate> {
+    let mut crates = Vec::new();
     for (layer, layer_name) in LAYERS.into_iter().enumerate() {
         let folder = format!("crates/{layer_name}");
         if root.join(&folder).join("Cargo.toml").exists() {
@@ -59,7 +58,7 @@ pub fn check(root: &Path) -> Vec<String> {
     let strangers = entries(&root.join("crates")).into_iter().filter(|name| !LAYERS.contains(&name.as_str()));
     let mut findings: Vec<String> =
         strangers.map(|name| format!("crates/{name}: move it into the folder of a layer")).collect();
-    let (crates, page) = (crates(), fs::read_to_string(root.join(CRATES_PAGE)).unwrap_or_default());
+    let (crates, page) = (crates(root), fs::read_to_string(root.join(CRATES_PAGE)).unwrap_or_default());
     for Crate { name, folder, layer } in &crates {
         let Some(allowed) = allowed_imports(&page, name) else {
             findings.push(format!("{CRATES_PAGE}: add a row for the crate `{name}`"));
@@ -98,3 +97,6 @@ pub fn imports(manifest: &str) -> Vec<String> {
     }
     found
 }
+
+#[cfg(test)]
+mod tests;

@@ -65,3 +65,6 @@ fn names_signal(name: &str) -> bool {
         })
     })
 }
+
+#[cfg(test)]
+mod tests;

@@ -32,3 +32,6 @@ fn format_pages(text: &str) -> Vec<&str> {
         .filter(|page| !page.contains('\n'))
         .collect()
 }
+
+#[cfg(test)]
+mod tests;

@@ -50,3 +50,6 @@ fn function_name(line: &str) -> Option<String> {
     let name = rest.strip_prefix("fn ")?;
     Some(name.split(|c: char| !c.is_alphanumeric() && c != '_').next()?.to_owned())
 }
+
+#[cfg(test)]
+mod tests;

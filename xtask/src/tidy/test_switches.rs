@@ -10,7 +10,8 @@ use std::path::Path;
 const DOC_TEST_WORDS: [&str; 6] = ["", "rust", "no_run", "should_panic", "compile_fail", "ignore"];
 
 pub fn check(root: &Path, sources: &[Source]) -> Vec<String> {
-    let folders = layers::crates().into_iter().map(|one| one.folder).chain(["bench".into(), "xtask".into()]);
+    let folders =
+        layers::crates(root).into_iter().map(|one| one.folder).chain(["bench".into(), "xtask".into()]);
     let mut findings = Vec::new();
     for folder in folders {
         let manifest = fs::read_to_string(root.join(&folder).join("Cargo.toml")).unwrap_or_default();
