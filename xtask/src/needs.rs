@@ -5,6 +5,7 @@ use crate::command;
 use crate::test_build::Program;
 use std::collections::BTreeMap;
 use std::process::Command;
+use testkit::Corpus;
 
 /// When continuous integration can provide a need. A row of `suites::SUITES` then runs its tests.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -14,8 +15,8 @@ enum When {
     AsRoot,
     /// Root gives up its right to read every file.
     WithFilePermissions,
-    /// It is a corpus outside the repository, and this environment variable names its folder.
-    Variable(&'static str),
+    /// The environment variable of this corpus names its folder.
+    Named(Corpus),
     /// It is a program built from source, much time, or another system. Its tests run only when they are named.
     Never,
 }
@@ -37,11 +38,10 @@ const NEEDS: &[(&str, When)] = &[
     ("a file system with creation times", When::Always),
     ("root", When::AsRoot),
     ("a user who cannot read every file", When::WithFilePermissions),
-    ("Loki's recorded answers", When::Variable("TREFOIL_LOKI_ANSWERS")),
-    ("Loghub's samples", When::Variable("TREFOIL_LOGHUB")),
-    ("a corpus of queries", When::Variable("TREFOIL_QUERY_CORPUS")),
-    ("Loki's test scripts", When::Variable("TREFOIL_LOGQLTEST")),
-    ("Prometheus' test scripts", When::Variable("TREFOIL_PROMQLTEST")),
+    ("Loki's recorded answers", When::Named(Corpus::LokiAnswers)),
+    ("Loghub's samples", When::Named(Corpus::Loghub)),
+    ("Loki's test scripts", When::Named(Corpus::LokiScripts)),
+    ("Prometheus' test scripts", When::Named(Corpus::PrometheusScripts)),
     // These tests are ignored only on other systems.
     ("Linux", When::Never),
     ("Linux with glibc", When::Never),
@@ -81,14 +81,14 @@ impl Need {
 
     /// The environment variable that names its folder, if it is a corpus.
     pub fn corpus_variable(self) -> Option<&'static str> {
-        if let When::Variable(name) = NEEDS[self.0].1 { Some(name) } else { None }
+        if let When::Named(corpus) = NEEDS[self.0].1 { Some(corpus.variable()) } else { None }
     }
 
     pub fn is_provided_in_ci(self) -> bool {
         match NEEDS[self.0].1 {
             When::Always | When::WithFilePermissions => true,
             When::AsRoot => command::is_root(),
-            When::Variable(name) => std::env::var_os(name).is_some(),
+            When::Named(corpus) => std::env::var_os(corpus.variable()).is_some(),
             When::Never => false,
         }
     }

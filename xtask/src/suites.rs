@@ -145,7 +145,6 @@ pub const SUITES: &[Suite] = &[
         content: Content::Ignored(&[
             "Loki's recorded answers",
             "Loghub's samples",
-            "a corpus of queries",
             "Loki's test scripts",
             "Prometheus' test scripts",
         ]),
