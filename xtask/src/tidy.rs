@@ -10,6 +10,7 @@ mod links;
 mod manual;
 mod names;
 mod pages;
+mod platform;
 mod sizes;
 mod tenant_state;
 mod terms;
@@ -40,6 +41,7 @@ fn findings() -> Vec<String> {
     findings.extend(test_switches::check(&source::root(), &sources));
     findings.extend(names::check(&sources));
     findings.extend(pages::check(&source::root(), &sources));
+    findings.extend(platform::check(&sources));
     findings.extend(links::check(&source::root(), &markdown));
     findings.extend(manual::check(&markdown));
     findings.extend(terms::check(&markdown));

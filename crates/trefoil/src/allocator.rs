@@ -47,8 +47,7 @@ pub async fn wake_threads() {
 /// by more than measurements vary.
 pub fn use_small_pages() {
     // Without the permission everything works as before, with more memory.
-    #[cfg(target_os = "linux")]
-    let _ = rustix::thread::disable_transparent_huge_pages(true);
+    let _ = base::platform::disable_huge_pages();
 }
 
 /// Settings with which the allocator takes less memory for a little more processor time.

@@ -22,7 +22,8 @@ use std::time::Duration;
 const SHUTDOWN_AFTER_PANIC: Duration = Duration::from_secs(30);
 
 fn main() -> ExitCode {
-    raise_open_files_limit();
+    // Shells often allow 256 or 1024, which a few hundred agents use up. Without the permission everything works, with fewer connections.
+    let _ = base::platform::raise_open_files_limit();
     allocator::use_small_pages();
     let mut args = std::env::args();
     let program = args.next().unwrap_or_else(|| "trefoil".to_owned());
@@ -52,16 +53,6 @@ fn main() -> ExitCode {
             ExitCode::FAILURE
         }
     }
-}
-
-/// Raises the soft limit of open files to the hard one, as Go's programs do. Shells often set 1024, which a few hundred
-/// agents use up.
-fn raise_open_files_limit() {
-    use rustix::process::{Resource, getrlimit, setrlimit};
-    let mut limit = getrlimit(Resource::Nofile);
-    limit.current = limit.maximum;
-    // Without the permission everything works as before, with fewer connections.
-    let _ = setrlimit(Resource::Nofile, limit);
 }
 
 /// Runs the command, which fails if a task that the process needs has panicked.

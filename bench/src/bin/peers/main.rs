@@ -31,9 +31,6 @@ use std::time::Instant;
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// Type of a tmpfs in `statfs`.
-const TMPFS: rustix::fs::FsWord = 0x0102_1994;
-
 /// Measures Trefoil beside its peers.
 #[derive(Parser)]
 struct Options {
@@ -176,7 +173,7 @@ async fn main() -> Result<()> {
     let folder = folder.join(format!("{}-percent", options.percent));
     std::fs::create_dir_all(&folder)?;
     ensure!(
-        rustix::fs::statfs(&folder)?.f_type != TMPFS,
+        base::platform::file_system_kind(&folder)? != base::platform::FileSystemKind::Memory,
         "{} is in memory, where files cannot be cold; name a folder on a disk with TMPDIR or --data",
         folder.display()
     );

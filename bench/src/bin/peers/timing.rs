@@ -65,7 +65,7 @@ pub async fn make_cold(server: &mut Server) -> Result<()> {
         let file = std::fs::File::open(path)?;
         // Dirty pages would stay.
         file.sync_data()?;
-        rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed)?;
+        base::platform::evict_from_cache(&file)?;
     }
     server.start_again().await?;
     wait_until_idle(server).await

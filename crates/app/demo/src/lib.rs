@@ -14,6 +14,7 @@ use agent_config::{AgentConfig, ClientConfig, LogSourceConfig, StaticLogsConfig,
 use anyhow::{Context as _, Result, bail};
 use base::Clock;
 use base::metrics::Registry;
+use base::platform::check_port_is_free;
 use base::unit::Period;
 use config::client::TlsClientConfig;
 use config::{Config, Secret};
@@ -55,7 +56,10 @@ pub fn adjust(config: &mut Config) -> Result<()> {
     }
     let server = &mut config.server;
     for port in [&mut server.otlp_http_port, &mut server.otlp_grpc_port] {
-        if TcpListener::bind((server.http_listen_address.as_str(), *port)).is_err() {
+        let host = server.http_listen_address.as_str();
+        let is_free =
+            host.parse().map_or(Ok(()), |ip| check_port_is_free(std::net::SocketAddr::new(ip, *port)));
+        if is_free.and_then(|()| TcpListener::bind((host, *port))).is_err() {
             *port = 0;
         }
     }

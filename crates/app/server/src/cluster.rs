@@ -643,7 +643,7 @@ fn own_record(
 /// The configured name, or the host name.
 fn own_name(config: &Config) -> String {
     match config.common.ring.instance_id.as_str() {
-        "" => rustix::system::uname().nodename().to_string_lossy().into_owned(),
+        "" => base::platform::host_name(),
         name => name.to_owned(),
     }
 }

@@ -179,7 +179,7 @@ fn seed(config: &Config, shares_targets: bool) -> u64 {
     if shares_targets {
         return 0;
     }
-    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    let host = base::platform::host_name();
     let text = format!("{host}{:?}", config.global.external_labels);
     model::stream::fingerprint(text.as_bytes())
 }

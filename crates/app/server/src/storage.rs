@@ -3,6 +3,7 @@
 use anyhow::{Context as _, Result};
 use backup::older_blocks;
 use base::metrics::Registry;
+use base::platform::{FileSystemKind, file_system_kind};
 use base::{Clock, Warning};
 use bucket::Bucket;
 use cluster::Members;
@@ -34,16 +35,8 @@ pub fn warn_of_volatile_directories(config: &Config, bucket: &Bucket, registry: 
     }
 }
 
-#[cfg(target_os = "linux")]
 fn is_volatile(directory: &Path) -> bool {
-    // The magic numbers of tmpfs, ramfs and overlayfs in statfs(2).
-    const KINDS: [u32; 3] = [0x0102_1994, 0x8584_58f6, 0x794c_7630];
-    rustix::fs::statfs(directory).is_ok_and(|stat| KINDS.contains(&(stat.f_type as u32)))
-}
-
-#[cfg(not(target_os = "linux"))]
-fn is_volatile(_: &Path) -> bool {
-    false
+    file_system_kind(directory).is_ok_and(|kind| kind != FileSystemKind::Durable)
 }
 
 /// Creates the data directory, and returns its path.

@@ -6,5 +6,5 @@ pub fn hostname() -> String {
         .or_else(|_| std::env::var("HOSTNAME"))
         .ok()
         .filter(|name| !name.is_empty());
-    name.unwrap_or_else(|| rustix::system::uname().nodename().to_string_lossy().into_owned())
+    name.unwrap_or_else(base::platform::host_name)
 }

@@ -82,7 +82,10 @@ impl IcmpProbe {
             socket.bind(&SocketAddr::new(source, 0).into())?;
         }
         socket.set_nonblocking(true)?;
-        Ok((UdpSocket::from_std(socket.into())?, is_raw && is_ip4))
+        Ok((
+            UdpSocket::from_std(socket.into())?,
+            is_ip4 && (is_raw || base::platform::ICMP_DATAGRAMS_HAVE_IP_HEADER),
+        ))
     }
 }
 

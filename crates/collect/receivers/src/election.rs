@@ -1,6 +1,7 @@
 //! The extension `k8s_leader_elector`: only the agent that holds a Lease collects.
 
-use crate::settings::{ApiAccess, host_name};
+use crate::settings::ApiAccess;
+use base::platform::host_name;
 use base::unit::Period;
 use base::{Error, Result};
 use config::keys::{Harmless, Keys};

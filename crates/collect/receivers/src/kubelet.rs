@@ -4,8 +4,9 @@ mod summary;
 
 use crate::json::{items, text};
 use crate::metrics::{Catalog, Resource};
-use crate::settings::{ApiAccess, Schedule, choice, choices, host_name, scrape_timeout};
+use crate::settings::{ApiAccess, Schedule, choice, choices, scrape_timeout};
 use crate::{Output, Receiver};
+use base::platform::host_name;
 use base::{Error, Result};
 use config::discovery::KubernetesDiscoveryConfig;
 use config::keys::Keys;

@@ -12,10 +12,6 @@ use tokio::time::{Instant, Interval, MissedTickBehavior};
 const RATE: &str = "the agent does not throttle its requests, of which each list or watch has one at a time";
 const HARMLESS_FOR_API: Harmless = &[("kube_api_qps", RATE), ("kube_api_burst", RATE)];
 
-pub fn host_name() -> String {
-    rustix::system::uname().nodename().to_string_lossy().into_owned()
-}
-
 pub fn duration(keys: &Keys, key: &str) -> Option<Duration> {
     keys.read(key).map(Period::duration)
 }

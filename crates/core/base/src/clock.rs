@@ -4,17 +4,11 @@
 mod step_guard;
 
 use crate::unit::{MINUTE_NS, SECOND_NS};
-use rustix::time::{ClockId, clock_gettime};
+use rustix::time::clock_gettime;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 use step_guard::{Confirmation, StepGuard};
-
-/// A monotonic clock that also runs while the host is suspended, so that waking up is no step of the wall clock.
-#[cfg(target_os = "linux")]
-const MONOTONIC: ClockId = ClockId::Boottime;
-#[cfg(not(target_os = "linux"))]
-const MONOTONIC: ClockId = ClockId::Monotonic;
 
 /// Largest difference between two clocks that counts as imprecision, and not as a wrong clock.
 pub const TOLERANCE_NS: i64 = 5 * MINUTE_NS;
@@ -88,7 +82,8 @@ impl Clock {
     pub fn monotonic_ns(&self) -> i64 {
         match self {
             Self::System => {
-                let time = clock_gettime(MONOTONIC);
+                // It also runs while the host is suspended, so that waking up is no step of the wall clock.
+                let time = clock_gettime(crate::platform::MONOTONIC_CLOCK);
                 time.tv_sec * SECOND_NS + time.tv_nsec
             }
             Self::Manual(now) => now.load(Ordering::Relaxed),

@@ -1,7 +1,7 @@
 //! Building blocks that know nothing of logs, metrics or traces: errors, a clock that tests can set, byte
 //! budgets, shared limits, memory and disks of the host, a pool of compute threads, units and bytes with
-//! their text forms, backoff, files that are replaced or read again as a whole, and the metrics and warnings
-//! that the process reports about itself.
+//! their text forms, backoff, files that are replaced or read again as a whole, the metrics and warnings
+//! that the process reports about itself, and the calls that differ between operating systems.
 
 #![deny(missing_docs)]
 
@@ -17,6 +17,7 @@ pub mod masked;
 pub mod memory;
 pub mod metrics;
 mod opaque_arc;
+pub mod platform;
 pub mod pool;
 pub mod reload;
 pub mod secret;

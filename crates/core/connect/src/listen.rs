@@ -1,5 +1,6 @@
 //! Opens ports. An address without a host, such as `:3100`, means all addresses of this host, both IPv4 and IPv6.
 
+use base::platform::check_port_is_free;
 use socket2::{Domain, Socket, Type};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -37,7 +38,11 @@ pub fn loopback() -> IpAddr {
 /// # Errors
 /// The address is invalid or in use.
 pub async fn tcp(address: &str) -> io::Result<TcpListener> {
-    let Some(port) = port_of_all_addresses(address) else { return TcpListener::bind(address).await };
+    let Some(port) = port_of_all_addresses(address) else {
+        address.parse().map_or(Ok(()), check_port_is_free)?;
+        return TcpListener::bind(address).await;
+    };
+    check_port_is_free((Ipv6Addr::UNSPECIFIED, port).into())?;
     let socket = bind_all_addresses(port, Type::STREAM)?;
     socket.listen(BACKLOG)?;
     TcpListener::from_std(socket.into())

@@ -1,6 +1,7 @@
 //! Opens the storage that the configuration names. Each kind of storage is a file here, and a row of [`STORES`].
 
 mod azure;
+mod case_guard;
 mod checksums;
 mod directory;
 mod gcs;

@@ -18,7 +18,6 @@ use std::path::{Path, PathBuf};
 
 /// Ranges with a smaller gap between them are one request to the disk. Reading this much into the kernel's cache takes about as
 /// much CPU time as a request.
-#[cfg(target_os = "linux")]
 const DISK_GAP_BYTES: u64 = 32 << 10;
 
 /// Buffer for the bytes of one range.
@@ -46,7 +45,6 @@ pub async fn read_ranges(path: PathBuf, ranges: &[Range<u64>]) -> object_store::
 
 fn fill(path: &Path, buffers: Vec<RangeBuffer>) -> io::Result<Vec<Bytes>> {
     let file = File::open(path)?;
-    #[cfg(target_os = "linux")]
     if buffers.len() > 1 {
         announce(&file, &buffers);
     }
@@ -66,18 +64,12 @@ fn fill(path: &Path, buffers: Vec<RangeBuffer>) -> io::Result<Vec<Bytes>> {
 }
 
 /// Lets the kernel begin to read the ranges of `buffers`.
-#[cfg(target_os = "linux")]
 fn announce(file: &File, buffers: &[RangeBuffer]) {
     let ranges: Vec<_> =
         buffers.iter().map(|buffer| buffer.start..buffer.start + buffer.length as u64).collect();
     for range in crate::ranges::join(&ranges, DISK_GAP_BYTES, u64::MAX) {
         // Without the advice the same bytes are read, one range after the other.
-        let _ = rustix::fs::fadvise(
-            file,
-            range.start,
-            std::num::NonZero::new(range.end - range.start),
-            rustix::fs::Advice::WillNeed,
-        );
+        let _ = base::platform::prefetch(file, range);
     }
 }
 

@@ -66,6 +66,41 @@ async fn local_directory() {
     suite::all(&open(&config)).await;
 }
 
+/// An empty directory whose name has no letters does not show whether it ignores case, so it is guarded on any file system.
+#[tokio::test]
+async fn local_directory_that_may_ignore_case() {
+    let dir = tempfile::tempdir().unwrap();
+    let bucket = open(&directory_config(&dir.path().join("1")));
+    assert!(format!("{:?}", bucket.inner.backend.store).starts_with("CaseGuard"));
+    suite::all(&bucket).await;
+}
+
+/// Set `TMPDIR` to run it on the other kind of file system.
+#[tokio::test]
+async fn names_that_differ_only_in_case_never_mix() {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("probe"), "").unwrap();
+    let ignores_case = dir.path().join("PROBE").exists();
+    let bucket = open(&directory_config(&dir.path().join("bucket")));
+    bucket.put("Team/rules/Web", "first".into()).await.unwrap();
+    assert!(bucket.list("team").await.unwrap().is_empty());
+    assert!(bucket.list_after("team", "team/a").await.unwrap().is_empty());
+    assert!(bucket.with_prefix("team").unwrap().folders().await.unwrap().is_empty());
+    for other in ["team/rules/Web", "Team/rules/web", "team/new"] {
+        assert_eq!(bucket.get(other).await.unwrap_err().kind(), ErrorKind::Missing, "{other}");
+        assert_eq!(bucket.size(other).await.unwrap_err().kind(), ErrorKind::Missing, "{other}");
+        match bucket.put(other, "other".into()).await {
+            Ok(()) => assert!(!ignores_case && bucket.get(other).await.unwrap() == "other", "{other}"),
+            Err(error) => {
+                assert!(ignores_case && error.to_string().contains("differs only in case"), "{error}")
+            }
+        }
+        bucket.delete(other).await.unwrap();
+    }
+    assert_eq!(bucket.list("").await.unwrap(), [Object { name: "Team/rules/Web".to_owned(), bytes: 5 }]);
+    assert_eq!(bucket.get("Team/rules/Web").await.unwrap(), "first");
+}
+
 #[tokio::test]
 async fn a_put_that_meets_the_deletion_of_its_object_can_be_tried_again() {
     let dir = tempfile::tempdir().unwrap();

@@ -10,9 +10,6 @@ use std::path::{Path, PathBuf};
 const FILE: &str = "confirmed-time";
 const MAGIC: &str = "trefoil-confirmed-time";
 
-/// Linux gives this file new content at each boot. Containers see that of their host.
-const BOOT_ID_FILE: &str = "/proc/sys/kernel/random/boot_id";
-
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Record {
     /// The boot to which the monotonic time belongs; empty if it is unknown.
@@ -50,7 +47,7 @@ pub struct RecordFile {
 
 impl RecordFile {
     pub fn new(data: &Path) -> Self {
-        let boot = std::fs::read_to_string(BOOT_ID_FILE).unwrap_or_default().trim().to_owned();
+        let boot = base::platform::boot_id().unwrap_or_default();
         Self { path: data.join(FILE), boot }
     }
 

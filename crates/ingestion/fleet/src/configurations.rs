@@ -72,7 +72,14 @@ fn read_file(directory: &Path, folder: &str, name: &str) -> Result<Option<Vec<u8
         return Ok(None);
     }
     use io::ErrorKind::{InvalidFilename, IsADirectory, NotADirectory, NotFound};
-    match base::text_file::read_bytes(directory.join(folder).join(format!("{name}.yaml"))) {
+    let read = || {
+        // On a file system that ignores case, the tenant `team` would get the files of `Team`.
+        if base::platform::has_other_case(directory, folder)? {
+            return Err(NotFound.into());
+        }
+        base::text_file::read_bytes(directory.join(folder).join(format!("{name}.yaml")))
+    };
+    match read() {
         Ok(text) => Ok(Some(text)),
         Err(error) if matches!(error.kind(), NotFound | NotADirectory | IsADirectory | InvalidFilename) => {
             Ok(None)
@@ -101,6 +108,7 @@ mod tests {
             ("shop", true, "web", Ok("shop/web")),
             ("shop other", false, "web", Ok("shop/web")),
             ("other", false, "web", Ok("@all/web")),
+            ("Shop", false, "web", Ok("@all/web")),
             ("fake", false, "web", Ok("web")),
             ("fake", false, "all", Ok("@all/all")),
             ("", true, "db", Ok("db")),

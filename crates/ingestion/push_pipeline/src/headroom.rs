@@ -10,16 +10,11 @@ static BYTES_MAX: LazyLock<u64> = LazyLock::new(|| base::memory::available_bytes
 
 /// Whether pushes of `pushed_bytes` fit beside what the process holds now. True where the system does not tell.
 pub fn fits(pushed_bytes: u64) -> bool {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    fits_beside(&status, pushed_bytes, *BYTES_MAX)
+    fits_beside(base::platform::anonymous_memory_bytes(), pushed_bytes, *BYTES_MAX)
 }
 
-fn fits_beside(status: &str, pushed_bytes: u64, bytes_max: u64) -> bool {
-    // Pages of files do not count: the system takes them back before it kills the process.
-    let held = status.lines().find_map(|line| {
-        line.strip_prefix("RssAnon:")?.trim().strip_suffix("kB")?.trim().parse::<u64>().ok()
-    });
-    held.is_none_or(|held_kib| (held_kib << 10) + pushed_bytes * BYTES_PER_PUSHED_BYTE <= bytes_max)
+fn fits_beside(held_bytes: Option<u64>, pushed_bytes: u64, bytes_max: u64) -> bool {
+    held_bytes.is_none_or(|held_bytes| held_bytes + pushed_bytes * BYTES_PER_PUSHED_BYTE <= bytes_max)
 }
 
 #[cfg(test)]
@@ -28,9 +23,8 @@ mod tests {
 
     #[test]
     fn pushes_fit_into_what_the_process_leaves() {
-        let status = "VmRSS:\t     900 kB\nRssAnon:\t     600 kB\nRssFile:\t     300 kB\n";
-        assert!(fits_beside(status, 100 << 10, 1000 << 10));
-        assert!(!fits_beside(status, 101 << 10, 1000 << 10));
-        assert!(fits_beside("", 101 << 10, 1));
+        assert!(fits_beside(Some(600 << 10), 100 << 10, 1000 << 10));
+        assert!(!fits_beside(Some(600 << 10), 101 << 10, 1000 << 10));
+        assert!(fits_beside(None, 101 << 10, 1));
     }
 }

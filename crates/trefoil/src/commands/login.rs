@@ -27,10 +27,7 @@ struct DeviceAuthorization {
 /// Runs `trefoil login`.
 pub async fn login(connection: ConnectionOptions) -> Result<()> {
     let client = Client::new(&connection)?;
-    let (url, name) = (
-        client.base_url(),
-        format!("trefoil login on {}", rustix::system::uname().nodename().to_string_lossy()),
-    );
+    let (url, name) = (client.base_url(), format!("trefoil login on {}", base::platform::host_name()));
     let authorization: DeviceAuthorization = match client
         .post_form(CODE_PATH, &[("client_id", &name)])
         .await?

@@ -30,6 +30,8 @@ pub use wait::{TIMEOUT, wait_for, wait_for_text, wait_for_value};
 pub fn free_ports<const COUNT: usize>() -> [u16; COUNT] {
     // Every test with a server comes here before it starts one.
     crate::suite::wait_for_turn();
+    // The servers in this process need more than the 256 files that shells on macOS allow.
+    base::platform::raise_open_files_limit().unwrap();
     testkit::free_ports().unwrap()
 }
 

@@ -251,6 +251,7 @@ async fn run(mut server: Server, scale: Scale) {
 }
 
 #[tokio::test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 async fn every_kind_of_objects_ends_at_its_limit_and_other_tenants_go_on() {
     let limits = "alertmanager: {enable_api: true}\nlimits_config: {ruler_max_rule_groups_per_tenant: 80, ruler_max_slos_per_tenant: 20, \
         alertmanager_max_silences_count: 100, alertmanager_max_alerts_count: 500, max_dashboards_count: 30, max_agents_count: 50, \

@@ -197,6 +197,7 @@ async fn a_server_starts_without_its_provider_and_tells_each_client_how_to_sign_
 }
 
 #[tokio::test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 async fn identities_pass_between_three_nodes_and_a_sign_out_ends_a_tail() {
     let bucket = tempfile::tempdir().unwrap();
     let mut nodes = [("a", "all"), ("b", "read"), ("c", "distributor")]
@@ -286,6 +287,7 @@ async fn an_open_server_says_so_and_a_half_configured_one_fails_the_check() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 async fn cookies_and_proxy_headers_stay_on_the_main_port_and_out_of_caches() {
     // `zipkin` is never started: it stands for the second port of the server.
     let ((sign_in, bindings), zipkin) = (settings(), Server::unconfigured());
@@ -311,6 +313,7 @@ async fn cookies_and_proxy_headers_stay_on_the_main_port_and_out_of_caches() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 async fn wrong_passwords_behind_a_load_balancer_delay_only_their_client() {
     let server = start(|sign_in| sign_in["forwarded_for_networks"] = json!("127.0.0.2/32")).await;
     let attempt = async |is_proxy: bool, forwarded_for: &str, password: &str| {

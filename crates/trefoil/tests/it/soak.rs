@@ -1,7 +1,7 @@
 //! The memory of a server levels off. The server runs in this process, whose allocator counts the bytes that are not freed.
-#![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 use crate::harness::{MINUTE, Server, TestClock, http_client, now_ns, wait_for};
+use base::platform::{malloc_bytes, thread_ids, thread_state};
 use base::unit::SECOND_NS;
 use serde_json::{Value, json};
 
@@ -15,16 +15,13 @@ const PODS: u32 = 8;
 /// glibc counts the freed chunks in the cache of each thread as used, and these caches take days of flushes to fill.
 const TUNABLES: (&str, &str) = ("GLIBC_TUNABLES", "glibc.malloc.tcache_count=0");
 
-#[expect(unsafe_code, reason = "the function takes no pointer and can be called at any time")]
 fn live_bytes() -> usize {
-    let counts = unsafe { libc::mallinfo2() };
-    counts.uordblks + counts.hblkhd
+    malloc_bytes().expect("the C library counts allocated bytes")
 }
 
 /// Each compute thread keeps bounded buffers of the largest page that it has met, and ends after ten idle seconds of real time.
 fn has_compute_threads() -> bool {
-    let mut threads = std::fs::read_dir("/proc/self/task").unwrap().flatten();
-    threads.any(|thread| std::fs::read(thread.path().join("comm")).is_ok_and(|name| name == b"compute\n"))
+    thread_ids().into_iter().filter_map(thread_state).any(|thread| thread.name == "compute")
 }
 
 async fn post(server: &Server, path: &str, body: Value) {

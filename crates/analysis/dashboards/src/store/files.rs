@@ -7,6 +7,7 @@ use base::{ByteBudget, Result};
 use bytes::Bytes;
 use std::collections::HashMap;
 use std::fs;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -39,20 +40,12 @@ struct FileState {
     modified: Option<SystemTime>,
     /// Change time in seconds and nanoseconds, because reproducible builds give all files one modification time. The inode number
     /// is left out, because it is not stable on some network and FUSE file systems.
-    #[cfg(unix)]
     changed: (i64, i64),
 }
 
 impl FileState {
     fn of(file: &fs::Metadata) -> Self {
-        #[cfg(unix)]
-        use std::os::unix::fs::MetadataExt as _;
-        Self {
-            bytes: file.len(),
-            modified: file.modified().ok(),
-            #[cfg(unix)]
-            changed: (file.ctime(), file.ctime_nsec()),
-        }
+        Self { bytes: file.len(), modified: file.modified().ok(), changed: (file.ctime(), file.ctime_nsec()) }
     }
 }
 
@@ -133,5 +126,5 @@ fn read_and_report(path: &Path, has_changed: bool) -> Vec<u8> {
     content.unwrap_or_default()
 }
 
-#[cfg(all(test, unix))]
+#[cfg(test)]
 mod tests;

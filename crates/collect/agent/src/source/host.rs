@@ -72,6 +72,9 @@ const COLLECTORS: &[(&str, Collect)] = &[
 /// Collectors whose work or series grow with processes, connections or processors. They run only if they are named.
 const OPTIONAL: [&str; 3] = ["interrupts", "processes", "tcpstat"];
 
+/// Collectors that also work without the `/proc` and `/sys` of Linux.
+const PORTABLE: [&str; 4] = [EXPORTER, "textfile", "time", "uname"];
+
 /// The collector of metrics about the agent's process and about the other collectors.
 const EXPORTER: &str = "exporter";
 
@@ -118,6 +121,13 @@ impl Host {
 
     /// Why the host cannot be seen, if so.
     fn problem(&self) -> Option<String> {
+        let needs_proc = self.collectors.iter().any(|(name, _)| !PORTABLE.contains(name));
+        if needs_proc && !base::platform::HAS_PROC && !self.paths.is_mounted() {
+            let portable = PORTABLE.join(", ");
+            return Some(format!(
+                "only the collectors {portable} work without Linux; scrape node exporter for the others"
+            ));
+        }
         let proc = &self.paths.proc;
         (self.paths.is_mounted() && !proc.join("stat").exists()).then(|| {
             format!(

@@ -20,23 +20,18 @@ static DROPPED: Metric = Metric::counter(
 
 /// The drops of one socket. Only Linux tells them.
 pub struct KernelDrops {
-    inode: Option<String>,
+    inode: Option<u64>,
     total: u64,
 }
 
 impl KernelDrops {
     pub fn of(socket: &UdpSocket) -> Self {
-        Self { inode: rustix::fs::fstat(socket).ok().map(|file| file.st_ino.to_string()), total: 0 }
+        Self { inode: rustix::fs::fstat(socket).ok().map(|file| file.st_ino), total: 0 }
     }
 
     /// Returns the number of datagrams that were dropped since the last call, if there are any.
     pub fn take(&mut self) -> Option<u64> {
-        let inode = self.inode.as_deref()?;
-        let total = ["/proc/net/udp", "/proc/net/udp6"].into_iter().find_map(|path| {
-            let table = std::fs::read_to_string(path).ok()?;
-            let row = table.lines().find(|row| row.split_whitespace().nth(9) == Some(inode))?;
-            row.split_whitespace().nth(12)?.parse::<u64>().ok()
-        })?;
+        let total = base::platform::udp_drops(self.inode?)?;
         (total > self.total).then(|| total - std::mem::replace(&mut self.total, total))
     }
 }
@@ -72,5 +67,5 @@ pub async fn watch_buffer<T>(
     }
 }
 
-#[cfg(all(test, target_os = "linux"))]
+#[cfg(test)]
 mod tests;

@@ -87,9 +87,12 @@ fn of_system(settings: &Settings) -> Result<Vec<(String, String)>> {
     for (name, default) in SYSTEM {
         let is_wanted = toggles.section(name).optional("enabled").unwrap_or(*default);
         let value = match *name {
-            "host.name" => host_name(sources.first().is_none_or(|source| source != "os")),
+            "host.name" => Some(host_name(sources.first().is_none_or(|source| source != "os"))),
             "host.id" => std::fs::read_to_string("/etc/machine-id").ok(),
-            "os.type" => Some(std::env::consts::OS.to_owned()),
+            "os.type" => Some(match std::env::consts::OS {
+                "macos" => "darwin".to_owned(),
+                other => other.to_owned(),
+            }),
             _ => Some(match std::env::consts::ARCH {
                 "x86_64" => "amd64".to_owned(),
                 "aarch64" => "arm64".to_owned(),
@@ -104,8 +107,8 @@ fn of_system(settings: &Settings) -> Result<Vec<(String, String)>> {
 }
 
 /// Returns the name of the host. The fully qualified one is the first in its line of the hosts file.
-fn host_name(is_qualified: bool) -> Option<String> {
-    let name = std::fs::read_to_string("/proc/sys/kernel/hostname").ok()?;
+fn host_name(is_qualified: bool) -> String {
+    let name = base::platform::host_name();
     let hosts =
         is_qualified.then(|| std::fs::read_to_string("/etc/hosts").ok()).flatten().unwrap_or_default();
     let qualified = hosts.lines().find_map(|line| {
@@ -113,9 +116,9 @@ fn host_name(is_qualified: bool) -> Option<String> {
         names
             .clone()
             .next()
-            .filter(|first| !first.starts_with("localhost") && names.any(|other| other == name.trim()))
+            .filter(|first| !first.starts_with("localhost") && names.any(|other| other == name))
     });
-    Some(qualified.unwrap_or(&name).to_owned())
+    qualified.unwrap_or(&name).to_owned()
 }
 
 impl Processor for Detection {

@@ -301,7 +301,7 @@ fn facts_about_this_machine_are_added() {
     let attributes = found.resources[0].resource.attributes();
     assert_eq!(
         attribute(attributes, b"os.type").map(|value| value.text().into_owned()),
-        Some(b"linux".to_vec())
+        Some(if cfg!(target_os = "macos") { "darwin" } else { "linux" }.into())
     );
     assert!(attribute(attributes, b"host.name").is_some());
 }

@@ -1,6 +1,8 @@
 //! Objects as files of a local directory.
 
+use super::case_guard::CaseGuard;
 use super::{Backend, Conflicts};
+use base::platform::may_ignore_case;
 use base::{Error, Result};
 use object_store::local::LocalFileSystem;
 use std::path::Path;
@@ -19,9 +21,10 @@ pub fn open_at(path: &Path) -> Result<Backend> {
 /// Opens the directory `path`, which must exist.
 pub fn open_existing(path: &Path) -> Result<Backend> {
     let store = LocalFileSystem::new_with_prefix(path).map_err(|e| failed("open", path).with_source(e))?;
+    // The write-ahead log is truncated after a put, so the object must survive a power failure.
+    let store = store.with_fsync(true);
     Ok(Backend {
-        // The write-ahead log is truncated after a put, so the object must survive a power failure.
-        store: Arc::new(store.with_fsync(true)),
+        store: if may_ignore_case(path) { Arc::new(CaseGuard::new(store, path)) } else { Arc::new(store) },
         pages: None,
         address: format!("directory {}", path.display()),
         directory: Some(path.to_owned()),

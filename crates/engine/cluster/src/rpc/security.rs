@@ -17,9 +17,9 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::server::WebPkiClientVerifier;
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use secret::SecretTls;
-use socket2::SockRef;
 use std::fmt::Display;
 use std::io;
+use std::os::fd::AsFd as _;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
@@ -253,7 +253,7 @@ async fn answers_with_alert(address: &str) -> bool {
 fn set_options(stream: &TcpStream) -> io::Result<()> {
     // Otherwise small requests wait for the acknowledgement of the previous ones.
     stream.set_nodelay(true)?;
-    SockRef::from(stream).set_tcp_user_timeout(Some(UNACKNOWLEDGED_MAX))
+    base::platform::set_unacknowledged_timeout(stream.as_fd(), UNACKNOWLEDGED_MAX)
 }
 
 impl FileTls {

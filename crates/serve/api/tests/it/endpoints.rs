@@ -343,11 +343,9 @@ async fn an_announced_end_shows_only_in_readiness() {
 async fn the_process_reports_its_memory_and_slow_queries() {
     let app = service(small_store().await, Config::for_tests());
     assert_eq!(get(&app, "/trefoil/api/v1/slow-queries").await.body, r#"{"queries":[]}"#);
-    if cfg!(target_os = "linux") {
-        let metrics = get(&app, "/metrics").await.body;
-        let memory = metrics.lines().find_map(|line| line.strip_prefix("process_resident_memory_bytes "));
-        assert!(memory.unwrap().parse::<f64>().unwrap() > 1e6, "{memory:?}");
-    }
+    let metrics = get(&app, "/metrics").await.body;
+    let memory = metrics.lines().find_map(|line| line.strip_prefix("process_resident_memory_bytes "));
+    assert!(memory.unwrap().parse::<f64>().unwrap() > 1e6, "{memory:?}");
 }
 
 #[tokio::test]

@@ -174,6 +174,7 @@ async fn no_connection_reaches_a_blocked_address() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 async fn redirects_and_proxies_pass_the_firewall() {
     let blocked = tokio::net::TcpListener::bind("127.0.0.2:0").await.unwrap();
     let blocked = format!("http://{}", blocked.local_addr().unwrap());

@@ -21,45 +21,27 @@ pub fn time(samples: &mut Samples, host: &Host) {
 }
 
 /// How well the clock follows a time server.
-#[cfg(target_os = "linux")]
 pub fn synchronization(samples: &mut Samples, _: &Host) {
-    /// Frequencies are parts in a million with 16 binary places.
-    const FREQUENCY_UNITS: f64 = 65_536e6;
-    let Some((state, clock)) = clock_state() else { return };
-    let units = if clock.status & libc::STA_NANO == 0 { 1e6 } else { 1e9 };
+    let Some(clock) = base::platform::clock_synchronization() else { return };
     for (name, value) in [
-        ("sync_status", f64::from(state != libc::TIME_ERROR)),
-        ("offset_seconds", clock.offset as f64 / units),
-        ("frequency_adjustment_ratio", 1.0 + clock.freq as f64 / FREQUENCY_UNITS),
-        ("maxerror_seconds", clock.maxerror as f64 / 1e6),
-        ("estimated_error_seconds", clock.esterror as f64 / 1e6),
+        ("sync_status", f64::from(clock.is_synchronized)),
+        ("offset_seconds", clock.offset_seconds),
+        ("frequency_adjustment_ratio", clock.frequency_ratio),
+        ("maxerror_seconds", clock.maximum_error_seconds),
+        ("estimated_error_seconds", clock.estimated_error_seconds),
         ("status", f64::from(clock.status)),
-        ("loop_time_constant", clock.constant as f64),
-        ("tick_seconds", clock.tick as f64 / 1e6),
-        ("pps_frequency_hertz", clock.ppsfreq as f64 / FREQUENCY_UNITS),
-        ("pps_jitter_seconds", clock.jitter as f64 / units),
-        ("pps_shift_seconds", f64::from(clock.shift)),
-        ("pps_stability_hertz", clock.stabil as f64 / FREQUENCY_UNITS),
-        ("pps_jitter_total", clock.jitcnt as f64),
-        ("pps_calibration_total", clock.calcnt as f64),
-        ("pps_error_total", clock.errcnt as f64),
-        ("pps_stability_exceeded_total", clock.stbcnt as f64),
-        ("tai_offset_seconds", f64::from(clock.tai)),
+        ("loop_time_constant", clock.loop_time_constant),
+        ("tick_seconds", clock.tick_seconds),
+        ("pps_frequency_hertz", clock.pps_frequency_hertz),
+        ("pps_jitter_seconds", clock.pps_jitter_seconds),
+        ("pps_shift_seconds", clock.pps_shift_seconds),
+        ("pps_stability_hertz", clock.pps_stability_hertz),
+        ("pps_jitter_total", clock.pps_jitter_count),
+        ("pps_calibration_total", clock.pps_calibration_count),
+        ("pps_error_total", clock.pps_error_count),
+        ("pps_stability_exceeded_total", clock.pps_stability_exceeded_count),
+        ("tai_offset_seconds", clock.tai_offset_seconds),
     ] {
         samples.add(&format!("node_timex_{name}"), &[], value);
     }
-}
-
-#[cfg(not(target_os = "linux"))]
-pub fn synchronization(_: &mut Samples, _: &Host) {}
-
-#[cfg(target_os = "linux")]
-#[expect(unsafe_code, reason = "no file has this state, and rustix does not offer the call")]
-fn clock_state() -> Option<(i32, libc::timex)> {
-    // SAFETY: the struct has only integers, and lives during the call. With `modes` 0 the call changes nothing.
-    let (state, clock) = unsafe {
-        let mut clock: libc::timex = std::mem::zeroed();
-        (libc::adjtimex(&raw mut clock), clock)
-    };
-    (state >= 0).then_some((state, clock))
 }

@@ -2,7 +2,7 @@
 
 use super::{Host, Samples};
 use crate::hostname::hostname;
-use crate::source::kernel::{TICKS_PER_SECOND, field, number, text};
+use crate::source::kernel::{number, text};
 use rustix::process::{Resource, getrlimit};
 
 /// Keys of `/etc/os-release` that are labels of `node_os_info`.
@@ -59,20 +59,15 @@ pub fn own_process(samples: &mut Samples, _: &Host) {
         &[("version", concat!("trefoil-", env!("CARGO_PKG_VERSION")))],
         1.0,
     );
-    let stat = text("/proc/self/stat");
-    let Some((_, rest)) = stat.rsplit_once(") ") else { return };
-    // Columns by their numbers in proc(5).
-    let column = |number: usize| rest.split(' ').nth(number - 3).and_then(|word| word.parse::<f64>().ok());
-    let ticks = column(14).zip(column(15)).map(|(user, system)| user + system);
-    let started = field(&text("/proc/stat"), "btime").zip(column(22));
+    let usage = base::platform::process_usage();
     let limit = |resource| Some(getrlimit(resource).current.unwrap_or(u64::MAX) as f64);
     for (name, value) in [
-        ("cpu_seconds_total", ticks.map(|ticks| ticks / TICKS_PER_SECOND)),
-        ("start_time_seconds", started.map(|(boot, ticks)| boot + ticks / TICKS_PER_SECOND)),
-        ("virtual_memory_bytes", column(23)),
+        ("cpu_seconds_total", usage.cpu_seconds),
+        ("start_time_seconds", usage.start_seconds),
+        ("virtual_memory_bytes", usage.virtual_bytes.map(|bytes| bytes as f64)),
         ("virtual_memory_max_bytes", limit(Resource::As)),
-        ("resident_memory_bytes", column(24).map(|pages| pages * rustix::param::page_size() as f64)),
-        ("open_fds", std::fs::read_dir("/proc/self/fd").ok().map(|files| files.count() as f64)),
+        ("resident_memory_bytes", usage.resident_bytes.map(|bytes| bytes as f64)),
+        ("open_fds", usage.open_files.map(|files| files as f64)),
         ("max_fds", limit(Resource::Nofile)),
     ] {
         samples.add_some(&format!("process_{name}"), &[], value);

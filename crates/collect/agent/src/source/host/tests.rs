@@ -46,6 +46,7 @@ fn files_of_the_kernel_become_metrics() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn this_machine_has_the_metrics_of_dashboards() {
     let samples = Host::new(&at(Path::new("/"))).unwrap().sample().0;
     for name in ["node_cpu_seconds_total", "node_memory_MemAvailable_bytes", "node_uname_info"] {
@@ -54,6 +55,7 @@ fn this_machine_has_the_metrics_of_dashboards() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn collectors_and_files_are_chosen() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("a.prom"), "# TYPE release info\nrelease{version=\"1\"} 1\n").unwrap();

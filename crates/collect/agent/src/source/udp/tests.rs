@@ -3,6 +3,7 @@ use crate::outbox::Importance;
 use crate::source::job::JobContext;
 
 #[tokio::test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 async fn each_datagram_is_either_received_or_counted() {
     let dir = tempfile::tempdir().unwrap();
     let job = Job::new("test", Default::default(), Importance::Normal, &JobContext::for_test(dir.path()));

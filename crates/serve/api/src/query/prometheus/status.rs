@@ -26,7 +26,7 @@ pub async fn runtime_info(
     State(context): State<Context>,
 ) -> Response {
     let (directory, host) = match administrator {
-        Ok(Administrator) => (std::env::current_dir().unwrap_or_default(), host_name()),
+        Ok(Administrator) => (std::env::current_dir().unwrap_or_default(), base::platform::host_name()),
         Err(_) => Default::default(),
     };
     let start_ns = context.process().start_ns;
@@ -53,11 +53,6 @@ pub async fn runtime_info(
         "GODEBUG": "",
         "storageRetention": if is_limited { limits.join(" or ") } else { String::new() },
     }))
-}
-
-/// The name of this host; empty if it is not known.
-pub fn host_name() -> String {
-    std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default().trim().to_owned()
 }
 
 /// Returns the progress of the WAL replay. The replay is always complete by the time a client can call this.

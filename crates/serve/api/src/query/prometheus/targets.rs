@@ -7,7 +7,6 @@ use crate::error::{HttpError, HttpResult};
 use crate::params::Params;
 use crate::query::json_response;
 use crate::query::prometheus::params::{self, invalid};
-use crate::query::prometheus::status;
 use crate::tenant::{Administrator, Tenants};
 use axum::extract::State;
 use axum::response::Response;
@@ -112,7 +111,7 @@ fn external_host(context: &Context, is_administrator: bool) -> String {
     if !host.is_empty() {
         return host.to_owned();
     }
-    let name = is_administrator.then(status::host_name).filter(|name| !name.is_empty());
+    let name = is_administrator.then(base::platform::host_name).filter(|name| !name.is_empty());
     name.unwrap_or_else(|| "localhost".to_owned())
 }
 

@@ -1,0 +1,50 @@
+//! File systems that take `Team` and `team` for one name. That is the default of macOS, whose folders are also shared with containers
+//! that run Linux. So the file system is asked, and not the operating system.
+
+use std::fs;
+use std::io;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+
+/// Whether names in `directory` may be found regardless of their case. It writes nothing, so an empty mount point gives no
+/// answer, and counts as `true`. Blocks on the disk.
+pub fn may_ignore_case(directory: &Path) -> bool {
+    let Ok(directory) = directory.canonicalize() else { return true };
+    let device = |path: &Path| path.metadata().ok().map(|metadata| metadata.dev());
+    let try_name = |path: &Path| Some(exists(&path.with_file_name(swap_case(path.file_name()?.to_str()?)?)));
+    let is_mount_point = directory.parent().and_then(device) != device(&directory);
+    let by_own_name = if is_mount_point { None } else { try_name(&directory) };
+    let by_entry = || fs::read_dir(&directory).ok()?.flatten().find_map(|entry| try_name(&entry.path()));
+    by_own_name.or_else(by_entry).unwrap_or(true)
+}
+
+/// Whether `name` in `directory` leads to an entry whose name has another case. Blocks on the disk.
+///
+/// # Errors
+/// The directory has such a name, but cannot be listed.
+pub fn has_other_case(directory: &Path, name: &str) -> io::Result<bool> {
+    // Only a file system that finds both spellings needs the listing.
+    if !swap_case(name).is_some_and(|other| exists(&directory.join(name)) && exists(&directory.join(other))) {
+        return Ok(false);
+    }
+    let (lowercase, mut has_other) = (name.to_lowercase(), false);
+    for entry in fs::read_dir(directory)? {
+        let listed = entry?.file_name();
+        if listed == name {
+            return Ok(false);
+        }
+        has_other |= listed.to_string_lossy().to_lowercase() == lowercase;
+    }
+    Ok(has_other)
+}
+
+fn exists(path: &Path) -> bool {
+    path.symlink_metadata().is_ok()
+}
+
+/// Another spelling of `name`; `None` if it has no letters.
+fn swap_case(name: &str) -> Option<String> {
+    [name.to_ascii_uppercase(), name.to_lowercase(), name.to_uppercase()]
+        .into_iter()
+        .find(|other| other != name)
+}
