@@ -1,4 +1,4 @@
-//! What `/proc` says about this process and its threads.
+//! This process and its threads, as `/proc` describes them.
 
 use crate::platform::{ProcessUsage, ThreadState};
 use std::fs;

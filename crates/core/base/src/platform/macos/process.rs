@@ -1,4 +1,4 @@
-//! What `libproc` says about this process and its threads.
+//! This process and its threads, as `libproc` describes them.
 
 use super::text_of;
 use crate::platform::{ProcessUsage, ThreadState};
