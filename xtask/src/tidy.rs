@@ -11,6 +11,7 @@ mod manual;
 mod names;
 mod outside_paths;
 mod pages;
+mod platform;
 mod sizes;
 mod tenant_state;
 mod terms;
@@ -43,6 +44,7 @@ fn findings() -> Vec<String> {
     findings.extend(test_switches::check(&source::root(), &sources));
     findings.extend(names::check(&sources));
     findings.extend(pages::check(&source::root(), &sources));
+    findings.extend(platform::check(&sources));
     findings.extend(links::check(&source::root(), &markdown));
     findings.extend(manual::check(&markdown));
     findings.extend(terms::check(&markdown));
