@@ -95,7 +95,7 @@ mod tests {
     #[test]
     #[ignore = "needs git"]
     fn a_record_holds_for_equal_inputs_until_it_expires() {
-        let folder = Folder::new("records");
+        let folder = Folder::empty();
         let open = |subject: &str| Records::create(&folder.0).unwrap().open(subject).unwrap();
         open("a 1").add("passed");
         assert!(

@@ -1,22 +1,37 @@
-//! Temporary folders and repositories for the tests of this crate.
+//! Source files, temporary folders and repositories for the tests of this crate.
 
+use crate::source::Source;
 use crate::{command, git};
 use std::fs;
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+pub fn source(path: &str, text: &str) -> Source {
+    Source { path: path.into(), text: text.to_owned() }
+}
 
 /// A folder that is removed when this is dropped.
 pub struct Folder(pub PathBuf);
 
 impl Folder {
-    pub fn new(test: &str) -> Self {
-        let path = std::env::temp_dir().join(format!("xtask-{test}-{}", std::process::id()));
+    pub fn empty() -> Self {
+        static COUNT: AtomicUsize = AtomicUsize::new(0);
+        let name = format!("xtask-{}-{}", std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
+        let path = std::env::temp_dir().join(name);
         fs::create_dir_all(&path).unwrap();
         Self(path)
     }
 
+    /// Writes `files`, each a path and its text.
+    pub fn with_files(files: &[(&str, &str)]) -> Self {
+        let folder = Self::empty();
+        files.iter().for_each(|(file, text)| folder.write(file, text));
+        folder
+    }
+
     /// An empty repository on the branch `main`.
-    pub fn repository(test: &str) -> Self {
-        let folder = Self::new(test);
+    pub fn repository() -> Self {
+        let folder = Self::empty();
         folder.git(&["init", "--quiet", "--initial-branch=main"]);
         folder
     }

@@ -56,6 +56,4 @@ fn findings() -> Vec<String> {
 }
 
 #[cfg(test)]
-mod testing;
-#[cfg(test)]
 mod tests;

@@ -52,7 +52,7 @@ mod tests {
     #[test]
     #[ignore = "needs git"]
     fn a_short_campaign_does_not_stand_for_the_full_one_and_a_corpus_is_always_read() {
-        let folder = Folder::new("passed-tests");
+        let folder = Folder::empty();
         let records = Records::create(&folder.0).unwrap();
         let read = || PassedTests(BTreeMap::from([("wal".to_owned(), records.open("wal").unwrap())]));
         let test = |name: &str, is_full: bool| {

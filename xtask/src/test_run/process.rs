@@ -95,6 +95,10 @@ impl Test {
         if std::env::var_os(TIMES_VARIABLE).is_some() {
             words.push(source::root().join(".ci/measure").into());
         }
+        if cfg!(target_os = "macos") {
+            // A shell there allows 256 open files, which tests with many connections use up.
+            words.extend(["sh", "-c", r#"ulimit -n 10240; exec "$@""#, "sh"].map(OsString::from));
+        }
         if self.need.is_some_and(Need::is_file_permissions) && command::is_root() {
             let rights = "-dac_override,-dac_read_search";
             let setpriv =
@@ -112,6 +116,8 @@ impl Test {
         ]);
         command.current_dir(&program.package).env("CARGO_MANIFEST_DIR", &program.package);
         command.envs([NO_METADATA_SERVICE, ("TREFOIL_TEST_NAME", &self.name)]);
+        // Tests compare paths, and the temporary folder of macOS is behind a link.
+        command.envs(std::env::temp_dir().canonicalize().ok().map(|folder| ("TMPDIR", folder)));
         command.envs(self.is_full.then_some((testkit::FULL_CAMPAIGNS_VARIABLE, "1")));
         command
     }

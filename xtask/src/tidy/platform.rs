@@ -77,10 +77,7 @@ fn names_kernel_path(line: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn source(path: &str, text: &str) -> Source {
-        Source { path: path.into(), text: text.to_owned() }
-    }
+    use crate::testing::source;
 
     #[test]
     fn code_for_one_system_is_reported_where_only_one_is_linted() {

@@ -1,8 +1,8 @@
 use super::*;
 use crate::testing::Folder;
 
-fn clone_of(origin: &Folder, name: &str) -> Folder {
-    let clone = Folder::new(name);
+fn clone_of(origin: &Folder) -> Folder {
+    let clone = Folder::empty();
     clone.git(&["clone", "--quiet", origin.0.to_str().unwrap(), "."]);
     clone
 }
@@ -14,17 +14,17 @@ fn base(cache: &Folder, checkout: &Folder) -> String {
 #[test]
 #[ignore = "needs git"]
 fn local_work_is_compared_with_what_has_landed_also_in_a_clone_of_it() {
-    let (cache, origin) = (Folder::new("landed-cache"), Folder::repository("landed-origin"));
+    let (cache, origin) = (Folder::empty(), Folder::repository());
     origin.commit("old", 0);
     let landed = origin.commit("landed", 10);
-    let work = clone_of(&origin, "landed-work");
+    let work = clone_of(&origin);
     let first = work.commit("first", 11);
     work.commit("second", 12);
     assert_eq!(base(&cache, &work), landed);
-    assert_eq!(base(&cache, &clone_of(&work, "landed-clone")), landed);
+    assert_eq!(base(&cache, &clone_of(&work)), landed);
 
     work.git(&["remote", "remove", "origin"]);
-    assert_eq!(base(&Folder::new("landed-empty-cache"), &work), landed);
+    assert_eq!(base(&Folder::empty(), &work), landed);
 
     CheckedCommits::new(&cache.0, &work.0).add(&first).unwrap();
     assert_eq!(base(&cache, &work), first);
@@ -33,11 +33,11 @@ fn local_work_is_compared_with_what_has_landed_also_in_a_clone_of_it() {
 #[test]
 #[ignore = "needs git"]
 fn a_new_clone_does_not_trust_its_own_commit() {
-    let (cache, origin) = (Folder::new("new-cache"), Folder::repository("new-origin"));
+    let (cache, origin) = (Folder::empty(), Folder::repository());
     let only = origin.commit("only", 0);
     assert!(CheckedCommits::new(&cache.0, &origin.0).base(None).err().unwrap().ends_with("pass --all"));
     let commits = [("old", 5), ("recent", 9), ("last", 10)].map(|(file, hour)| origin.commit(file, hour));
-    let clone = clone_of(&origin, "new-clone");
+    let clone = clone_of(&origin);
     assert_eq!(base(&cache, &clone), commits[0]);
 
     let checked = CheckedCommits::new(&cache.0, &clone.0);

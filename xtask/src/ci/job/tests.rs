@@ -21,7 +21,7 @@ fn wait(job: &mut Job) -> StepResult {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_step_has_its_status_its_output_and_the_cpu_time_of_its_children() {
-    let folder = Folder::new("status");
+    let folder = Folder::empty();
     let mut job =
         start(&folder, "(i=0; while [ $i -lt 20000 ]; do i=$((i+1)); done); echo a; echo b >&2", 600);
     let result = wait(&mut job);
@@ -33,7 +33,7 @@ fn a_step_has_its_status_its_output_and_the_cpu_time_of_its_children() {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_step_that_hangs_is_ended_even_if_it_ignores_the_request() {
-    let folder = Folder::new("timeout");
+    let folder = Folder::empty();
     let result = wait(&mut start(&folder, "trap '' TERM; sleep 120", 1));
     assert!(result.outcome == Outcome::TimedOut && result.wall_seconds < 100.0);
 }
@@ -41,7 +41,7 @@ fn a_step_that_hangs_is_ended_even_if_it_ignores_the_request() {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn processes_that_a_step_leaves_behind_are_ended() {
-    let folder = Folder::new("leftover");
+    let folder = Folder::empty();
     let pipe = folder.0.join("pipe");
     assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
     let mut job = start(&folder, &format!("exec >'{}'; (sleep 120; echo alive) &", pipe.display()), 600);
@@ -55,7 +55,7 @@ fn processes_that_a_step_leaves_behind_are_ended() {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_failed_test_is_announced_once() {
-    let folder = Folder::new("announce");
+    let folder = Folder::empty();
     let mut job = start(&folder, "echo 'PASS a'; echo 'FAIL b'", 600);
     wait(&mut job);
     assert_eq!(job.new_failures(), ["step reports: FAIL b"]);

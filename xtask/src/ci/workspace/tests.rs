@@ -5,8 +5,7 @@ use std::time::{Duration, SystemTime};
 #[test]
 #[ignore = "needs git"]
 fn the_copy_follows_any_clone_and_keeps_the_times_of_equal_files() {
-    let (cache, first, second) =
-        (Folder::new("cache"), Folder::repository("first"), Folder::repository("second"));
+    let (cache, first, second) = (Folder::empty(), Folder::repository(), Folder::repository());
     for (clone, version) in [(&first, "1"), (&second, "2")] {
         clone.write(".gitignore", "/target");
         clone.write("target/of-the-checkout", "");

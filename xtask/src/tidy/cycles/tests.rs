@@ -1,5 +1,5 @@
 use super::*;
-use crate::tidy::testing::source;
+use crate::testing::source;
 
 /// The findings in a crate in which `a` imports `b` and `b` imports `c`, with one more file.
 fn findings_with(path: &str, text: &str) -> Vec<String> {

@@ -1,5 +1,5 @@
 use super::*;
-use crate::tidy::testing::Project;
+use crate::testing::Folder;
 
 const PAGE: &str = "\
 | `base` | errors | store |
@@ -10,7 +10,7 @@ const PAGE: &str = "\
 
 /// The findings in a correct project after one file is added or replaced.
 fn findings_with(path: &str, text: &str) -> Vec<String> {
-    let project = Project::new(&[
+    let project = Folder::with_files(&[
         (CRATES_PAGE, PAGE),
         ("crates/core/base/Cargo.toml", ""),
         ("crates/core/model/Cargo.toml", "[dependencies]\nbase.workspace = true"),
@@ -18,7 +18,7 @@ fn findings_with(path: &str, text: &str) -> Vec<String> {
         ("crates/trefoil/Cargo.toml", "[dependencies]\nstore.workspace = true"),
         (path, text),
     ]);
-    check(&project.root)
+    check(&project.0)
 }
 
 #[test]

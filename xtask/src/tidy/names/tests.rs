@@ -1,5 +1,5 @@
 use super::*;
-use crate::tidy::testing::source;
+use crate::testing::source;
 
 #[test]
 fn each_broken_rule_is_reported() {

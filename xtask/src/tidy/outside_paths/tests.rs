@@ -1,5 +1,5 @@
 use super::*;
-use crate::tidy::testing::source;
+use crate::testing::source;
 
 #[test]
 fn a_path_may_lead_to_the_root_but_not_above_it() {

@@ -1,12 +1,12 @@
 use super::*;
-use crate::tidy::testing::{Project, source};
+use crate::testing::{Folder, source};
 
 #[test]
 fn a_magic_number_needs_a_page_that_exists() {
-    let project = Project::new(&[("docs/internals/format/wal.md", "")]);
+    let project = Folder::with_files(&[("docs/internals/format/wal.md", "")]);
     let findings = |docs: &str| {
         let text = format!("//! {docs}\nconst MAGIC: u32 = 7;");
-        check(&project.root, &[source("crates/core/wal/src/a.rs", &text)])
+        check(&project.0, &[source("crates/core/wal/src/a.rs", &text)])
     };
     assert_eq!(findings("See `docs/internals/format/wal.md`."), [""; 0]);
     assert_eq!(

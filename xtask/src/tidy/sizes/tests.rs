@@ -1,5 +1,5 @@
 use super::*;
-use crate::tidy::testing::source;
+use crate::testing::source;
 
 #[test]
 fn a_file_may_have_800_lines() {
