@@ -1,7 +1,7 @@
 //! The configuration files of a node. They are in JSON, which is YAML.
 
 use crate::bucket;
-use crate::history::{History, Host, NodeId, Second, Service, Settings};
+use crate::history::{History, Host, MINUTE, NodeId, Second, Service, Settings};
 use crate::network::{BUCKET_PORT, RECEIVERS_PORT, TARGETS_PORT, address_of};
 use serde_json::{Value, json};
 
@@ -9,6 +9,8 @@ use serde_json::{Value, json};
 pub const DISK: &str = "disk";
 pub const HTTP_PORT: u16 = 3100;
 pub const SCRAPE_INTERVAL_S: Second = 15;
+/// The default of routes. Only a sleep makes a history this long.
+pub const REPEAT_INTERVAL_S: Second = 4 * 60 * MINUTE;
 
 pub const OPERATOR_TOKEN: &str = "trefoil_operator";
 const OPERATOR_TOKEN_SHA256: &str = "aeb6245e430b2d1e8943121e397d007d20ec75e62698e0d1985b6f502a4c7788";
@@ -117,9 +119,13 @@ pub fn rule_group(settings: &Settings, service: Service) -> Value {
     rules.extend([
         json!({"alert": name, "expr": format!("{series} > 0"), "for": period(settings.for_s)}),
         // The rule may be evaluated once before the first scrape.
-        json!({"alert": format!("{service:?}Absent"), "expr": format!("absent({series})"), "for": "45s"}),
+        json!({"alert": absence_alert(service), "expr": format!("absent({series})"), "for": "45s"}),
     ]);
     json!({"name": format!("{service:?}"), "rules": rules})
+}
+
+pub fn absence_alert(service: Service) -> String {
+    format!("{service:?}Absent")
 }
 
 /// The name of a receiver is its index.

@@ -1,7 +1,12 @@
 //! A history is the complete plan of one run: the installation, what happens to the monitored services, and the faults.
 
 mod generate;
+mod planted_bug;
 mod tolerance;
+
+pub use generate::CI_SEEDS;
+pub use planted_bug::PlantedBug;
+pub use tolerance::SETTLING_S;
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -28,6 +33,7 @@ pub struct History {
     pub incidents: Vec<Incident>,
     /// Sorted by their starts.
     pub faults: Vec<Fault>,
+    pub planted_bug: Option<PlantedBug>,
 }
 
 /// An index of [`History::nodes`].
@@ -259,7 +265,7 @@ impl History {
     }
 
     pub fn faults_during(&self, time: Range<Second>) -> impl Iterator<Item = &Fault> + Clone {
-        self.faults.iter().filter(move |fault| fault.time.start <= time.end && time.start < fault.time.end)
+        self.faults.iter().filter(move |fault| fault.touches(&time))
     }
 
     pub fn faults_of(&self, node: NodeId) -> impl Iterator<Item = (&Range<Second>, NodeFault)> {
@@ -305,6 +311,7 @@ impl fmt::Display for Replica {
 impl fmt::Display for History {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "  {:?}\n  workloads: {:?}", self.settings, self.workloads)?;
+        self.planted_bug.iter().try_for_each(|bug| writeln!(f, "  planted bug: {bug:?}"))?;
         self.node_ids().try_for_each(|id| writeln!(f, "  {id}: {:?}", self.node(id)))?;
         self.incidents
             .iter()

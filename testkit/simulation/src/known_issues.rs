@@ -1,6 +1,7 @@
 //! The bugs on `docs/reference/known-issues.md` that histories meet. A row excuses only its checks, and only under its circumstances.
 
-use crate::history::{FaultKind, History, NodeFault, Stop};
+use crate::configuration::SCRAPE_INTERVAL_S;
+use crate::history::{Fault, FaultKind, History, Host, Link, LinkFault, NodeFault, Stop};
 use crate::world::Check::{self, *};
 use crate::world::Violation;
 
@@ -14,7 +15,12 @@ const KNOWN_ISSUES: &[KnownIssue] = &[
     KnownIssue {
         name: "a restart on a full disk forgets an open incident",
         checks: &[MissedResolution],
-        applies: |case| !case.history.is_cluster() && case.has_stopped_on_full_disk(),
+        applies: |case| !case.history.is_cluster() && case.has_ended_during_restart_on_full_disk(),
+    },
+    KnownIssue {
+        name: "a node that is cut off pages again for an incident that has ended",
+        checks: &[ReopenedIncident],
+        applies: |case| case.is_sender_cut_off(),
     },
     KnownIssue {
         name: "span metrics are only in one node's memory",
@@ -41,12 +47,31 @@ struct Case<'a> {
 }
 
 impl Case<'_> {
-    fn has_stopped_on_full_disk(&self) -> bool {
-        let is_full = |kind: &FaultKind| matches!(kind, FaultKind::Node(_, NodeFault::FullDisk { .. }));
-        let mut faults = self.history.faults_during(0..self.violation.time);
-        faults.any(|fault| {
-            matches!(fault.kind, FaultKind::Node(_, NodeFault::Down(_)))
-                && self.history.faults_at(fault.time.start).any(is_full)
+    /// Whether the incident whose resolution is missing has ended while the server restarted on a full disk.
+    fn has_ended_during_restart_on_full_disk(&self) -> bool {
+        let (history, settings) = (self.history, &self.history.settings);
+        let incidents = self.violation.replica.into_iter().flat_map(|replica| history.incidents_of(replica));
+        let Some(end) = incidents.map(|it| it.end).filter(|end| *end <= self.violation.time).max() else {
+            return false;
+        };
+        // The old process has not seen the end yet, and the new one has not seen the alert fire.
+        let detection_s = SCRAPE_INTERVAL_S + settings.evaluation_interval_s;
+        history.faults_during(end.saturating_sub(detection_s + settings.for_s)..end + detection_s).any(
+            |fault| {
+                fault.is_restart()
+                    && history.faults_during(fault.time.start..fault.time.start).any(Fault::fills_disk)
+            },
+        )
+    }
+
+    fn is_sender_cut_off(&self) -> bool {
+        self.history.faults_at(self.violation.time).any(|fault| match fault {
+            // Holders wait two seconds for each other, so a shorter round trip cuts nobody off.
+            FaultKind::Node(node, NodeFault::Link(Link::Peers, how)) => {
+                self.violation.sender == Some(Host::Node(*node))
+                    && !matches!(how, LinkFault::Delay { ms: ..1000 })
+            }
+            _ => false,
         })
     }
 

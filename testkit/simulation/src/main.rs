@@ -2,7 +2,7 @@
 //!
 //! | modules | contain |
 //! |---|---|
-//! | `history`, `reduce` | the plan of a run, how a seed draws it, and how a failing one is made smaller |
+//! | `history`, `reduce` | the plan of a run, how a seed draws it, the planted bugs, and how a failing one is made smaller |
 //! | `run`, `world`, `system` | one run, with its time and its trace |
 //! | `node`, `disk`, `configuration` | the host of each server |
 //! | `network`, `http`, `bucket` | the surroundings of the hosts |
@@ -27,10 +27,11 @@ mod world;
 
 use anyhow::{Context as _, Result};
 use clap::Parser;
-use history::{History, Workload};
+use history::{CI_SEEDS, History, PlantedBug, Workload};
 use node::Programs;
 use run::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::{Mutex, mpsc};
@@ -52,8 +53,11 @@ struct Options {
     /// Skip the seeds that do not compare a history with and without its interruptions.
     #[arg(long, conflicts_with_all = ["seeds", "replay"])]
     comparisons: bool,
-    /// Run one history, and print its events and the logs of its servers.
-    #[arg(long, value_name = "SEED_OR_FILE", conflicts_with_all = ["count", "first"])]
+    /// Run the seeds that cover every kind of fault, and require that the checks find the planted bugs.
+    #[arg(long, conflicts_with_all = ["count", "first", "seeds", "comparisons", "replay"])]
+    ci: bool,
+    /// Run the history of a seed, a file or a planted bug, and print its events and the logs of its servers.
+    #[arg(long, value_name = "HISTORY", conflicts_with_all = ["count", "first"])]
     replay: Option<String>,
     /// Count the violations of known issues as failures.
     #[arg(long)]
@@ -106,25 +110,30 @@ impl Campaign {
         if let Some((history, violation)) = failures.first().filter(|_| !self.options.keep_going) {
             self.reduce(history.clone(), violation)?;
         }
-        Ok(failures.is_empty())
+        let skips_bugs = !self.options.ci || !failures.is_empty() && !self.options.keep_going;
+        Ok((skips_bugs || self.find_planted_bugs()?) && failures.is_empty())
     }
 
     fn replay(&self, source: &str) -> Result<bool> {
         let read = || anyhow::Ok(serde_json::from_slice(&std::fs::read(source)?)?);
-        let history = source.parse().map(History::generate).or_else(|_| read());
-        let history =
-            history.with_context(|| format!("{source} is neither a seed nor the file of a history"))?;
+        let bug = PlantedBug::ALL.into_iter().find(|bug| format!("{bug:?}") == source);
+        let history = bug.map(PlantedBug::history).or(source.parse().ok().map(History::generate));
+        let history = history
+            .map_or_else(read, Ok)
+            .with_context(|| format!("{source} is not a seed, a planted bug or the file of a history"))?;
         print!("{history}");
         system::prepare_thread(0)?;
         let outcome = run::run(&history, &self.programs, true)?;
-        self.print(&history, &outcome);
+        println!("seed {} trace {:016x}", history.seed, outcome.digest);
+        self.print_violations(&history, &outcome);
         let has_passed = self.failures(&history, &outcome).next().is_none();
         println!("{}", if has_passed { "passed" } else { "failed" });
         Ok(has_passed)
     }
 
     fn seeds(&self) -> Box<dyn Iterator<Item = u64> + Send + '_> {
-        let Options { seeds, first, count, comparisons, .. } = &self.options;
+        let Options { seeds, first, count, comparisons, ci, .. } = &self.options;
+        let seeds = if *ci { CI_SEEDS } else { seeds };
         if seeds.is_empty() {
             let is_chosen = |seed: &u64| {
                 !*comparisons || History::generate(*seed).workloads.contains(&Workload::Comparison)
@@ -137,13 +146,77 @@ impl Campaign {
 
     /// Returns the first failure of each history.
     fn run_seeds(&self) -> Result<Vec<(History, Violation)>> {
-        let (seeds, (sender, receiver)) = (Mutex::new(self.seeds().enumerate()), mpsc::channel());
-        let next_seed = || seeds.lock().ok()?.next();
+        let (mut passed_count, mut expected_count, mut simulated_hours) = (0, 0, 0.0);
+        let mut failures = Vec::new();
+        self.run_side_by_side(self.seeds().map(History::generate), |history, outcome| {
+            println!("seed {} trace {:016x}", history.seed, outcome.digest);
+            self.print_violations(&history, &outcome);
+            simulated_hours += f64::from(outcome.simulated_s) / 3600.0;
+            let failure = self.failures(&history, &outcome).next().cloned();
+            match failure {
+                Some(failure) => failures.push((history, failure)),
+                None if outcome.violations.is_empty() => passed_count += 1,
+                None => expected_count += 1,
+            }
+            if failures.is_empty() || self.options.keep_going {
+                ControlFlow::Continue(())
+            } else {
+                ControlFlow::Break(())
+            }
+        })?;
+        println!(
+            "{passed_count} passed, {expected_count} met only known issues, {} failed, in {simulated_hours:.1} simulated hours",
+            failures.len()
+        );
+        Ok(failures)
+    }
+
+    /// Returns whether the history of each bug fails the bug's check, and passes without the bug.
+    fn find_planted_bugs(&self) -> Result<bool> {
+        let with_and_without =
+            |bug: PlantedBug| [bug.history(), History { planted_bug: None, ..bug.history() }];
+        let mut runs = Vec::new();
+        self.run_side_by_side(PlantedBug::ALL.into_iter().flat_map(with_and_without), |history, outcome| {
+            runs.push((history, outcome));
+            ControlFlow::Continue(())
+        })?;
+        let mut are_all_found = true;
+        for (bug, [(history, with_bug), (_, without_bug)]) in
+            PlantedBug::ALL.into_iter().zip(runs.as_chunks::<2>().0)
+        {
+            let check = bug.check();
+            let found = self.failures(history, with_bug).find(|violation| violation.check == check);
+            match found {
+                _ if !without_bug.violations.is_empty() => {
+                    println!("planted bug {bug:?} FAILED: its history does not pass without the bug");
+                    self.print_violations(history, without_bug);
+                }
+                None => println!(
+                    "planted bug {bug:?} FAILED: no check reports {check:?}; see `cargo x simulate --replay {bug:?}`"
+                ),
+                Some(Violation { time, text, .. }) => {
+                    println!("planted bug {bug:?} is found: {check:?} at {time} s: {text}");
+                    continue;
+                }
+            }
+            are_all_found = false;
+        }
+        Ok(are_all_found)
+    }
+
+    /// Passes the outcomes to `take` in the order of their histories.
+    fn run_side_by_side(
+        &self,
+        histories: impl Iterator<Item = History> + Send,
+        mut take: impl FnMut(History, Outcome) -> ControlFlow<()>,
+    ) -> Result<()> {
+        let (histories, (sender, receiver)) = (Mutex::new(histories.enumerate()), mpsc::channel());
+        let next_history = || histories.lock().ok()?.next();
         let work = |job, sender: mpsc::Sender<_>| {
-            while let Some((position, seed)) = next_seed() {
-                let outcome = system::prepare_thread(job)
-                    .and_then(|()| run::run(&History::generate(seed), &self.programs, false));
-                if sender.send((position, outcome)).is_err() {
+            while let Some((position, history)) = next_history() {
+                let outcome =
+                    system::prepare_thread(job).and_then(|()| run::run(&history, &self.programs, false));
+                if sender.send((position, (history, outcome))).is_err() {
                     return;
                 }
             }
@@ -153,49 +226,28 @@ impl Campaign {
             for (job, sender) in vec![sender; job_count].into_iter().enumerate() {
                 scope.spawn(move || work(job, sender));
             }
-            self.collect(receiver)
+            let (mut early, mut next_position) = (BTreeMap::new(), 0);
+            for (position, run) in receiver {
+                early.insert(position, run);
+                while let Some((history, outcome)) = early.remove(&next_position) {
+                    next_position += 1;
+                    let outcome = outcome.with_context(|| match history.planted_bug {
+                        Some(bug) => format!("planted bug {bug:?}"),
+                        None => format!("seed {}", history.seed),
+                    })?;
+                    if take(history, outcome).is_break() {
+                        return Ok(());
+                    }
+                }
+            }
+            Ok(())
         })
     }
 
-    /// Prints the outcomes in the order of their seeds.
-    fn collect(
-        &self,
-        receiver: mpsc::Receiver<(usize, Result<Outcome>)>,
-    ) -> Result<Vec<(History, Violation)>> {
-        let (mut early, mut failures) = (BTreeMap::new(), Vec::new());
-        let (mut passed_count, mut expected_count, mut simulated_hours) = (0, 0, 0.0);
-        for (position, seed) in self.seeds().enumerate() {
-            let outcome = loop {
-                match early.remove(&position) {
-                    Some(outcome) => break Result::with_context(outcome, || format!("seed {seed}"))?,
-                    None => early.extend([receiver.recv()?]),
-                }
-            };
-            let history = History::generate(seed);
-            self.print(&history, &outcome);
-            simulated_hours += f64::from(outcome.simulated_s) / 3600.0;
-            let failure = self.failures(&history, &outcome).next().cloned();
-            match failure {
-                Some(failure) => failures.push((history, failure)),
-                None if outcome.violations.is_empty() => passed_count += 1,
-                None => expected_count += 1,
-            }
-            if !failures.is_empty() && !self.options.keep_going {
-                break;
-            }
-        }
-        println!(
-            "{passed_count} passed, {expected_count} met only known issues, {} failed, in {simulated_hours:.1} simulated hours",
-            failures.len()
-        );
-        Ok(failures)
-    }
-
     /// Prints the first violation of each check and cause.
-    fn print(&self, history: &History, outcome: &Outcome) {
-        println!("seed {} trace {:016x}", history.seed, outcome.digest);
+    fn print_violations(&self, history: &History, outcome: &Outcome) {
         let mut printed = BTreeSet::new();
-        for violation @ Violation { check, time, text } in &outcome.violations {
+        for violation @ Violation { check, time, text, .. } in &outcome.violations {
             let issue = self.known_issue(history, violation);
             if printed.insert((*check, issue)) {
                 let verdict =

@@ -1,6 +1,6 @@
 //! TCP connections between the hosts of a history. Each direction delivers its packets in order, after the delays of its faults.
 
-use crate::history::{FaultKind, Host, Link, LinkFault, NodeFault, NodeId};
+use crate::history::{FaultKind, Host, Link, LinkFault, NodeFault, NodeId, PlantedBug};
 use crate::world::{Sink, World, milliseconds};
 use simulation_protocol::Packet;
 use std::cell::Cell;
@@ -105,8 +105,19 @@ impl Connection {
             }
             match direction {
                 Direction::Request => to_server(packet),
-                Direction::Reply => (self.to_client)(packet),
+                Direction::Reply => (self.to_client)(self.as_client_reads(packet)),
             }
+        }
+    }
+
+    fn as_client_reads(&self, reply: Packet) -> Packet {
+        let ignores_status = self.server == Host::Receivers
+            && self.world.history.planted_bug == Some(PlantedBug::IgnoredDeliveryFailure);
+        match reply {
+            Packet::Data(bytes) if ignores_status => Packet::Data(
+                String::from_utf8_lossy(&bytes).replace("503 Service Unavailable", "200 OK").into(),
+            ),
+            reply => reply,
         }
     }
 

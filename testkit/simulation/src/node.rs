@@ -3,7 +3,7 @@
 mod process;
 
 use crate::disk::{Disk, Image, Luck, PendingSync};
-use crate::history::{Host, NodeFault, NodeId, Second, Stop};
+use crate::history::{Host, NodeFault, NodeId, PlantedBug, Second, Stop};
 use crate::world::{Check, START_SINCE_UNIX_EPOCH, World, milliseconds, seconds};
 use crate::{configuration, network};
 use anyhow::{Context as _, Result};
@@ -15,7 +15,7 @@ use std::fs::{self, File};
 use std::ops::Range;
 use std::os::unix::fs::symlink;
 use std::os::unix::process::ExitStatusExt as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::{Duration, UNIX_EPOCH};
 use tempfile::TempDir;
@@ -25,9 +25,10 @@ use tokio::time::{Instant, sleep, timeout_at};
 const BOOT_TIME: Duration = Duration::from_secs(20);
 const RESTART_PAUSE: Duration = Duration::from_secs(10);
 /// Time between SIGTERM and SIGKILL.
-const TERMINATION_GRACE_S: Second = 60;
+pub const TERMINATION_GRACE_S: Second = 60;
 /// Longest wait for the sync during which a process is to be killed.
 const SYNC_WAIT_S: Second = 10;
+const LOGS_WAL_FOLDER: &str = "data/wal/logs";
 
 pub struct Programs {
     pub server: PathBuf,
@@ -51,7 +52,8 @@ pub struct Node {
     free_bytes: u64,
     /// The second of the last turn.
     last_turn: Second,
-    pending_syncs: BTreeMap<SyncId, PendingSync>,
+    /// A sync that a planted bug skips has no content.
+    pending_syncs: BTreeMap<SyncId, Option<PendingSync>>,
     syncs_until_kill: Option<u8>,
     random: fastrand::Rng,
     log: File,
@@ -133,6 +135,9 @@ impl Node {
         }
         self.process.take_if(|_| stop != Stop::Pause);
         self.world.log(format_args!("{} is down", self.id));
+        if self.world.history.planted_bug == Some(PlantedBug::ForgottenNotificationLog) {
+            self.forget_notification_log()?;
+        }
         self.take_snapshots(time.end)?;
         let image = match stop {
             Stop::Pause | Stop::Terminate | Stop::Kill { .. } => None,
@@ -225,19 +230,37 @@ impl Node {
         for step in syncs {
             match step {
                 SyncStep::Begin { sync, descriptor } => {
-                    self.pending_syncs.insert(sync, self.disk.begin_sync(&process.path_of(descriptor))?);
+                    let pending = self.begin_sync(&process.path_of(descriptor))?;
+                    self.pending_syncs.insert(sync, pending);
                 }
                 SyncStep::End(_) if self.syncs_until_kill == Some(0) => return Ok(()),
                 SyncStep::End(sync) => {
                     self.syncs_until_kill = self.syncs_until_kill.map(|count| count - 1);
-                    self.disk.end_sync(
-                        self.pending_syncs.remove(&sync).context("a sync ends that has not begun")?,
-                    );
+                    if let Some(pending) =
+                        self.pending_syncs.remove(&sync).context("a sync ends that has not begun")?
+                    {
+                        self.disk.end_sync(pending);
+                    }
                 }
             }
         }
         self.process = Some(process);
         Ok(())
+    }
+
+    fn begin_sync(&mut self, descriptor: &Path) -> Result<Option<PendingSync>> {
+        if self.world.history.planted_bug == Some(PlantedBug::SkippedWalSync)
+            && is_wal_segment(&descriptor.read_link()?)
+        {
+            return Ok(None);
+        }
+        Ok(Some(self.disk.begin_sync(descriptor)?))
+    }
+
+    /// The notification log is stored as log lines, which are only in the WAL until their first flush.
+    fn forget_notification_log(&self) -> Result<()> {
+        let folder = self.directory.path().join(configuration::DISK).join(LOGS_WAL_FOLDER);
+        fs::remove_dir_all(&folder).with_context(|| format!("cannot remove {}", folder.display()))
     }
 
     /// Gives `process` the inputs of the current faults. Returns its clocks, and the latency of its syncs.
@@ -285,6 +308,10 @@ impl Node {
             }
         }
     }
+}
+
+fn is_wal_segment(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension == "wal")
 }
 
 impl Drop for Node {

@@ -32,7 +32,7 @@ pub fn run(history: &History, programs: &Programs, is_verbose: bool) -> Result<O
             if result != expected {
                 let text =
                     format!("the result is {result} with the interruptions, and {expected} without them");
-                violations.push(Violation { check, time: END, text });
+                violations.push(Violation::new(check, END, text));
             }
         }
     }

@@ -1,6 +1,6 @@
 //! The state that all parts of a run share: its history, its time, and the trace of its events.
 
-use crate::history::{History, Host, NodeId, Second};
+use crate::history::{History, Host, NodeId, Replica, Second};
 use simulation_protocol::Packet;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -52,8 +52,10 @@ pub enum Check {
     FalseResolution,
     MissedResolution,
     SilencedPage,
-    /// A receiver gets a message twice although there has been no fault.
+    /// A receiver gets a message again, more often than the recent faults explain.
     RepeatedPage,
+    /// A receiver that was told of the end of an incident is paged for it once more.
+    ReopenedIncident,
     /// A target's samples are stored more often than its interval allows.
     ExtraScrapes,
     /// An acknowledged creation or deletion of a silence, rule, dashboard or token is undone.
@@ -75,6 +77,16 @@ pub struct Violation {
     pub check: Check,
     pub time: Second,
     pub text: String,
+    /// The replica whose page is wrong or missing.
+    pub replica: Option<Replica>,
+    /// The sender of a wrong page.
+    pub sender: Option<Host>,
+}
+
+impl Violation {
+    pub fn new(check: Check, time: Second, text: String) -> Self {
+        Self { check, time, text, replica: None, sender: None }
+    }
 }
 
 impl World {
@@ -139,12 +151,13 @@ impl World {
     }
 
     pub fn fail(&self, check: Check, text: String) {
-        self.fail_at(self.now(), check, text);
+        self.report(Violation::new(check, self.now(), text));
     }
 
-    pub fn fail_at(&self, time: Second, check: Check, text: String) {
+    pub fn report(&self, violation: Violation) {
+        let Violation { check, time, text, .. } = &violation;
         self.print(format_args!("VIOLATION {check:?} at {time} s: {text}"));
-        self.violations.borrow_mut().push(Violation { check, time, text });
+        self.violations.borrow_mut().push(violation);
     }
 }
 

@@ -1,16 +1,21 @@
 //! The receivers compare their messages with the incidents of the history.
 
+mod built_in;
+mod repetition;
+
 use crate::client::{items, text};
-use crate::configuration::SCRAPE_INTERVAL_S;
+use crate::configuration::{SCRAPE_INTERVAL_S, absence_alert};
 use crate::history::{
-    END, FaultKind, Host, Link, LinkFault, MINUTE, NodeFault, Replica, Role, Second, Service, WARM_UP,
+    END, Fault, FaultKind, Host, MINUTE, Replica, Role, SETTLING_S, Second, Service, WARM_UP,
 };
 use crate::http;
-use crate::world::{Check, World};
+use crate::world::{Check, Violation, World};
+use built_in::BuiltIn;
 use hyper::StatusCode;
+use repetition::Delivery;
 use serde_json::Value;
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::rc::Rc;
 
@@ -24,13 +29,14 @@ struct Receivers {
     world: Rc<World>,
     /// The times at which a receiver's view of a replica has changed. The first change is to firing, and they alternate.
     changes: RefCell<BTreeMap<(ReceiverIndex, Replica), Vec<Second>>>,
-    /// The fingerprints and statuses in the newest message of each group.
-    newest: RefCell<BTreeMap<(ReceiverIndex, String), String>>,
+    /// The newest message of each group.
+    newest: RefCell<BTreeMap<(ReceiverIndex, String), Delivery>>,
+    /// The fingerprints of the built-in alerts that a receiver knows as firing.
+    firing_built_ins: RefCell<BTreeSet<(ReceiverIndex, String)>>,
 }
 
 pub async fn run(world: &Rc<World>) {
-    let receivers =
-        Rc::new(Receivers { world: world.clone(), changes: RefCell::default(), newest: RefCell::default() });
+    let receivers = Rc::new(Receivers::new(world));
     let served = receivers.clone();
     http::serve(
         world,
@@ -53,6 +59,15 @@ pub async fn run(world: &Rc<World>) {
 }
 
 impl Receivers {
+    fn new(world: &Rc<World>) -> Self {
+        Self {
+            world: world.clone(),
+            changes: RefCell::default(),
+            newest: RefCell::default(),
+            firing_built_ins: RefCell::default(),
+        }
+    }
+
     fn receive(&self, sender: Host, body: &[u8]) -> StatusCode {
         let (history, now) = (&self.world.history, self.world.now());
         if history.faults_at(now).any(|fault| *fault == FaultKind::ReceiversDown) {
@@ -67,15 +82,20 @@ impl Receivers {
             let status = text(&alert["status"]);
             self.world
                 .log(format_args!("receiver {receiver}: {name} {replica} is {status}, from {sender:?}"));
-            let service = Service::ALL.into_iter().find(|known| format!("{known:?}") == service);
+            // The absence of a recorded series has no labels.
+            let service = Service::ALL
+                .into_iter()
+                .find(|known| format!("{known:?}") == service || absence_alert(*known) == name);
+            if let Some(kind) = BuiltIn::named(&name) {
+                self.check_built_in(receiver, kind, alert);
+                continue;
+            }
             match (service, Replica::all().find(|known| known.to_string() == replica)) {
                 (_, Some(replica)) if replica.number == Replica::SILENCED => {
                     self.world.fail(Check::SilencedPage, format!("{replica} is silenced"));
                 }
                 (Some(service), _) if !self.is_visible(service, now) => {}
                 (_, Some(replica)) => self.note(sender, receiver, replica, status == "firing"),
-                // The server's own alerts may report faults.
-                (None, None) if history.faults_during(0..now).next().is_some() => {}
                 (_, None) => {
                     self.world.fail(Check::FalsePage, format!("{name} is {status}, but has never held"))
                 }
@@ -84,21 +104,40 @@ impl Receivers {
         StatusCode::OK
     }
 
-    /// A history is shorter than the repeat interval, so without a fault each message differs from the one before.
     fn check_repetition(&self, receiver: ReceiverIndex, message: &Value) {
         let alerts =
             items(&message["alerts"]).flat_map(|alert| [text(&alert["fingerprint"]), text(&alert["status"])]);
         let (alerts, group) = (String::from_iter(alerts), text(&message["groupKey"]));
-        let previous = self.newest.borrow_mut().insert((receiver, group.to_owned()), alerts.clone());
-        let mut faults = self.world.history.faults_during(0..self.world.now());
-        if previous == Some(alerts)
-            && faults.all(|fault| matches!(fault.kind, FaultKind::Node(_, NodeFault::Reload)))
-        {
+        let mut newest = self.newest.borrow_mut();
+        let delivery = newest.entry((receiver, group.clone())).or_default();
+        if !delivery.accept(&self.world.history, alerts, self.recent_time(receiver)) {
             self.world.fail(
                 Check::RepeatedPage,
                 format!("receiver {receiver} gets the same message about {group} again"),
             );
         }
+    }
+
+    /// A built-in alert begins only near its cause. The check of recovery makes sure that it ends.
+    fn check_built_in(&self, receiver: ReceiverIndex, kind: BuiltIn, alert: &Value) {
+        let (key, mut firing) = ((receiver, text(&alert["fingerprint"])), self.firing_built_ins.borrow_mut());
+        let (name, status) = (text(&alert["labels"]["alertname"]), text(&alert["status"]));
+        let begins = if status == "firing" {
+            firing.insert(key)
+        } else {
+            firing.remove(&key);
+            false
+        };
+        let time = if begins { self.recent_time(receiver) } else { 0..self.world.now() };
+        if !kind.has_cause(&self.world.history, time) {
+            self.world.fail(Check::FalsePage, format!("{name} is {status}, but no recent fault explains it"));
+        }
+    }
+
+    /// The time in which a fault is near a message that arrives now. After the fault has settled, the message may wait for its group.
+    fn recent_time(&self, receiver: ReceiverIndex) -> Range<Second> {
+        let (interval_s, now) = (self.world.history.settings.group_intervals_s[receiver], self.world.now());
+        now.saturating_sub(SETTLING_S + interval_s)..now
     }
 
     /// Messages may be late or repeated, and may skip incidents. But a receiver never sees more changes than there have been.
@@ -113,8 +152,10 @@ impl Receivers {
         let history = &self.world.history;
         let has_held_long_enough =
             history.incidents_of(replica).any(|it| it.start + history.settings.for_s <= now);
-        // Sleeps and wrong clocks shorten the wait.
-        if !has_held_long_enough && history.is_calm(now) {
+        // The wait is measured on the wall clock.
+        let has_clock_stepped =
+            history.faults_during(now.saturating_sub(SETTLING_S)..now).any(Fault::steps_clock);
+        if !has_held_long_enough && !has_clock_stepped {
             self.world.fail(Check::FalsePage, format!("{replica} fires before the end of its rule's `for`"));
         }
         let true_count = history
@@ -122,20 +163,19 @@ impl Receivers {
             .flat_map(|it| [it.start, it.end])
             .filter(|time| *time <= now)
             .count();
-        // A node that is cut off cannot know that others have sent an alert and its end. It must resolve its own page later.
-        // Holders wait two seconds for each other, so a shorter round trip cuts nobody off.
-        let is_cut_off = history.faults_at(now).any(|fault| match fault {
-            FaultKind::Node(node, NodeFault::Link(Link::Peers, how)) => {
-                Host::Node(*node) == sender && !matches!(how, LinkFault::Delay { ms: ..1000 })
-            }
-            _ => false,
-        });
-        // It repeats each incident at most once.
-        let is_repetition = is_cut_off && is_firing && changes.len() < 2 * true_count + 1;
-        if changes.len() > true_count && !is_repetition && is_firing != history.is_broken(replica, now) {
-            let (check, state) =
-                if is_firing { (Check::FalsePage, "firing") } else { (Check::FalseResolution, "resolved") };
-            self.world.fail(check, format!("receiver {receiver} is wrongly told that {replica} is {state}"));
+        if changes.len() > true_count && is_firing != history.is_broken(replica, now) {
+            let (check, state) = match is_firing {
+                // Only one more page for each incident counts as its repetition.
+                true if changes.len() <= 2 * true_count => (Check::ReopenedIncident, "firing again"),
+                true => (Check::FalsePage, "firing"),
+                false => (Check::FalseResolution, "resolved"),
+            };
+            let text = format!("receiver {receiver} is wrongly told that {replica} is {state}");
+            self.world.report(Violation {
+                replica: Some(replica),
+                sender: Some(sender),
+                ..Violation::new(check, now, text)
+            });
         }
     }
 
@@ -162,7 +202,9 @@ impl Receivers {
                     if is_broken { (Check::MissedPage, "broken") } else { (Check::MissedResolution, "well") };
                 let text =
                     format!("receiver {receiver} does not know that {replica} was {state} from {start} s on");
-                return self.world.fail_at(time.end, check, text);
+                return self
+                    .world
+                    .report(Violation { replica: Some(replica), ..Violation::new(check, time.end, text) });
             }
         }
     }
@@ -200,8 +242,12 @@ impl Receivers {
                 .must_page(time, |node| is_pushed || node.has_rule_file && node.roles.contains(&Role::Ruler))
     }
 
+    /// A target that no server can reach is down by the rules of scraping, so its alerts say nothing about its incidents.
     fn is_visible(&self, service: Service, time: Second) -> bool {
         !service.is_scraped()
             || self.world.history.targets_unreachable_from().is_none_or(|start| time < start)
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -6,6 +6,9 @@ use super::{
 };
 use fastrand::Rng;
 
+/// The seeds of `--ci`. The tests of this module say what they must cover.
+pub const CI_SEEDS: &[u64] = &[18771, 3330, 213638, 132813, 20, 28, 1687, 20367];
+
 #[derive(Clone, Copy, PartialEq)]
 enum Family {
     Terminate,
@@ -55,8 +58,15 @@ impl History {
         let settings = settings(random, nodes.len() > 1);
         let mut workloads = vec![Workload::Lines, Workload::Samples, Workload::Spans, Workload::Objects];
         workloads.extend(chance(random, 15).then_some(Workload::Comparison));
-        let mut history =
-            Self { seed, nodes, settings, workloads, incidents: incidents(random), faults: Vec::new() };
+        let mut history = Self {
+            seed,
+            nodes,
+            settings,
+            workloads,
+            incidents: incidents(random),
+            faults: Vec::new(),
+            planted_bug: None,
+        };
         let families = history.families(random);
         for _ in 0..pick(random, &[1, 2, 3, 5, 8]) {
             let family = pick(random, &families);
@@ -255,3 +265,6 @@ fn pick<T: Copy>(random: &mut Rng, choices: &[T]) -> T {
 fn chance(random: &mut Rng, percent: u8) -> bool {
     random.u8(..100) < percent
 }
+
+#[cfg(test)]
+mod tests;

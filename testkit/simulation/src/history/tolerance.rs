@@ -6,7 +6,7 @@ use std::ops::Range;
 /// Time after the start or the end of a fault in which requests may fail.
 const FAILOVER_S: Second = MINUTE;
 /// Time after the start or the end of a fault in which work moves between nodes, and senders catch up.
-const SETTLING_S: Second = 3 * MINUTE;
+pub const SETTLING_S: Second = 3 * MINUTE;
 
 impl History {
     /// Whether both the bucket and a disk lose content. An object that the bucket loses is only on the disks.
@@ -86,11 +86,32 @@ impl History {
 }
 
 impl Fault {
+    /// Whether the fault is active at some time from the start of `time` up to and including its end.
+    pub fn touches(&self, time: &Range<Second>) -> bool {
+        self.time.start <= time.end && time.start < self.time.end
+    }
+
     pub fn node(&self) -> Option<NodeId> {
         match self.kind {
             FaultKind::Node(node, _) => Some(node),
             _ => None,
         }
+    }
+
+    /// Whether the process ends, and a new one starts with the same disk.
+    pub fn is_restart(&self) -> bool {
+        matches!(
+            self.kind,
+            FaultKind::Node(_, NodeFault::Down(Stop::Terminate | Stop::Kill { .. } | Stop::PowerCut { .. }))
+        )
+    }
+
+    pub fn steps_clock(&self) -> bool {
+        matches!(self.kind, FaultKind::Sleep { .. } | FaultKind::Node(_, NodeFault::WrongClock { .. }))
+    }
+
+    pub fn fills_disk(&self) -> bool {
+        matches!(self.kind, FaultKind::Node(_, NodeFault::FullDisk { .. }))
     }
 
     pub fn loses_disk(&self) -> bool {

@@ -1,0 +1,71 @@
+//! The built-in alerts of `docs/reference/alerting.md`, and the faults that can raise them.
+
+use crate::history::{Fault, FaultKind, History, Host, Link, MINUTE, NodeFault, Second, Stop};
+use std::ops::Range;
+
+/// The alerts about rule groups wait five minutes, and rules thaw sooner than that after an outage of this length.
+const HARMLESS_OUTAGE_S: Second = MINUTE;
+
+/// No fault can raise the other built-in alerts.
+#[derive(Clone, Copy, PartialEq)]
+pub enum BuiltIn {
+    RuleGroup,
+    Undelivered,
+    Disk,
+}
+
+impl BuiltIn {
+    pub fn named(name: &str) -> Option<Self> {
+        match name {
+            "RuleGroupFrozen" | "RuleGroupNotEvaluated" => Some(Self::RuleGroup),
+            "TrefoilAlertsUndelivered" => Some(Self::Undelivered),
+            "TrefoilDiskRunningOut" | "TrefoilDiskFull" => Some(Self::Disk),
+            _ => None,
+        }
+    }
+
+    /// Whether a fault in `recent` can have raised an alert that arrives at its end.
+    pub fn has_cause(self, history: &History, recent: Range<Second>) -> bool {
+        let (now, mut time) = (recent.end, recent.clone());
+        // An alert may have waited for the whole length of a fault that holds up messages.
+        for fault in history.faults.iter().rev().filter(|fault| holds_up_messages(fault)) {
+            if fault.touches(&time) {
+                time.start = time.start.min(fault.time.start.saturating_sub(recent.end - recent.start));
+            }
+        }
+        let causes = |time| history.faults_during(time).filter(move |fault| self.can_follow(fault));
+        let is_near = causes(time).next().is_some();
+        if self != Self::RuleGroup {
+            return is_near;
+        }
+        let outage_s: Second = causes(0..now).map(|fault| fault.time.end.min(now) - fault.time.start).sum();
+        let is_serious = outage_s > HARMLESS_OUTAGE_S || causes(0..now).any(outlasts_itself);
+        is_near && is_serious || history.may_have_lost_data(now)
+    }
+
+    fn can_follow(self, fault: &Fault) -> bool {
+        match fault.kind {
+            FaultKind::Node(_, NodeFault::Reload | NodeFault::Link(Link::To(Host::Targets), _)) => false,
+            FaultKind::ReceiversDown | FaultKind::Node(_, NodeFault::Link(Link::To(Host::Receivers), _)) => {
+                self == Self::Undelivered
+            }
+            // The time for the retries of a notification can pass during a pause.
+            FaultKind::Node(_, NodeFault::Down(Stop::Pause)) => self != Self::Disk,
+            FaultKind::Node(_, NodeFault::FullDisk { .. }) => self != Self::Undelivered,
+            _ => self == Self::RuleGroup,
+        }
+    }
+}
+
+fn holds_up_messages(fault: &Fault) -> bool {
+    matches!(
+        fault.kind,
+        FaultKind::ReceiversDown
+            | FaultKind::Node(_, NodeFault::Down(_) | NodeFault::Link(Link::To(Host::Receivers), _))
+    )
+}
+
+/// Whether the effect of `fault` does not depend on its length.
+fn outlasts_itself(fault: &Fault) -> bool {
+    fault.steps_clock() || fault.loses_disk() || matches!(fault.kind, FaultKind::LostObjects { .. })
+}
