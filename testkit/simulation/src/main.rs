@@ -35,7 +35,7 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::{Mutex, mpsc};
-use world::Violation;
+use world::{Check, Violation};
 
 /// Runs random histories of whole servers in simulated time, and fails if a check does.
 #[derive(Parser)]
@@ -184,7 +184,7 @@ impl Campaign {
         for (bug, [(history, with_bug), (_, without_bug)]) in
             PlantedBug::ALL.into_iter().zip(runs.as_chunks::<2>().0)
         {
-            let check = bug.check();
+            let check = Check::meant_for(bug);
             let found = self.failures(history, with_bug).find(|violation| violation.check == check);
             match found {
                 _ if !without_bug.violations.is_empty() => {

@@ -1,6 +1,6 @@
 //! The state that all parts of a run share: its history, its time, and the trace of its events.
 
-use crate::history::{History, Host, NodeId, Replica, Second};
+use crate::history::{History, Host, NodeId, PlantedBug, Replica, Second};
 use simulation_protocol::Packet;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -70,6 +70,17 @@ pub enum Check {
     DifferentPushedValue,
     DifferentAdmissions,
     DifferentPages,
+}
+
+impl Check {
+    /// The check that must find `bug`.
+    pub fn meant_for(bug: PlantedBug) -> Self {
+        match bug {
+            PlantedBug::SkippedWalSync => Self::WrongRows,
+            PlantedBug::ForgottenNotificationLog => Self::RepeatedPage,
+            PlantedBug::IgnoredDeliveryFailure => Self::MissedPage,
+        }
+    }
 }
 
 #[derive(Clone, Debug)]

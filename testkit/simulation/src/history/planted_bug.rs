@@ -5,7 +5,6 @@ use super::{
     END, Fault, FaultKind, History, Incident, MINUTE, Node, NodeFault, NodeId, Replica, Role, Second,
     Service, Settings, Stop, Workload,
 };
-use crate::world::Check;
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -21,15 +20,6 @@ pub enum PlantedBug {
 impl PlantedBug {
     pub const ALL: [Self; 3] =
         [Self::SkippedWalSync, Self::ForgottenNotificationLog, Self::IgnoredDeliveryFailure];
-
-    /// The check that must find the bug.
-    pub fn check(self) -> Check {
-        match self {
-            Self::SkippedWalSync => Check::WrongRows,
-            Self::ForgottenNotificationLog => Check::RepeatedPage,
-            Self::IgnoredDeliveryFailure => Check::MissedPage,
-        }
-    }
 
     /// A history in which the bug does harm, whatever the order of the program's threads.
     pub fn history(self) -> History {

@@ -1,4 +1,4 @@
-//! What the seeds of CI cover. A change of the generator changes their histories, and then needs new seeds.
+//! The coverage of the seeds of CI. A change of the generator changes their histories, and then needs new seeds.
 
 use super::*;
 use serde::de::DeserializeOwned;
