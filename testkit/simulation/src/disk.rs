@@ -184,5 +184,4 @@ impl Luck {
 }
 
 #[cfg(test)]
-#[cfg(target_os = "linux")]
 mod tests;

@@ -15,6 +15,7 @@ fn outcomes(disk: &mut Disk) -> Vec<String> {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn only_syncs_make_bytes_and_names_durable() {
     let root = tempfile::tempdir().unwrap();
     let disk = &mut Disk::create(root.path(), &Image::EMPTY).unwrap();
