@@ -69,17 +69,16 @@ jobs:
         run: |
           if [[ $ALL == true ]]; then
             options=(--all --again)
-          elif git cat-file -e "$BASE^{commit}"; then
-            options=("--since=$BASE")
+          elif [[ $GITHUB_REF == "refs/heads/$BASE_BRANCH" ]]; then
+            # The run of the push before may have failed or been cancelled, so it is no base.
+            options=(--all)
           else
-            # The branch is new, or its history has been rewritten.
-            options=("--since=origin/$DEFAULT_BRANCH")
+            options=("--since=origin/$BASE_BRANCH")
           fi
           .ci/run "--part=$PART" "${options[@]}"
         env:
           ALL: ${{ inputs.all }}
-          BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
-          DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
+          BASE_BRANCH: ${{ github.base_ref || github.event.repository.default_branch }}
           PART: ${{ matrix.part }}
       - if: failure()
         uses: actions/upload-artifact@v6

@@ -1,7 +1,6 @@
 //! `cargo x ci [OPTIONS] [NAMES...]`: chooses the steps of continuous integration, and runs them in a copy of the checkout.
 
 mod base;
-mod budget;
 mod execution;
 mod job;
 mod plan;
@@ -15,7 +14,7 @@ pub use execution::run_tasks;
 
 use crate::records::Records;
 use crate::{command, git, source};
-use base::CheckedCommits;
+use base::{Base, CheckedCommits};
 use plan::Plan;
 use std::path::PathBuf;
 use std::process::Command;
@@ -30,7 +29,7 @@ cargo x ci [OPTIONS] [NAMES...]: runs the tests, the lints and the type checks, 
   --all             run every suite
   --since=REVISION  select the suites by the changes since this revision
   --part=PART       run only one part: checks, tests, suites or busy-suites
-  --again           forget what has passed before
+  --again           remove all records of what has passed before
   --plan            only print what would run";
 
 #[derive(Default)]
@@ -65,6 +64,9 @@ impl<'a> Options<'a> {
         {
             return Err(format!("--all, --since and names exclude each other\n{USAGE}"));
         }
+        if options.part.is_some() && !options.names.is_empty() {
+            return Err(format!("--part and names exclude each other\n{USAGE}"));
+        }
         Ok(options)
     }
 }
@@ -77,12 +79,12 @@ pub fn run(args: &[String]) -> Result<(), String> {
     }
     let (options, checkout, cache) = (Options::parse(args)?, source::root(), cache_folder()?);
     let checked = CheckedCommits::new(&cache, &checkout);
-    let mut plan = if options.is_all {
-        Plan::everything()
-    } else if options.names.is_empty() {
-        plan_for_changes(options.since, &checked)?
-    } else {
-        Plan::named(&options.names)?
+    let is_for_changes = !options.is_all && options.names.is_empty();
+    let base = is_for_changes.then(|| checked.base(options.since)).transpose()?;
+    let mut plan = match &base {
+        Some(base) => plan_for_changes(base)?,
+        None if options.is_all => Plan::everything(),
+        None => Plan::named(&options.names)?,
     };
     if let Some(part) = options.part {
         plan.keep_part(part)?;
@@ -91,6 +93,7 @@ pub fn run(args: &[String]) -> Result<(), String> {
     if options.is_plan {
         return Ok(());
     }
+    base.map_or(Ok(()), |base| checked.add_base(&base))?;
     // Another base, or a part of the steps, says nothing about the whole commit.
     let is_whole = options.names.is_empty() && options.part.is_none() && options.since.is_none();
     let commit = checked.unchanged_head().filter(|_| is_whole);
@@ -103,18 +106,16 @@ pub fn run(args: &[String]) -> Result<(), String> {
     execute.args(["x", EXECUTE_COMMAND]).args(plan.names());
     execute.env("CARGO_TARGET_DIR", workspace.folder.join("target")).env(CACHE_VARIABLE, &cache);
     command::run_in(&mut execute, &workspace.folder).map_err(|_| "CI has not passed".to_owned())?;
-    commit.map_or(Ok(()), |commit| checked.add(&commit))
+    commit.map_or(Ok(()), |commit| checked.add_passed(&commit))
 }
 
 /// Runs the steps and suites in `names` in this checkout, except those that have passed with the same inputs.
 pub fn execute(names: &[String]) -> Result<(), String> {
-    let plan = Plan::named(names)?;
-    execution::run_recorded(plan.tasks(), &Records::create(&records_folder()?)?, plan.is_everything())
+    execution::run_recorded(Plan::named(names)?.tasks(), &Records::create(&records_folder()?)?)
 }
 
-fn plan_for_changes(since: Option<&str>, checked: &CheckedCommits) -> Result<Plan, String> {
+fn plan_for_changes(base: &Base) -> Result<Plan, String> {
     let checkout = source::root();
-    let base = checked.base(since)?;
     let files = git::files_changed_since(&checkout, &base.commit)?;
     println!("{} files have changed since {:.9}, {}.", files.len(), base.commit, base.reason);
     git::print_files(&files);

@@ -24,11 +24,12 @@ pub fn answer(folder: &Path, args: &[&str]) -> Option<String> {
     (done.status.success() && !text.is_empty()).then_some(text)
 }
 
-/// The files of the working tree that are tracked or not ignored.
+/// The files and links of the working tree that are tracked or not ignored.
 pub fn files(folder: &Path) -> Result<Vec<String>, String> {
     let list = output(folder, &["ls-files", "--cached", "--others", "--exclude-standard", "-z"])?;
     let names: BTreeSet<&str> = list.split_terminator('\0').collect();
-    Ok(names.into_iter().filter(|name| folder.join(name).is_file()).map(str::to_owned).collect())
+    let exists = |name: &&str| folder.join(name).symlink_metadata().is_ok_and(|entry| !entry.is_dir());
+    Ok(names.into_iter().filter(exists).map(str::to_owned).collect())
 }
 
 /// The files in which the working tree differs from `revision`.

@@ -31,10 +31,16 @@ struct InputFile {
 impl Inputs {
     pub fn read() -> Result<Self, String> {
         let root = source::root();
-        let paths = git::files(&root)?;
+        let (links, files): (Vec<String>, Vec<String>) =
+            git::files(&root)?.into_iter().partition(|path| root.join(path).is_symlink());
         let mut hash_all = git::command(&root, &["hash-object", "--stdin-paths"]);
-        let hashes = command::filter(&mut hash_all, &paths.join("\n"))?;
-        Ok(Self::new(packages::all(), paths.iter().map(String::as_str).zip(hashes.lines()), &source::all()))
+        let hashes = command::filter(&mut hash_all, &files.join("\n"))?;
+        // The target of a link stands for its hash.
+        let target = |link: &String| root.join(link).read_link().unwrap_or_default().display().to_string();
+        let targets: Vec<String> = links.iter().map(target).collect();
+        let paths = files.iter().chain(&links).map(String::as_str);
+        let hashes = hashes.lines().chain(targets.iter().map(String::as_str));
+        Ok(Self::new(packages::all(), paths.zip(hashes), &source::all()))
     }
 
     fn new<'a>(

@@ -114,7 +114,17 @@ pub const SUITES: &[Suite] = &[
     Suite {
         name: "object-stores",
         content: Content::Ignored(&["an S3 server", "Azurite"]),
-        paths: &[SETTINGS, &["crates/core/connect/", "crates/engine/bucket/", "Cargo.lock", ".ci/servers"]],
+        paths: &[
+            SETTINGS,
+            &[
+                "crates/core/connect/",
+                "crates/engine/bucket/",
+                "Cargo.lock",
+                "Cargo.toml",
+                ".ci/servers",
+                ".ci/tests",
+            ],
+        ],
     },
     Suite {
         name: "directories",
@@ -137,7 +147,9 @@ pub const SUITES: &[Suite] = &[
             "crates/ingestion/",
             "crates/serve/api/src/push",
             "tests/clients/",
+            "tests/harness/",
             ".ci/clients",
+            ".ci/tools.sh",
         ]],
     },
     Suite {
@@ -215,12 +227,7 @@ pub const SUITES: &[Suite] = &[
             SETTINGS,
             CHART,
             &["crates/app/migrate/src/chart", "crates/collect/kubernetes/"],
-            &[
-                "docs/guide/access/sign-in-kubernetes.md",
-                "docs/guide/operate/kubernetes-platforms.md",
-                "README.md",
-                "LICENSE",
-            ],
+            &["docs/guide/", "docs/reference/", "README.md", "LICENSE"],
         ],
     },
     Suite { name: "pods", content: Content::Step, paths: &[CHART, &["crates/engine/cluster/src/join"]] },

@@ -163,7 +163,7 @@ impl Node {
         self.world.powered_off.borrow_mut().remove(&self.id);
         self.booted_at = Instant::now();
         let boot_id = format!("{:08x}-0000-4000-8000-000000000000", self.random.u32(..));
-        let files = [("sys/kernel/random/boot_id", &boot_id), ("meminfo", "MemTotal: 2097152 kB")];
+        let files = [("sys/kernel/random/boot_id", boot_id.as_str()), ("meminfo", "MemTotal: 2097152 kB")];
         files
             .into_iter()
             .try_for_each(|(name, text)| self.write_file(&format!("{SYSTEM_FOLDER}/proc/{name}"), text))

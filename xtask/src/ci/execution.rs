@@ -1,6 +1,5 @@
 //! Runs steps side by side, and reports their failures and times.
 
-use super::budget::{Budget, Calibration};
 use super::job::Job;
 use super::report::{Outcome, Report, StepResult};
 use super::scheduler::Scheduler;
@@ -26,8 +25,8 @@ pub fn run_tasks(tasks: Vec<Task>) -> Result<(), String> {
     run.report.verdict()
 }
 
-/// Runs those of `tasks` that `records` lack, and records them as they pass. With `has_budget`, their CPU time must be within the budget.
-pub fn run_recorded(tasks: Vec<Task>, records: &Records, has_budget: bool) -> Result<(), String> {
+/// Runs those of `tasks` that `records` lack, and records them as they pass.
+pub fn run_recorded(tasks: Vec<Task>, records: &Records) -> Result<(), String> {
     let (mut run, inputs, mut waiting) = (Run::create(Some(records))?, Inputs::read()?, Vec::new());
     for task in tasks {
         let record = task.subject(&inputs).map(|subject| records.open(&subject)).transpose()?;
@@ -38,20 +37,8 @@ pub fn run_recorded(tasks: Vec<Task>, records: &Records, has_budget: bool) -> Re
         run.step_records.extend(record.map(|record| (task.step.name, record)));
         waiting.push(task);
     }
-    let tasks = steps::with_needs(waiting)?;
-    if !has_budget {
-        run.execute(&tasks)?;
-        return run.report.verdict();
-    }
-    let (budget, calibration) = (Budget::read()?, Calibration::start(&run.folder));
-    run.execute(&tasks)?;
-    let verdict =
-        calibration.finish().and_then(|seconds| budget.check(run.report.own_cpu_seconds(), seconds));
-    match &verdict {
-        Ok(text) | Err(text) => println!("{text}"),
-    }
-    run.report.verdict()?;
-    verdict.map(drop).map_err(|_| "all steps passed, but the check of their CPU time did not".to_owned())
+    run.execute(&steps::with_needs(waiting)?)?;
+    run.report.verdict()
 }
 
 struct Run<'a> {

@@ -68,10 +68,6 @@ impl Plan {
         self.names().contains(&name)
     }
 
-    pub fn is_everything(&self) -> bool {
-        Self::everything().names().iter().all(|name| self.contains(name))
-    }
-
     /// The steps to run. Suites of Rust tests are options of the step `tests`, so that all Rust tests share one queue.
     pub fn tasks(&self) -> Vec<Task> {
         let suites =

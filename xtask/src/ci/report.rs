@@ -120,7 +120,7 @@ impl Report {
     }
 
     /// The CPU time of all steps, without installs and libraries.
-    pub fn own_cpu_seconds(&self) -> f64 {
+    fn own_cpu_seconds(&self) -> f64 {
         self.results.iter().map(|(result, _)| result.own_cpu_seconds()).sum()
     }
 

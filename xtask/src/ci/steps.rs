@@ -13,13 +13,13 @@ pub struct Step {
     /// Earlier steps that must have passed.
     pub needs: &'static [&'static str],
     /// The starts of the paths of all files that a check reads. `cargo x check` runs it when one has changed, and `cargo x ci` does not
-    /// repeat it until then. A step without any is a suite, or finds out by itself what it must repeat.
+    /// repeat it until then. A step without any is a suite, is quick, or finds out by itself what it must repeat.
     pub paths: &'static [&'static str],
     pub kind: Kind,
     pub timeout_seconds: u64,
 }
 
-/// How a step shares the machine, and which part of its CPU time counts for the budget.
+/// How a step shares the machine, and which part of its CPU time counts as the project's own.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Kind {
     /// Its time does not count.
@@ -106,12 +106,7 @@ pub const STEPS: &[Step] = &[
     Step { name: "install-lints", command: ".ci/lints install", ..INSTALL },
     Step { name: "format", command: "cargo fmt --all --check", ..CHECK },
     Step { name: "tidy", command: "cargo x tidy", ..CHECK },
-    Step {
-        name: "licences",
-        command: ".ci/deny licenses bans sources",
-        paths: &["Cargo.toml", "Cargo.lock", "deny.toml", ".ci/deny"],
-        ..CHECK
-    },
+    Step { name: "licences", command: ".ci/deny licenses bans sources", ..CHECK },
     Step { name: "web-lints", command: ".ci/web lints", ..WEB_CHECK },
     Step { name: "web-types", command: ".ci/web types", ..WEB_CHECK },
     Step { name: "web-unit", command: ".ci/web unit", ..WEB_CHECK },

@@ -71,12 +71,15 @@ impl Summary {
         print!("{}", clear_line());
         if !self.skipped.is_empty() {
             println!(
-                "Skipped; tests/README.md says how to run them:\n{}",
+                "Skipped; --include-ignored runs those that need a package, and tests/README.md explains the rest:\n{}",
                 needs::count(self.skipped.iter().filter_map(|test| test.need))
             );
         }
         let counts =
             format!("{} passed, {} failed, {} skipped", self.passed, self.failed.len(), self.skipped.len());
+        if self.total == 0 {
+            return Err(format!("No test has run.\n{counts}"));
+        }
         if self.failed.is_empty() {
             println!("{counts}");
             return Ok(());
@@ -97,6 +100,12 @@ fn clear_line() -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_run_that_skips_every_test_fails() {
+        assert!(Summary::new(0, 0, vec![Test::named("wal/c")]).finish().is_err());
+        assert!(Summary::new(0, 1, Vec::new()).finish().is_ok());
+    }
 
     #[test]
     fn a_failure_ends_with_its_command_and_the_counts() {

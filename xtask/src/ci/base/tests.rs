@@ -7,8 +7,12 @@ fn clone_of(origin: &Folder) -> Folder {
     clone
 }
 
+/// The base of a run that begins, and does not pass.
 fn base(cache: &Folder, checkout: &Folder) -> String {
-    CheckedCommits::new(&cache.0, &checkout.0).base(None).unwrap().commit
+    let checked = CheckedCommits::new(&cache.0, &checkout.0);
+    let base = checked.base(None).unwrap();
+    checked.add_base(&base).unwrap();
+    base.commit
 }
 
 #[test]
@@ -18,16 +22,17 @@ fn local_work_is_compared_with_what_has_landed_also_in_a_clone_of_it() {
     origin.commit("old", 0);
     let landed = origin.commit("landed", 10);
     let work = clone_of(&origin);
-    let first = work.commit("first", 11);
-    work.commit("second", 12);
+    work.commit("first", 11);
+    let second = work.commit("second", 12);
     assert_eq!(base(&cache, &work), landed);
     assert_eq!(base(&cache, &clone_of(&work)), landed);
 
     work.git(&["remote", "remove", "origin"]);
     assert_eq!(base(&Folder::empty(), &work), landed);
 
-    CheckedCommits::new(&cache.0, &work.0).add(&first).unwrap();
-    assert_eq!(base(&cache, &work), first);
+    CheckedCommits::new(&cache.0, &work.0).add_passed(&second).unwrap();
+    work.commit("third", 13);
+    assert_eq!(base(&cache, &work), second);
 }
 
 #[test]
@@ -46,4 +51,7 @@ fn a_new_clone_does_not_trust_its_own_commit() {
     assert_eq!(checked.unchanged_head().as_ref(), commits.last());
     clone.write("untracked", "");
     assert_eq!(checked.unchanged_head(), None);
+    assert_eq!(base(&cache, &clone), commits[2]);
+    fs::remove_file(clone.0.join("untracked")).unwrap();
+    assert_eq!(base(&cache, &clone), commits[0]);
 }

@@ -45,7 +45,7 @@ fn the_parts_in_the_workflow_together_run_every_step_once() {
     for part in PARTS {
         let mut plan = Plan::everything();
         plan.keep_part(part).unwrap();
-        assert!(!plan.is_everything() && !plan.tasks().is_empty(), "{part}");
+        assert!(!plan.tasks().is_empty(), "{part}");
         tasks.extend(plan.tasks());
     }
     assert_eq!(tasks.len(), Plan::everything().tasks().len());

@@ -13,6 +13,7 @@ fn the_copy_follows_any_clone_and_keeps_the_times_of_equal_files() {
         clone.write("changed", version);
     }
     first.commit("removed/file", 1);
+    std::os::unix::fs::symlink("target", second.0.join("link")).unwrap();
     second.commit("deleted", 1);
     fs::remove_file(second.0.join("deleted")).unwrap();
 
@@ -29,7 +30,7 @@ fn the_copy_follows_any_clone_and_keeps_the_times_of_equal_files() {
     let is_rewritten = |file: &str| copy.join(file).metadata().unwrap().modified().unwrap() != long_ago;
     assert_eq!(["equal", "changed"].map(is_rewritten), [false, true]);
     assert_eq!(fs::read_to_string(copy.join("changed")).unwrap(), "2");
-    assert_eq!(git::files(&copy).unwrap(), [".gitignore", "changed", "equal"]);
+    assert_eq!(git::files(&copy).unwrap(), [".gitignore", "changed", "equal", "link"]);
     assert!(copy.join("target/built").exists() && !copy.join("target/of-the-checkout").exists());
     assert_eq!(git::output(&copy, &["rev-parse", "HEAD"]), revision);
 
