@@ -24,7 +24,7 @@ pub struct SearchRegions {
     /// Offset of the first byte in the object.
     start: u64,
     bytes: Bytes,
-    /// Set if `bytes` has nothing but the filters of words of all pages: the range of each in them.
+    /// The range of each page's word filter in `bytes`. It is set only if `bytes` has these filters for all pages, and nothing else.
     word_filters: Option<Arc<[Range<usize>]>>,
     /// Pages with a wrong checksum. Their filters exclude nothing.
     damaged_pages: Vec<u32>,
