@@ -322,6 +322,7 @@ impl Agent {
         AgentStatus {
             sources: self.facts.sources.all(),
             unmatched_patterns: self.facts.sources.unmatched(),
+            unread_files: self.facts.sources.unread(),
             clients: self.clients.lock().iter().map(|client| client.lock().clone()).collect(),
             outbox_bytes: self.outbox.bytes(),
             scrapes: self.facts.sources.scrapers.list(),

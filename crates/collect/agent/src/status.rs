@@ -25,6 +25,35 @@ pub struct AgentStatus {
     pub scrapes: TargetList,
     #[serde(default)]
     pub unmatched_patterns: UnmatchedPatterns,
+    /// For each job, the files in its watched places that it does not read.
+    #[serde(default)]
+    pub unread_files: BTreeMap<String, UnreadFiles>,
+}
+
+/// Most unread files that the status names for one job.
+pub const UNREAD_FILES_MAX: usize = 1000;
+
+/// The files in the watched places of a job that it does not read.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct UnreadFiles {
+    /// The first [`UNREAD_FILES_MAX`] files.
+    pub files: Vec<UnreadFile>,
+    /// Number of the files beyond that limit.
+    pub more_files: u64,
+    /// Size of the files beyond that limit.
+    pub more_bytes: u64,
+}
+
+/// A file in a watched place that is not read.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct UnreadFile {
+    pub path: String,
+    /// Its size.
+    pub bytes: u64,
+    /// Why it is not read. Files are shown in groups with the same reason, so it should not repeat the path.
+    pub reason: String,
 }
 
 /// For each job, its patterns that match no log file.
@@ -37,6 +66,12 @@ pub struct SourceStatus {
     pub job: String,
     /// File, address or command.
     pub name: String,
+    /// The name that the user knows, if that is not `name`: that of a container, or `namespace/pod/container`.
+    #[serde(default)]
+    pub display_name: Option<String>,
+    /// Where the times of its entries come from; `None` if they get the time of reading.
+    #[serde(default)]
+    pub time_format: Option<String>,
     /// Lines since the agent was started.
     pub lines: u64,
     /// Bytes since the agent was started.
@@ -44,6 +79,15 @@ pub struct SourceStatus {
     /// Lines since the agent was started that were longer than the limit of the source.
     #[serde(default)]
     pub truncated_lines: u64,
+    /// Lines since the agent was started that were appended to the entry before them.
+    #[serde(default)]
+    pub joined_lines: u64,
+    /// Lines since the agent was started that became several entries because of their length.
+    #[serde(default)]
+    pub split_lines: u64,
+    /// Lines since the agent was started that stages or rules have dropped.
+    #[serde(default)]
+    pub left_out_lines: u64,
     /// Bytes that are still to be read; `None` where that is unknown.
     pub lag_bytes: Option<u64>,
     /// Time of the last line, Unix nanoseconds; 0 before the first one.
@@ -86,6 +130,7 @@ pub struct ClientStatus {
 pub struct SourceRegistry {
     sources: Arc<Mutex<BTreeMap<(String, String), SourceStatus>>>,
     unmatched: Arc<Mutex<UnmatchedPatterns>>,
+    unread: Arc<Mutex<BTreeMap<String, UnreadFiles>>>,
     /// The sources that scrape, with their targets.
     pub scrapers: Scrapers,
 }
@@ -110,6 +155,7 @@ impl SourceRegistry {
     pub fn remove_job(&self, job: &str) {
         self.sources.lock().retain(|(other, _), _| other != job);
         self.unmatched.lock().remove(job);
+        self.unread.lock().remove(job);
     }
 
     /// Replaces the patterns of `job` that match no log file, and returns the new ones.
@@ -124,6 +170,29 @@ impl SourceRegistry {
 
     pub fn unmatched(&self) -> UnmatchedPatterns {
         self.unmatched.lock().clone()
+    }
+
+    /// Replaces the files that `job` does not read. Those after the first [`UNREAD_FILES_MAX`] are only counted.
+    pub fn set_unread(&self, job: &str, files: impl IntoIterator<Item = UnreadFile>) {
+        let mut list = UnreadFiles::default();
+        for file in files {
+            if list.files.len() < UNREAD_FILES_MAX {
+                list.files.push(file);
+            } else {
+                list.more_files += 1;
+                list.more_bytes = list.more_bytes.saturating_add(file.bytes);
+            }
+        }
+        let mut unread = self.unread.lock();
+        if list.files.is_empty() {
+            unread.remove(job);
+        } else {
+            unread.insert(job.to_owned(), list);
+        }
+    }
+
+    pub fn unread(&self) -> BTreeMap<String, UnreadFiles> {
+        self.unread.lock().clone()
     }
 
     /// The address of a port that could not be opened.
