@@ -93,7 +93,7 @@ fn run_job(
             while let Some(line) = text.lines.next_line()? {
                 let line = String::from_utf8_lossy(line).into_owned();
                 let Some(labels) = labels.of(&line) else { continue };
-                pipeline.learn(0, &[&line], false);
+                pipeline.learn(0, &[&line], crate::stage::LineAge::Old);
                 let entry = Entry::new(Clock::System.now_ns(), line, labels);
                 pipeline.process(entry, &mut processed);
                 processed.drain(..).for_each(&mut *visit);

@@ -1,6 +1,6 @@
 //! Finds the times of lines, wherever they stand and however they are spelled, and joins stack traces.
 
-use super::{Flush, Stage, StageContext};
+use super::{Flush, LineAge, Stage, StageContext};
 use crate::entry::{Entry, SourceId};
 use base::Clock;
 use base::unit::{MINUTE_NS, Period, SECOND_NS};
@@ -124,7 +124,8 @@ impl FindTimes {
 }
 
 impl Stage for FindTimes {
-    fn learn(&mut self, source: SourceId, lines: &[&str], is_past: bool) {
+    fn learn(&mut self, source: SourceId, lines: &[&str], age: LineAge) {
+        let is_past = age == LineAge::Processed;
         if !lines.is_empty() && self.kind == LineKind::Plain {
             self.sources.entry(source).or_default().output.learn(lines, is_past, self.clock.now_ns());
         }

@@ -62,13 +62,36 @@ impl Flush {
     const SPLIT: Self = Self::Source(SourceId::MAX);
 }
 
+/// When the lines of a source were written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LineAge {
+    /// They were processed before a restart, and are not processed again.
+    Processed,
+    /// They were written at an unknown time before the agent found their file.
+    Old,
+    /// They were written while the agent watched.
+    Live,
+}
+
+/// Decisions of stages about the lines that they were given, for the status of a source.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Decisions {
+    /// Origin of the time of the last entry; `None` if no stage has chosen a time.
+    pub time_format: Option<String>,
+    /// Lines that were appended to an earlier line.
+    pub joined_lines: u64,
+}
+
 /// A step of a pipeline.
 trait Stage: Send {
     /// Processes a line. `None` if the stage drops or keeps it.
     fn apply(&mut self, entry: Entry) -> Option<Entry>;
 
-    /// Learns from lines that follow, or with `is_past` from lines that were processed before a restart.
-    fn learn(&mut self, _source: SourceId, _lines: &[&str], _is_past: bool) {}
+    /// Learns from lines before it processes them.
+    fn learn(&mut self, _source: SourceId, _lines: &[&str], _age: LineAge) {}
+
+    /// Adds its decisions since the last call to `decisions`.
+    fn take_decisions(&mut self, _decisions: &mut Decisions) {}
 
     /// Whether the stage can hold lines back. Such a stage must also implement `flush` and `kept_from`.
     fn can_keep(&self) -> bool {
@@ -239,10 +262,22 @@ impl Pipeline {
         self.stages.iter().any(|stage| stage.can_keep()) || self.branches().iter().any(Self::can_keep)
     }
 
-    /// Lets stages learn from lines of `source` before they process them. With `is_past`, the lines were processed before a restart.
-    pub fn learn(&mut self, source: SourceId, lines: &[&str], is_past: bool) {
-        self.stages.iter_mut().for_each(|stage| stage.learn(source, lines, is_past));
-        self.branches_mut().iter_mut().for_each(|branch| branch.learn(source, lines, is_past));
+    /// Lets stages learn from lines of `source` before they process them. `age` holds for the source until the next call.
+    pub fn learn(&mut self, source: SourceId, lines: &[&str], age: LineAge) {
+        self.stages.iter_mut().for_each(|stage| stage.learn(source, lines, age));
+        self.branches_mut().iter_mut().for_each(|branch| branch.learn(source, lines, age));
+    }
+
+    /// Decisions since the last call. They belong to one source if it calls this after each batch, before another source has its turn.
+    pub fn take_decisions(&mut self) -> Decisions {
+        let mut decisions = Decisions::default();
+        self.add_decisions(&mut decisions);
+        decisions
+    }
+
+    fn add_decisions(&mut self, decisions: &mut Decisions) {
+        self.stages.iter_mut().for_each(|stage| stage.take_decisions(decisions));
+        self.branches_mut().iter_mut().for_each(|branch| branch.add_decisions(decisions));
     }
 
     /// Processes a line. `None` if a stage drops or keeps it.

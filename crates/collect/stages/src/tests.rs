@@ -395,7 +395,7 @@ fn times_are_found_and_traces_joined() {
         "2026-12-20 09:59:59Z b",
         "2026-12-20 09:59:59Z b",
     ];
-    pipeline.learn(1, &lines, false);
+    pipeline.learn(1, &lines, LineAge::Live);
     let mut found = Vec::new();
     for (offset, line) in (0..).zip(lines) {
         let mut entry = entry(line);
@@ -414,7 +414,7 @@ fn lines_that_keep_coming_do_not_stay_in_an_old_entry() {
     let context = context();
     let (mut pipeline, first) = (Pipeline::default(), "2026-12-20 09:00:00Z starting");
     pipeline.find_times(&context);
-    pipeline.learn(0, &[first], false);
+    pipeline.learn(0, &[first], LineAge::Live);
     let mut found = Vec::from_iter(pipeline.apply(entry(first)));
     for _ in 0..30 {
         context.clock.advance(500_000_000);
@@ -475,7 +475,7 @@ fn pipelines_know_whether_they_can_keep_lines() {
     }
     let (mut found, line) = (Pipeline::default(), "2026-12-20 10:00:00 begins");
     found.find_times(&context());
-    found.learn(0, &[line], false);
+    found.learn(0, &[line], LineAge::Live);
     assert!(found.apply(entry(line)).is_none(), "a stack trace may follow");
     assert!(found.can_keep() && found.kept_from(0).is_some());
 }
@@ -635,7 +635,7 @@ fn a_text_gives_the_same_entries_from_a_file_and_from_a_container() {
         let config = config::yaml::from_str(&format!("find_times: true\n{job}")).unwrap();
         let (mut pipeline, mut found) = (Pipeline::of_job(&config, &context()).unwrap(), Vec::new());
         for line in entries.iter().flat_map(|entry| entry.lines()).map(wrap) {
-            pipeline.learn(0, &[&line], false);
+            pipeline.learn(0, &[&line], LineAge::Live);
             pipeline.process(entry(&line), &mut found);
         }
         pipeline.flush(Flush::All, &mut found);
@@ -665,7 +665,7 @@ fn every_source_joins_the_stack_traces_of_a_text_without_times() {
         let config = config::yaml::from_str(&format!("find_times: true\n{job}")).unwrap();
         let (mut pipeline, mut found) = (Pipeline::of_job(&config, &context()).unwrap(), Vec::new());
         for line in entries.iter().flat_map(|entry| entry.lines()) {
-            pipeline.learn(0, &[line], false);
+            pipeline.learn(0, &[line], LineAge::Live);
             pipeline.process(entry(line), &mut found);
         }
         pipeline.flush(Flush::All, &mut found);

@@ -451,7 +451,7 @@ impl FileFollower {
         if offset > 0 && self.targets.filelog().is_none() {
             let lines = file.reader.lines_before(LEARNED_BYTES);
             let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
-            self.job.pipeline.lock().learn(file.source, &lines, true);
+            self.job.pipeline.lock().learn(file.source, &lines, crate::stage::LineAge::Processed);
         }
         (log.current, log.is_followed) = (Some(file), false);
         let lacks_known_text = self.open_unread(path, log).await.lacks_known_text;
@@ -577,7 +577,7 @@ impl FileFollower {
         file.copies = file.copies.max(labels.copies().count() as u64);
         let mut pipeline = self.job.pipeline.lock();
         let texts: Vec<&str> = lines.iter().map(|(_, line)| line.as_str()).collect();
-        file.sources().for_each(|source| pipeline.learn(source, &texts, false));
+        file.sources().for_each(|source| pipeline.learn(source, &texts, crate::stage::LineAge::Old));
         let mut entries = Vec::with_capacity(lines.len());
         for (offset, line) in lines {
             self.last_ns = now_ns.max(self.last_ns.saturating_add(1));

@@ -66,7 +66,7 @@ impl Job {
 
     /// Lets stages learn the format of times from lines that `input` is about to send.
     pub fn learn(&self, input: SourceId, labels: &Labels, lines: &[&str]) {
-        self.pipeline.lock().learn(held::stream_id(input, labels, None), lines, false);
+        self.pipeline.lock().learn(held::stream_id(input, labels, None), lines, crate::stage::LineAge::Live);
     }
 
     /// Sends the held lines of an input that has ended, and forgets the input.
