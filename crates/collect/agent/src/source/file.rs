@@ -1,6 +1,6 @@
 //! Follows files through every kind of rotation: renamed, copied and cut, compressed.
 //!
-//! Files are looked at in turns, which works on every file system. Of a rotated log the old file is read before the new one, so lines
+//! [`schedule`] decides when a log is looked at. Of a rotated log the old file is read before the new one, so lines
 //! stay in order. Positions are stored together with the lines; after a restart, text that was rotated away meanwhile is found again.
 
 mod configuration;
@@ -20,6 +20,7 @@ mod position;
 mod reader;
 mod records;
 mod rotation;
+mod schedule;
 mod search;
 mod spacing;
 mod start;
@@ -32,16 +33,15 @@ pub use containers::FileLabels;
 pub use old::{OldPosition, OldPositions};
 pub use position::{FilePosition, unix_ns};
 pub use records::read_records;
+pub use schedule::FileTimes;
 pub use targets::Targets;
 
 use super::job::Job;
-use super::stop::Stop;
 use crate::entry::{Entry, SourceId};
 use crate::outbox::Delivery;
 use crate::stage::Flush;
-use agent_config::{LogSourceConfig, TargetConfig};
+use agent_config::LogSourceConfig;
 use base::Result;
-use folders::FolderWatch;
 use known::KnownPositions;
 use listings::Listings;
 use logfile::Encoding;
@@ -60,8 +60,6 @@ use std::time::{Duration, Instant};
 
 /// Separates the number of a file from the path of its log.
 const KEY_SEPARATOR: char = '|';
-/// Shortest time between two searches for new files.
-const SEARCH_PAUSE: Duration = Duration::from_secs(1);
 /// Rotated files are closed when nothing was written to them for this long, once the new file has lines.
 const ROTATED_WAIT: Duration = Duration::from_secs(10);
 /// Longest time for which a rotated file stays open because the new one is empty.
@@ -76,28 +74,16 @@ const LEARNED_BYTES: u64 = 256 << 10;
 /// Distance between the source numbers of the copies of one file. Stages must not join lines of different copies.
 const COPY_STEP: SourceId = 1 << 40;
 
-/// Polling intervals.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct FileTimes {
-    /// Interval for files that are growing.
-    pub poll_min: Duration,
-    /// Interval for idle files.
-    pub poll_max: Duration,
-    /// Interval between searches of all folders for new files. A folder that has changed is searched earlier.
-    pub search: Duration,
-}
-
 /// Follows the files of a job.
 pub struct FileFollower {
     job: Arc<Job>,
     targets: Targets,
-    folders: FolderWatch,
+    schedule: schedule::Schedule,
     /// Time at which the job first searched for these files, possibly in an earlier process, in Unix nanoseconds.
     since_ns: i64,
     /// The same time for the patterns that the job already had before it was edited.
     earlier_patterns: Vec<(targets::PathPattern, i64)>,
     descriptors: descriptors::DescriptorLimit,
-    times: FileTimes,
     encoding: Option<Encoding>,
     /// Files that were created until then are read from their end if they are there at the first search, Unix nanoseconds.
     skipped_until_ns: Option<i64>,
@@ -134,13 +120,21 @@ struct Log {
     unchecked: Option<u64>,
     /// Whether its last file was open when it left the path, so that none of its lines can be missing.
     is_followed: bool,
-    next_look: Instant,
-    pause: Duration,
+    turn: schedule::Turn,
 }
 
 impl Log {
     fn files(&self) -> impl Iterator<Item = &OpenFile> {
         self.current.iter().chain(&self.rotated)
+    }
+
+    /// Whether the log needs to be looked at again even if none of its files changes.
+    fn has_deadline(&self) -> bool {
+        let has_incomplete_line = |file: &OpenFile| file.lag_bytes.is_some_and(|bytes| bytes > 0);
+        self.current.as_ref().is_some_and(has_incomplete_line)
+            || !self.rotated.is_empty()
+            || self.labels.are_pending
+            || !self.failure.is_empty()
     }
 }
 
@@ -209,12 +203,11 @@ impl FileFollower {
         Ok(Self {
             horizons: history::stored_horizons(&job),
             legacy,
-            folders: FolderWatch::default(),
+            schedule: schedule::Schedule::new(times),
             since_ns: job.clock.now_ns(),
             earlier_patterns: Vec::new(),
             descriptors: descriptors::DescriptorLimit::of_process(),
             job,
-            times,
             encoding,
             skipped_until_ns: skips_old_text.then_some(i64::MAX),
             logs: BTreeMap::new(),
@@ -230,76 +223,53 @@ impl FileFollower {
         })
     }
 
-    /// Follows files until `stop` is set. Runs on a thread of its own, because reading blocks.
-    pub async fn run(mut self, mut stop: Stop) {
+    /// Does what has to precede the first search.
+    async fn prepare(&mut self) {
         self.note_first_search().await;
         self.note_patterns().await;
         self.forget_old_files().await;
         self.targets.watch_pods().await;
-        let mut last_search = None;
-        while !stop.is_set() {
-            let age = last_search.as_ref().map_or(Duration::MAX, Instant::elapsed);
-            if age >= self.times.search || (age >= SEARCH_PAUSE && self.needs_search()) {
-                let untargeted = self.search();
-                let removed = self.note_removed(untargeted).await;
-                // A log that is removed after the first search is open, and is read to its end.
-                if last_search.is_none() {
-                    missing::warn_of_removed(&self.job.name, &removed);
-                    self.note_unseen().await;
-                }
-                // Only the logs that were found tell which archives are their predecessors.
-                if last_search.is_none() && self.missing_logs().keys().any(|log| !self.logs.contains_key(log))
-                {
-                    self.search();
-                }
-                last_search = Some(Instant::now());
-            }
-            let has_more = self.look_at_all().await;
-            // Files that appear later are new.
-            self.skipped_until_ns = None;
-            self.flush_idle().await;
-            if !has_more {
-                stop.sleep(self.times.poll_min).await;
-            }
-        }
-        self.job.sources.remove_job(&self.job.name);
     }
 
-    /// Reads new lines of all logs whose turn it is. Returns whether there may be more.
-    async fn look_at_all(&mut self) -> bool {
-        let now = Instant::now();
-        let due: Vec<PathBuf> =
-            self.logs.iter().filter(|(_, log)| log.next_look <= now).map(|(path, _)| path.clone()).collect();
-        let mut has_more = false;
-        for path in due {
-            // Taken out, so that its files and the follower can be changed together.
-            let Some(mut log) = self.logs.remove(&path) else { continue };
-            let looked = self.look_at(&path, &mut log).await;
-            if looked.is_ok() && !log.failure.is_empty() {
-                self.job.note_start(&path.to_string_lossy());
-                log.failure.clear();
+    /// Searches for the files that the targets name.
+    async fn find_logs(&mut self, is_first: bool) {
+        let untargeted = self.search();
+        let removed = self.note_removed(untargeted).await;
+        // A log that is removed after the first search is open, and is read to its end.
+        if is_first {
+            missing::warn_of_removed(&self.job.name, &removed);
+            self.note_unseen().await;
+            // Only the logs that were found tell which archives are their predecessors.
+            if self.missing_logs().keys().any(|log| !self.logs.contains_key(log)) {
+                self.search();
             }
-            let poll_max = self.close_if_needed(&mut log);
-            let (has_read, pause) = match looked {
-                Ok(true) => (true, self.times.poll_min),
-                Ok(false) => (false, (log.pause * 2).min(poll_max)),
-                Err(error) => {
-                    let failure = error.to_string();
-                    if log.failure != failure {
-                        tracing::warn!(file = %path.display(), %error, "cannot read a log file; it is opened again");
-                    }
-                    self.job.note_error(&path.to_string_lossy(), &failure);
-                    (log.current, log.failure) = (None, failure);
-                    (false, self.times.search)
-                }
-            };
-            has_more |= has_read;
-            log.pause = pause;
-            log.next_look = if has_read { Instant::now() } else { Instant::now() + pause };
-            self.logs.insert(path, log);
         }
+    }
+
+    /// Ends a round, in which every log that was due has had its turn.
+    fn end_round(&mut self) {
         self.listings = Listings::default();
-        has_more
+        // Files that appear later are new.
+        self.skipped_until_ns = None;
+    }
+
+    /// Looks at a log, which is not in `self.logs` meanwhile, and reports a failure. Returns whether there may be more lines.
+    async fn take_turn(&mut self, path: &Path, log: &mut Log) -> bool {
+        let looked = self.look_at(path, log).await;
+        if looked.is_ok() && !log.failure.is_empty() {
+            self.job.note_start(&path.to_string_lossy());
+            log.failure.clear();
+        }
+        self.close_if_needed(log);
+        looked.unwrap_or_else(|error| {
+            let failure = error.to_string();
+            if log.failure != failure {
+                tracing::warn!(file = %path.display(), %error, "cannot read a log file; it is opened again");
+            }
+            self.job.note_error(&path.to_string_lossy(), &failure);
+            (log.current, log.failure) = (None, failure);
+            false
+        })
     }
 
     /// Reads new lines of one log. Returns whether there were any.
@@ -707,15 +677,6 @@ fn is_text(start: &[u8]) -> bool {
 /// Whether the file `id` is still at `path`.
 fn is_at_path(id: FileId, path: &Path) -> bool {
     std::fs::metadata(path).is_ok_and(|metadata| FileId::of(&metadata) == id)
-}
-
-impl FileTimes {
-    /// The times in the settings.
-    pub fn new(watch: &agent_config::FileWatchConfig, targets: &TargetConfig) -> Self {
-        let poll_min = watch.min_poll_frequency.duration().max(Duration::from_millis(1));
-        let poll_max = watch.max_poll_frequency.duration().max(poll_min);
-        Self { poll_min, poll_max, search: targets.sync_period.duration().max(poll_min) }
-    }
 }
 
 #[cfg(test)]

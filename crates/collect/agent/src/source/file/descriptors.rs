@@ -14,8 +14,6 @@ use std::time::Duration;
 const RESERVE_MAX: u64 = 4096;
 /// Once the limit was reached, a file without new lines for this long leaves its descriptor to a busier one.
 const IDLE_WAIT: Duration = Duration::from_secs(60);
-/// Closed files are many, so they are polled this many times less often.
-const POLL_FACTOR: u32 = 4;
 
 /// The system always assigns the lowest free descriptor. Its number therefore tells how many are in use by all jobs and connections.
 pub struct DescriptorLimit {
@@ -36,11 +34,11 @@ impl DescriptorLimit {
 }
 
 impl FileFollower {
-    /// Closes the current file of a log if descriptors are scarce. Returns the longest pause before the next look.
-    pub(super) fn close_if_needed(&mut self, log: &mut Log) -> Duration {
+    /// Closes the current file of a log if descriptors are scarce.
+    pub(super) fn close_if_needed(&mut self, log: &mut Log) {
         // The file of a short-lived pod may be removed before its labels come.
         let Some(file) = log.current.as_mut().filter(|_| !log.labels.are_pending) else {
-            return self.times.poll_max;
+            return;
         };
         let limit = &mut self.descriptors;
         if limit.is_exceeded_by(&file.reader) || (limit.was_reached && file.changed.elapsed() >= IDLE_WAIT) {
@@ -53,7 +51,6 @@ impl FileFollower {
                 );
             }
         }
-        self.times.poll_max * if file.reader.is_closed() { POLL_FACTOR } else { 1 }
     }
 
     /// Opens the closed file of a log again, or ends it if it has left its path. Returns `false` if there is nothing to read.

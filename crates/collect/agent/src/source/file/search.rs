@@ -2,32 +2,25 @@
 
 use super::missing::MissingLogs;
 use super::position::FileId;
+use super::schedule::Turn;
 use super::targets::{RemovedFile, Targets};
 use super::{FileFollower, Log};
 use std::collections::HashSet;
 use std::io;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Time after its opening for which a removed file waits for the labels of its pod. Then it is read with the labels in its path.
 const REMOVED_LABELS_WAIT: Duration = Duration::from_secs(5);
 
 impl FileFollower {
-    /// Whether there may be new files or labels before the next regular search.
-    pub(super) fn needs_search(&self) -> bool {
-        self.targets.waits_for_labels()
-            || self.logs.values().any(|log| log.labels.are_pending)
-            || self.folders.has_changed()
-    }
-
     /// Adds logs that are new, and forgets logs whose files are gone. Returns the missing logs that no target names any more.
     pub(super) fn search(&mut self) -> MissingLogs {
-        self.folders.note_search();
+        self.schedule.note_search();
         let mut missing = self.missing_logs();
         let (found, unmatched) = self.targets.search(&missing);
         self.targets.warn_of_unmatched(&self.job.sources.set_unmatched(&self.job.name, unmatched));
-        self.folders.watch(self.targets.folders(&found));
-        let now = Instant::now();
+        self.watch_found(&found);
         for (path, labels) in &found {
             let log = self.logs.entry(path.clone()).or_insert_with(|| Log {
                 labels: labels.clone(),
@@ -37,8 +30,7 @@ impl FileFollower {
                 failure: String::new(),
                 unchecked: None,
                 is_followed: false,
-                next_look: now,
-                pause: self.times.poll_min,
+                turn: Turn::default(),
             });
             log.unchecked = missing.get(path).copied();
             if !labels.are_pending {

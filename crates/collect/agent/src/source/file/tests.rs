@@ -7,6 +7,7 @@ use super::position::FilePosition;
 use super::*;
 use crate::outbox::{Content, Importance, Outbox, OutboxReader};
 use crate::source::job::JobContext;
+use crate::source::stop::Stop;
 use crate::stage::{Pipeline, StageContext};
 use std::io::Write as _;
 use std::os::unix::fs::PermissionsExt;
