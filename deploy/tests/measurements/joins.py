@@ -164,7 +164,8 @@ class Shop:
             self.span("stock", "list items", page, (ts_ns + MS_NS, ms - 2), 200)
             self.line("stock", ts_ns, f"INFO  [http-7] org.shop.Stock - listed {number(5, 40)} items")
         access = f'10.0.3.{number(2, 250)} - - [-] "{route} HTTP/1.1" {status} {number(300, 9000)}'
-        self.line("frontend", ts_ns + ms * MS_NS, f"{access} {ms / 1000:.3f}")
+        self.line("nginx", ts_ns + ms * MS_NS, f'{access} "-" "-"')
+        self.line("frontend", ts_ns + ms * MS_NS, f'{{"res":{{"statusCode":{status}}},"responseTime":{ms}}}')
         for at in range(15):
             bits = self.random.getrandbits(40)
             self.line(

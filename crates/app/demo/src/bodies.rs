@@ -1,27 +1,19 @@
 //! The rows of the shop as bodies of pushes.
 
-use super::shop::{Activity, ShopLine, ShopSpan, SpanKind};
+use super::shop::{Activity, Output, Pod, ShopLine, ShopSpan, SpanKind, node_of};
 use model::{Labels, LabelsRef, RowRef};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 /// The lines in Loki's protobuf.
 pub fn lines_body(activity: &Activity) -> Vec<u8> {
-    let mut by_pod: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    let mut by_source: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for line in &activity.lines {
-        by_pod.entry(line.moment.pod(line.service)).or_default().push((line, metadata(line)));
+        let source = (line.moment.pod(line.service), line.output);
+        by_source.entry(source).or_default().push((line, metadata(line)));
     }
-    let labels = by_pod.keys().map(|pod| {
-        Labels::from_pairs([
-            ("deployment_environment_name", "production"),
-            ("namespace", "shop"),
-            ("pod", &pod.name),
-            ("service_name", pod.service),
-            ("service_version", &pod.version),
-        ])
-    });
-    let labels: Vec<_> = labels.collect();
-    let streams = labels.iter().zip(by_pod.values()).map(|(labels, lines)| {
+    let labels: Vec<_> = by_source.keys().map(|(pod, output)| labels(pod, *output)).collect();
+    let streams = labels.iter().zip(by_source.values()).map(|(labels, lines)| {
         let rows = lines.iter().map(|(line, metadata)| RowRef {
             ts_ns: line.ts_ns,
             body: line.text.as_bytes(),
@@ -32,12 +24,29 @@ pub fn lines_body(activity: &Activity) -> Vec<u8> {
     wire::loki::encode::push_body(&streams.collect::<Vec<(LabelsRef<'_>, Vec<RowRef<'_>>)>>())
 }
 
+/// The labels that the collector of `output` gives. Those of containers are the Helm chart's.
+fn labels(pod: &Pod, output: Output) -> Labels {
+    let service = pod.service;
+    let (job, host) = (format!("shop/{service}"), format!("{service}-1"));
+    let in_cluster = [("namespace", "shop"), ("pod", pod.name.as_str())];
+    let pairs = match output {
+        Output::Exporter => {
+            [in_cluster, [("deployment_environment_name", "production"), ("service_version", &pod.version)]]
+                .concat()
+        }
+        Output::Stdout | Output::Stderr => {
+            let stream = if output == Output::Stdout { "stdout" } else { "stderr" };
+            let container = [("container", service), ("node", node_of(service))];
+            [in_cluster, container, [("job", &job), ("stream", stream)]].concat()
+        }
+        Output::File(path) => vec![("filename", path), ("host", &host), ("job", service)],
+    };
+    Labels::from_pairs(pairs.into_iter().chain([("service_name", service)]))
+}
+
 fn metadata(line: &ShopLine) -> Labels {
-    let trace = ("trace_id", line.trace_id.as_str());
-    let Some((exception, user)) = &line.exception else { return Labels::from_pairs([trace]) };
-    let attributes = exception.attributes().map(|(name, value)| (name.replace('.', "_"), value));
-    let attributes = attributes.iter().map(|(name, value)| (name.as_str(), *value));
-    Labels::from_pairs(attributes.chain([trace, ("user_id", user)]))
+    let pairs: Vec<_> = line.metadata.iter().map(|(name, value)| (name.replace('.', "_"), value)).collect();
+    Labels::from_pairs(pairs.iter().map(|(name, value)| (name.as_str(), value.as_str())))
 }
 
 /// The spans in OTLP's JSON.

@@ -1,19 +1,21 @@
-//! A simulated shop: five services in a Kubernetes cluster that handle requests and produce logs, spans and metrics. Its
-//! incidents are in [`story`].
+//! A simulated shop: five services in a Kubernetes cluster that handle requests and produce logs, spans and metrics, with nginx
+//! in front and PostgreSQL behind them. Its incidents are in [`story`], and the formats of its logs in [`formats`].
 //!
 //! All data, including the counters, depends only on the simulated second and on the time of the first start. A restarted demo
 //! therefore sends the same rows, which the store deduplicates.
 
 mod cluster;
 mod exceptions;
+mod formats;
 mod request;
 mod story;
 
-pub use cluster::ORIGIN_METRIC;
-pub use story::Moment;
+pub use cluster::{ORIGIN_METRIC, node_of};
+pub use story::{Moment, Pod};
 
-use base::unit::SECOND_NS;
+use base::unit::{MS_NS, SECOND_NS};
 use exceptions::ShopException;
+use formats::{LineAt, POSTGRES_LOG};
 use request::Request;
 use std::collections::BTreeMap;
 use story::Incident;
@@ -24,6 +26,8 @@ pub const PAST_S: i64 = 3600;
 const COUNTER_PERIOD_S: i64 = 7200;
 /// Connections of the payment service to its bank.
 const POOL_SIZE: u64 = 10;
+/// Seconds between two checkpoints of PostgreSQL.
+const CHECKPOINT_INTERVAL_S: i64 = 300;
 /// Upper bounds of the buckets of durations, in seconds.
 const BUCKETS_S: [f64; 8] = [0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5];
 
@@ -44,18 +48,30 @@ const REQUESTS: [(&str, &str, u16); 10] = [
 /// Services of the shop.
 const SERVICES: [&str; 5] = ["frontend", "checkout", "payment", "stock", "mailer"];
 
-/// A line of a service.
+/// A log entry, with all lines of its stack trace.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShopLine {
     pub service: &'static str,
+    pub output: Output,
     /// Beginning of the request.
     pub moment: Moment,
     pub ts_ns: i64,
     pub text: String,
-    /// Trace of the request, in hexadecimal digits.
-    pub trace_id: String,
-    /// An exception with the id of the user who met it.
-    pub exception: Option<(&'static ShopException, String)>,
+    /// Structured metadata, which only exported lines have.
+    pub metadata: Vec<(&'static str, String)>,
+}
+
+/// Where a program writes a line. This decides the labels of the line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Output {
+    /// The logger sends the line itself, and knows the version and the trace.
+    Exporter,
+    /// Standard output of a container.
+    Stdout,
+    /// Standard error of a container.
+    Stderr,
+    /// A file on a host outside the cluster.
+    File(&'static str),
 }
 
 /// Kinds of spans, with their numbers in OTLP.
@@ -168,10 +184,29 @@ impl Shop {
         for _ in 0..random.in_range(1..4) + i64::from(random.in_range(0..1800) < wave) {
             Request::run(self.moment, &mut random, activity);
         }
+        if second % CHECKPOINT_INTERVAL_S == 0 {
+            self.checkpoint(&mut random, activity);
+        }
         let requests = activity.spans.iter().skip(known).filter(|span| span.kind == SpanKind::Server);
         requests.for_each(|span| self.count(span));
         let is_exhausted = self.moment.incident() == Some(Incident::PoolExhausted);
         self.connections = if is_exhausted { POOL_SIZE } else { 1 + random.next() % 4 };
+    }
+
+    /// Adds the lines that PostgreSQL writes by itself.
+    fn checkpoint(&self, random: &mut Random, activity: &mut Activity) {
+        let buffers = random.in_range(3..9);
+        let complete = format!(
+            "checkpoint complete: wrote {buffers} buffers (0.0%); 0 WAL file(s) added, 0 removed, 0 recycled; \
+             write=0.{buffers}02 s, sync=0.004 s, total=0.{buffers}11 s"
+        );
+        for (after_ms, message) in [(0, "checkpoint starting: time"), (buffers * 100 + 11, &complete)] {
+            let ts_ns = self.moment.second * SECOND_NS + after_ms * MS_NS;
+            let text = LineAt(ts_ns).postgres(641, "", "LOG", message);
+            let (output, moment) = (Output::File(POSTGRES_LOG), self.moment);
+            let line = ShopLine { service: "postgresql", output, moment, ts_ns, text, metadata: Vec::new() };
+            activity.lines.push(line);
+        }
     }
 
     /// All metrics.

@@ -23,8 +23,8 @@ pub fn samples(origin: i64, moment: Moment) -> Vec<Sample> {
         add("kube_node_status_allocatable", &[("resource", "cpu"), ("unit", "core")], 2.0);
         add("kube_node_status_allocatable", &[("resource", "memory"), ("unit", "byte")], 4096.0 * MIB);
     }
-    for (at, (service, node)) in SERVICES.into_iter().zip(NODES.into_iter().cycle()).enumerate() {
-        let pod = moment.pod(service);
+    for (at, service) in SERVICES.into_iter().enumerate() {
+        let (pod, node) = (moment.pod(service), node_of(service));
         add_state(&mut samples, &pod, node, moment);
         let mut random = Random(moment.second as u64 ^ ((at as u64) << 40));
         let usual_bytes = (140 + 25 * at as i64 + random.in_range(0..6)) as f64 * MIB;
@@ -38,6 +38,11 @@ pub fn samples(origin: i64, moment: Moment) -> Vec<Sample> {
         samples.push(usage("container_cpu_usage_seconds_total", age_s * (0.12 - 0.02 * at as f64)));
     }
     samples
+}
+
+/// The node on which the pods of `service` run.
+pub fn node_of(service: &str) -> &'static str {
+    NODES[SERVICES.iter().position(|name| *name == service).unwrap_or(0) % NODES.len()]
 }
 
 fn add_state(samples: &mut Vec<Sample>, pod: &Pod, node: &str, moment: Moment) {

@@ -1,4 +1,4 @@
-//! Exceptions of the shop. Each service is written in another language.
+//! Exceptions of the shop, whose services are written in four languages.
 
 /// An exception as OpenTelemetry's SDKs report it.
 #[derive(Debug, PartialEq)]
@@ -60,25 +60,25 @@ Caused by: org.postgresql.util.PSQLException: ERROR: could not serialize access 
 \t... 3 more",
 };
 
-/// Go, in `checkout`.
-pub const EMPTY_COUPON: ShopException = ShopException {
-    kind: "runtime.boundsError",
-    message: "runtime error: index out of range [0] with length 0",
-    stack_trace: "goroutine 412 [running]:
+/// Go, in `checkout`. The service recovers and only logs the panic, so no span has it.
+pub const EMPTY_COUPON: &str = "runtime error: index out of range [0] with length 0
+goroutine 412 [running]:
 main.bestCoupon({0x0, 0x0, 0x0})
 \t/app/coupons.go:31 +0x1d
 main.(*Server).placeOrder(0xc000124000, {0x9a4f20, 0xc0001c20e0}, 0xc0001d6000)
 \t/app/order.go:64 +0x2c5
 net/http.HandlerFunc.ServeHTTP(0xc000112340, {0x9a4f20, 0xc0001c20e0}, 0xc0001d6000)
-\t/usr/local/go/src/net/http/server.go:2294 +0x29",
-};
+\t/usr/local/go/src/net/http/server.go:2294 +0x29";
 
-/// .NET, in `mailer`.
+/// Python, in `mailer`.
 pub const BAD_ADDRESS: ShopException = ShopException {
-    kind: "System.FormatException",
-    message: "The address of the customer has no domain.",
-    stack_trace: "System.FormatException: The address of the customer has no domain.
-   at Shop.Mailer.Addresses.Parse(String text) in /src/Mailer/Addresses.cs:line 22
-   at Shop.Mailer.OrderConsumer.Confirm(Order order) in /src/Mailer/OrderConsumer.cs:line 47
-   at System.Threading.ThreadPoolWorkQueue.Dispatch()",
+    kind: "ValueError",
+    message: "the address of the customer has no domain",
+    stack_trace: r#"Traceback (most recent call last):
+  File "/app/mailer/consumer.py", line 44, in confirm
+    recipient = addresses.parse(order.email)
+                ^^^^^^^^^^^^^^^^^^^^^^^^^^^^
+  File "/app/mailer/addresses.py", line 22, in parse
+    raise ValueError("the address of the customer has no domain")
+ValueError: the address of the customer has no domain"#,
 };

@@ -1,8 +1,9 @@
 //! One request of a customer, with its spans and lines.
 
 use super::exceptions::{self, ShopException};
+use super::formats::{LineAt, NGINX_ACCESS_LOG, NGINX_ERROR_LOG, POSTGRES_LOG};
 use super::story::{Incident, Moment};
-use super::{Activity, POOL_SIZE, Random, ShopLine, ShopSpan, SpanKind};
+use super::{Activity, Output, POOL_SIZE, Random, ShopLine, ShopSpan, SpanKind};
 use base::unit::{MS_NS, SECOND_NS};
 use std::ops::Range;
 
@@ -11,6 +12,9 @@ const NETWORK_NS: i64 = MS_NS / 2;
 
 /// One in so many requests to a service meets its everyday exception, from which it recovers.
 const EXCEPTION_ODDS: i64 = 200;
+
+const LIST_ITEMS: &str = "SELECT id, name, price FROM items WHERE category = $1";
+const RESERVE_ITEMS: &str = "UPDATE items SET reserved = reserved + $1 WHERE id = $2";
 
 pub struct Request<'a> {
     random: &'a mut Random,
@@ -39,22 +43,41 @@ impl<'a> Request<'a> {
             0 => request.check_out(),
             _ => request.browse(),
         };
-        request.access_line(&page);
+        request.log("frontend", Output::Stdout, request.now().pino(&page));
+        let (name, status) = (page.name, page.status_code.unwrap_or_default());
         request.end(page);
+        request.leave_proxy(name, status);
+    }
+
+    /// Adds the lines of nginx, which has neither spans nor metrics.
+    fn leave_proxy(&mut self, request: &str, status: u16) {
+        self.now_ns += NETWORK_NS;
+        let (client, bytes) = (self.random.in_range(2..250), self.random.in_range(300..9000));
+        let access_log = Output::File(NGINX_ACCESS_LOG);
+        self.log("nginx", access_log, self.now().nginx_access(client, request, status, bytes));
+        if self.is_unlucky() {
+            self.work(20..60);
+            let error = self.now().nginx_missing_file(client, "/favicon.ico");
+            self.log("nginx", Output::File(NGINX_ERROR_LOG), error);
+            self.log("nginx", access_log, self.now().nginx_access(client, "GET /favicon.ico", 404, 153));
+        }
     }
 
     fn browse(&mut self) -> ShopSpan {
         let mut page = self.begin("frontend", "GET /items", SpanKind::Server, "");
         let is_listed = self.call(&page, "stock", "list items", |request, span| {
-            request.query(span, "SELECT items", "SELECT id, name, price FROM items WHERE category = $1");
+            request.query(span, "SELECT items", LIST_ITEMS);
             let count = request.random.in_range(5..40);
-            request.log4j_line("INFO ", &format!("listed {count} items"));
+            let text = request.now().spring_boot(span, "INFO", &format!("listed {count} items"));
+            request.log("stock", Output::Stdout, text);
         });
         self.work(2..12);
         if !is_listed {
             page.fail(502, "stock does not answer");
         } else if self.is_unlucky() {
-            self.throw(&mut page, &exceptions::MISSING_IMAGE, "error: cannot render an item".to_owned());
+            // `console.error(error)` prints nothing but the stack trace.
+            let stack_trace = self.throw(&mut page, &exceptions::MISSING_IMAGE);
+            self.log("frontend", Output::Stderr, stack_trace.to_owned());
         }
         page
     }
@@ -72,32 +95,36 @@ impl<'a> Request<'a> {
         let order = self.order;
         self.work(2..9);
         if self.is_unlucky() {
-            let text = format!(r#"{{"level":"error","msg":"cannot apply the coupons","order":{order}}}"#);
-            self.throw(span, &exceptions::EMPTY_COUPON, text);
+            let message = format!("cannot apply the coupons: panic: {}", exceptions::EMPTY_COUPON);
+            self.log("checkout", Output::Stderr, self.now().go_log(&message));
         }
         let (level, message) = if !self.call(span, "stock", "reserve items", Self::reserve_items) {
             span.fail(502, "stock does not answer");
-            ("error", "order failed: stock does not answer")
+            ("ERROR", "order failed: stock does not answer")
         } else if !self.call(span, "payment", "charge card", Self::charge_card) {
             span.fail(502, "payment failed");
-            ("error", "order failed: payment answered 503")
+            ("ERROR", "order failed: payment answered 503")
         } else {
             self.send_confirmation(span);
-            ("info", "order placed")
+            ("INFO", "order placed")
         };
         let took_ms = (self.now_ns - span.start_ns) / MS_NS;
-        let text =
-            format!(r#"{{"level":"{level}","msg":"{message}","order":{order},"duration_ms":{took_ms}}}"#);
-        self.line("checkout", text, None);
+        let text = self.now().slog(level, message, &format!(r#""order":{order},"duration_ms":{took_ms}"#));
+        self.export(span, text);
     }
 
     fn reserve_items(&mut self, span: &mut ShopSpan) {
-        self.query(span, "UPDATE items", "UPDATE items SET reserved = reserved + $1 WHERE id = $2");
+        self.query(span, "UPDATE items", RESERVE_ITEMS);
         if self.is_unlucky() {
-            let text = log4j_text(self.now_ns, "ERROR", "trying the reservation again");
-            self.throw(span, &exceptions::STALE_RESERVATION, text);
+            self.log_in_database("ERROR", "could not serialize access due to concurrent update");
+            self.log_in_database("STATEMENT", RESERVE_ITEMS);
+            let stack_trace = self.throw(span, &exceptions::STALE_RESERVATION);
+            let message = format!("trying the reservation again\n\n{stack_trace}");
+            self.log("stock", Output::Stdout, self.now().spring_boot(span, "ERROR", &message));
+            self.query(span, "UPDATE items", RESERVE_ITEMS);
         }
-        self.log4j_line("INFO ", &format!("reserved items of order {}", self.order));
+        let message = format!("reserved items of order {}", self.order);
+        self.log("stock", Output::Stdout, self.now().spring_boot(span, "INFO", &message));
     }
 
     fn charge_card(&mut self, span: &mut ShopSpan) {
@@ -107,12 +134,13 @@ impl<'a> Request<'a> {
             self.work(500..501);
             let pool = format!("pool=bank used={POOL_SIZE} size={POOL_SIZE}");
             let text = format!("level=warn msg=\"waiting for a connection\" {pool} order={order}");
-            self.line("payment", text, None);
+            self.export(span, text);
             self.work(400..1900);
             if self.random.in_range(0..10) < 7 {
                 let waited = format!("pool=bank waited={}ms", (self.now_ns - wait.start_ns) / MS_NS);
                 let text = format!("level=error msg=\"connection pool exhausted\" {waited} order={order}");
-                self.throw(span, &exceptions::POOL_TIMEOUT, text);
+                self.throw(span, &exceptions::POOL_TIMEOUT);
+                self.export(span, text);
                 span.fail(503, exceptions::POOL_TIMEOUT.message);
                 wait.error = span.error;
             }
@@ -129,7 +157,7 @@ impl<'a> Request<'a> {
         self.end(bank);
         let text =
             format!("level=info msg=\"card charged\" bank=bank.example took={took_ms}ms order={order}");
-        self.line("payment", text, None);
+        self.export(span, text);
     }
 
     /// Publishes the order to a queue, from which `mailer` takes it. The request does not wait for that.
@@ -144,13 +172,17 @@ impl<'a> Request<'a> {
         self.work(5..30);
         let mut process = self.begin("mailer", "process orders", SpanKind::Consumer, &send_id);
         process.attributes = queue;
+        // A `print` that somebody has left in the code.
+        self.log("mailer", Output::Stdout, format!("rendering confirmation.html for {order}"));
         self.work(15..50);
-        if self.is_unlucky() {
-            let text = format!("level=error msg=\"cannot send the confirmation\" order={order}");
-            self.throw(&mut process, &exceptions::BAD_ADDRESS, text);
+        let text = if self.is_unlucky() {
+            let stack_trace = self.throw(&mut process, &exceptions::BAD_ADDRESS);
+            let message = format!("cannot confirm order {order}\n{stack_trace}");
+            self.now().python(&process, "ERROR", 49, &message)
         } else {
-            self.line("mailer", format!("level=info msg=\"confirmation sent\" order={order}"), None);
-        }
+            self.now().python(&process, "INFO", 47, &format!("confirmed order {order}"))
+        };
+        self.log("mailer", Output::Stderr, text);
         self.end(process);
         self.now_ns = sent_ns;
     }
@@ -162,7 +194,13 @@ impl<'a> Request<'a> {
             ("db.query.text", statement),
             ("db.system.name", "postgresql"),
         ];
-        self.work(if self.moment.incident() == Some(Incident::SlowDatabase) { 250..700 } else { 2..12 });
+        if self.moment.incident() == Some(Incident::SlowDatabase) {
+            self.work(250..700);
+            let took_ms = (self.now_ns - span.start_ns) as f64 / MS_NS as f64;
+            self.log_in_database("LOG", &format!("duration: {took_ms:.3} ms  execute S_1: {statement}"));
+        } else {
+            self.work(2..12);
+        }
         self.end(span);
     }
 
@@ -227,45 +265,40 @@ impl<'a> Request<'a> {
         self.random.in_range(0..EXCEPTION_ODDS) == 0
     }
 
-    /// Reports an exception as SDKs do: in an event of the span, and in the attributes of a line.
-    fn throw(&mut self, span: &mut ShopSpan, exception: &'static ShopException, text: String) {
+    /// Records an exception in an event of the span, and returns its stack trace.
+    fn throw(&self, span: &mut ShopSpan, exception: &'static ShopException) -> &'static str {
         (span.exception, span.user) = (Some(exception), Some(self.user.clone()));
-        self.line(span.service, text, Some(exception));
+        exception.stack_trace
     }
 
-    fn line(&mut self, service: &'static str, text: String, exception: Option<&'static ShopException>) {
-        self.activity.lines.push(ShopLine {
-            service,
-            moment: self.moment,
-            ts_ns: self.now_ns,
-            text,
-            trace_id: self.trace_id.clone(),
-            exception: exception.map(|exception| (exception, self.user.clone())),
-        });
+    fn now(&self) -> LineAt {
+        LineAt(self.now_ns)
     }
 
-    fn log4j_line(&mut self, level: &str, message: &str) {
-        self.line("stock", log4j_text(self.now_ns, level, message), None);
+    /// Adds a line that is nothing but its text.
+    fn log(&mut self, service: &'static str, output: Output, text: String) {
+        self.activity.lines.push(self.line(service, output, text));
     }
 
-    /// The line of the frontend about a request, as nginx writes it.
-    fn access_line(&mut self, page: &ShopSpan) {
-        let time = time(self.now_ns, "%d/%b/%Y:%H:%M:%S +0000");
-        let (client, bytes) = (self.random.in_range(2..250), self.random.in_range(300..9000));
-        let (name, status) = (page.name, page.status_code.unwrap_or_default());
-        let seconds = (self.now_ns - page.start_ns) as f64 / SECOND_NS as f64;
-        let text = format!("10.0.3.{client} - - [{time}] \"{name} HTTP/1.1\" {status} {bytes} {seconds:.3}");
-        self.line("frontend", text, None);
+    /// Adds a line with the trace and the exception of `span` as its metadata.
+    fn export(&mut self, span: &ShopSpan, text: String) {
+        let mut metadata = vec![("trace_id", self.trace_id.clone())];
+        if let Some(exception) = span.exception {
+            metadata.extend(exception.attributes().map(|(name, value)| (name, value.to_owned())));
+            metadata.push(("user.id", self.user.clone()));
+        }
+        self.activity.lines.push(ShopLine { metadata, ..self.line(span.service, Output::Exporter, text) });
     }
-}
 
-/// A line as log4j writes it.
-fn log4j_text(ts_ns: i64, level: &str, message: &str) -> String {
-    let (time, milliseconds) = (time(ts_ns, "%Y-%m-%d %H:%M:%S"), ts_ns / MS_NS % 1000);
-    format!("{time},{milliseconds:03} {level} [http-7] org.shop.Stock - {message}")
-}
+    fn log_in_database(&mut self, severity: &str, message: &str) {
+        // The pool of `stock` has ten connections.
+        let text = self.now().postgres(2140 + self.order % 10, "stock@inventory ", severity, message);
+        self.log("postgresql", Output::File(POSTGRES_LOG), text);
+        // Lines with equal timestamps would have no order.
+        self.now_ns += 1;
+    }
 
-fn time(ts_ns: i64, format: &str) -> String {
-    jiff::Timestamp::from_nanosecond(i128::from(ts_ns))
-        .map_or(String::new(), |time| time.strftime(format).to_string())
+    fn line(&self, service: &'static str, output: Output, text: String) -> ShopLine {
+        ShopLine { service, output, moment: self.moment, ts_ns: self.now_ns, text, metadata: Vec::new() }
+    }
 }

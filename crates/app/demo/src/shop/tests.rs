@@ -20,16 +20,56 @@ fn an_hour_has_a_fault_whose_lines_traces_and_metrics_agree() {
         .filter(|span| span.service == "payment" && span.kind == SpanKind::Server && span.error.is_some())
         .collect();
     assert!(failed.len() > 100);
+    let lines_with = |service: &str, text: &str| -> Vec<&ShopLine> {
+        activity.lines.iter().filter(|line| line.service == service && line.text.contains(text)).collect()
+    };
+    let exhausted = lines_with("payment", "level=error msg=\"connection pool exhausted\"");
+    let answers = lines_with("frontend", r#""statusCode":502"#);
     for span in &failed {
-        let lines: Vec<&ShopLine> =
-            activity.lines.iter().filter(|line| line.trace_id == span.trace_id).collect();
-        assert!(lines.iter().any(|line| line.text.contains("level=error msg=\"connection pool exhausted\"")));
-        assert!(lines.iter().any(|line| line.service == "frontend" && line.text.contains("\" 502 ")));
+        assert!(exhausted.iter().any(|line| line.metadata.contains(&("trace_id", span.trace_id.clone()))));
+        assert!(answers.iter().any(|line| line.text.contains(&span.trace_id)));
     }
+    assert_eq!(lines_with("nginx", "\" 502 ").len(), answers.len());
     let counted = samples.iter().find(|(name, labels, _)| {
         *name == "http_requests_total" && labels.iter().any(|(_, value)| value == "503")
     });
     assert_eq!(counted.unwrap().2, failed.len() as f64);
+}
+
+#[test]
+fn an_hour_has_each_untidy_kind_of_line() {
+    let (activity, _) = hour(1_766_211_000);
+    let kinds = [
+        (
+            "nginx",
+            r#"^[\d.]+ - - \[\d\d/Dec/2025:[\d:]{8} \+0000\] "GET /items HTTP/1.1" 200 \d+ "[^"]+" "[^"]+"$"#,
+        ),
+        ("nginx", r"^2025/12/20 [\d:]{8} \[error\] \d+#\d+: \*\d+ open\(\) "),
+        ("postgresql", r"^2025-12-20 [\d:]{8}\.\d{3} UTC \[\d+\] LOG:  checkpoint complete"),
+        ("postgresql", r"\] stock@inventory LOG:  duration: [\d.]+ ms "),
+        ("postgresql", r"\] stock@inventory STATEMENT:  UPDATE "),
+        ("frontend", r#"^\{"level":50,"time":\d{13},.*"trace_id":"[0-9a-f]{32}""#),
+        ("stock", r"^2025-12-20T[\d:]{8}\.\d{3}Z  INFO 1 --- .* \[[0-9a-f]{32}-[0-9a-f]{16}\] "),
+        ("mailer", r"^2025-12-20 [\d:]{8},\d{3} INFO .* \[trace_id=[0-9a-f]{32} "),
+        // No time and no level.
+        ("mailer", r"^rendering \S+ for \d+$"),
+        // Stack traces of Java, Python, Node and Go.
+        ("stock", r"(?s) ERROR .*\n\tat org\.shop.*\nCaused by: "),
+        ("mailer", r" ERROR .*\nTraceback \(most recent call last\):\n  File "),
+        ("frontend", r"^TypeError: .*\n    at "),
+        ("checkout", r"panic: .*\ngoroutine \d+ \[running\]:\n"),
+    ];
+    for (service, pattern) in kinds {
+        let regex = regex::Regex::new(pattern).unwrap();
+        let mut lines = activity.lines.iter().filter(|line| line.service == service);
+        assert!(
+            lines.any(|line| line.metadata.is_empty() && regex.is_match(&line.text)),
+            "{service}: {pattern}"
+        );
+    }
+    for line in activity.lines.iter().filter(|line| line.text.starts_with('{')) {
+        assert!(serde_json::from_str::<serde_json::Value>(&line.text).is_ok(), "{line:?}");
+    }
 }
 
 #[test]
