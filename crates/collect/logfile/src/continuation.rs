@@ -1,72 +1,119 @@
-//! Recognises lines that continue an entry, above all those of stack traces.
+//! Recognises the lines of stack traces and crashes by their form. [`crate::joining`] decides which entry they belong to.
 
-/// Starts of lines in the traces of Java, Python, .NET, Go, Rust, PHP, Ruby, Node.js, Elixir, Lua, Haskell, Dart and PL/SQL.
+/// Starts of lines in the traces of Java, Python, .NET, Go, Rust, PHP, Ruby, Node.js, Elixir, Lua, Haskell, Dart and PL/SQL. None of
+/// these lines is a message of its own.
 const TRACE_STARTS: &[&[u8]] = &[
-    b"at ",
     b"Caused by: ",
     b"Suppressed: ",
-    b"... ",
     b"Wrapped by: ",
-    b"Traceback (most recent call last)",
-    b"During handling of the above exception",
-    b"The above exception was the direct cause",
+    b"Stack (most recent call last)",
     b"--- End of ",
-    b"goroutine ",
-    b"created by ",
     b"[signal ",
-    b"exit status ",
+    b"runtime stack:",
     b"stack backtrace:",
     b"Stack trace:",
     b"Stacktrace:",
+    b"[stacktrace]",
+    b"[previous exception] ",
     b"PHP Stack trace:",
     b"stack traceback:",
     b"CallStack (from ",
     b"<asynchronous suspension>",
     b"** (",
     b"ORA-06512: ",
+    b"note: run with `RUST_BACKTRACE",
+    b"note: Some details are omitted",
+];
+/// Starts of lines that belong to a trace if they follow one, and are ordinary messages elsewhere.
+const TRACE_ENDS: &[&[u8]] = &[
+    b"at ",
+    b"... ",
+    b"created by ",
+    b"exit status ",
     b"Node.js v",
     b"thrown in ",
-    b"note: run with `RUST_BACKTRACE",
+    b"Next ",
+    b"Emitted '",
+    b"> File \"",
+    // The exceptions of PostgreSQL's drivers and of SQLAlchemy have these lines.
+    b"DETAIL:  ",
+    b"HINT:  ",
+    b"CONTEXT:  ",
+    b"LINE ",
+    b"[SQL: ",
+    b"[parameters: ",
+    b"(Background on this error",
 ];
 /// Ends of the names of exceptions.
 const EXCEPTION_ENDS: &[&[u8]] =
     &[b"Exception", b"Error", b"Warning", b"Throwable", b"Interrupt", b"Exit", b"Iteration", b"Failure"];
 
-/// Whether `line` is the continuation of the entry before it, wherever it stands.
+/// Whether `line` has the form of a continuation, whatever stands before it.
 pub fn looks_like_continuation(line: &[u8]) -> bool {
-    match line.first() {
-        None | Some(b' ' | b'\t' | b'}' | b')' | b']') => true,
-        // Frames of PHP and gdb: `#0 …`.
-        Some(b'#') => line.get(1).is_some_and(u8::is_ascii_digit),
-        _ => TRACE_STARTS.iter().any(|start| line.starts_with(start)) || begins_with_exception(line),
-    }
+    matches!(line.first(), None | Some(b' ' | b'\t'))
+        || closes_bracket(line)
+        || is_trace_line(line)
+        || ends_trace(line)
+        || begins_traceback(line)
+        || links_tracebacks(line)
+        || exception_name(line).is_some_and(|name| name != b"Error")
 }
 
-/// Whether `line` continues the entry before it in a log without times, where only the lines of stack traces are known to belong
-/// together. `is_in_trace` says whether the entry has the start of one.
-pub fn continues_trace(line: &[u8], is_in_trace: bool) -> bool {
+/// Whether `line` begins with the end of an object or list.
+pub(crate) fn closes_bracket(line: &[u8]) -> bool {
+    matches!(line, [b'}' | b')' | b']', ..] | [b'"', b'}', ..])
+}
+
+/// Whether `line` is a frame or a heading of a stack trace.
+pub(crate) fn is_trace_line(line: &[u8]) -> bool {
     let text = line.trim_ascii_start();
-    let is_indented = text.len() < line.len();
-    let is_frame = text.starts_with(b"at ") || text.starts_with(b"... ") || text.starts_with(b"File \"");
-    if is_indented && is_frame
-        || [&b"Caused by: "[..], b"Suppressed: "].iter().any(|start| line.starts_with(start))
-    {
-        return true;
+    match line {
+        [b' ' | b'\t', ..] => {
+            [&b"at "[..], b"... ", b"File \""].iter().any(|start| text.starts_with(start))
+                || text.strip_prefix(b"from ").is_some_and(is_ruby_frame)
+        }
+        // PHP and gdb number their frames.
+        [b'#', next, ..] => next.is_ascii_digit(),
+        _ => {
+            TRACE_STARTS.iter().any(|start| line.starts_with(start))
+                || (line.starts_with(b"goroutine ") && line.ends_with(b"]:"))
+                || is_ruby_frame(line)
+        }
     }
-    // Go has functions without a mark: `main.main()`.
-    let is_call = line.ends_with(b")") && !line.contains(&b' ');
-    is_in_trace && (looks_like_continuation(line) || is_call)
 }
 
-/// Whether `line` is the first line of a crash of Go, Rust, Java, .NET or Node.js, which begins an entry although it has no
-/// timestamp. An uncaught exception of Python is not recognised, because it looks like a traceback that a logger writes.
-pub fn begins_crash(line: &[u8]) -> bool {
+/// Whether `line` belongs to a trace that stands before it.
+pub(crate) fn ends_trace(line: &[u8]) -> bool {
+    TRACE_ENDS.iter().any(|start| line.starts_with(start))
+}
+
+/// ``/srv/shop.rb:3:in `pay'``. The first line of a crash has a message behind that.
+fn is_ruby_frame(line: &[u8]) -> bool {
+    let mut words = line.splitn(2, |byte| *byte == b' ');
+    line.ends_with(b"'")
+        && words.next().is_some_and(|place| place.ends_with(b":in"))
+        && words.next().is_some_and(|method| memchr::memmem::find(method, b"': ").is_none())
+}
+
+/// Whether `line` names a function in a trace of Go: `main.(*Cart).add({0x1, 0x2})`, or `main.main` as zap writes it.
+pub(crate) fn is_go_function(line: &[u8]) -> bool {
+    let arguments = line.ends_with(b")").then(|| memchr::memrchr(b'(', line)).flatten();
+    let name = &line[..arguments.unwrap_or(line.len())];
+    let is_name = |byte: &u8| byte.is_ascii_alphanumeric() || b"./_-%(*)[]".contains(byte);
+    name.first().is_some_and(u8::is_ascii_alphabetic)
+        && name.iter().all(is_name)
+        && (arguments.is_some() || (name.contains(&b'.') && !name.ends_with(b".")))
+}
+
+/// Whether `line` is the first line of a crash of Go, Rust, Java, .NET or Node.js, or of a thread of Python. The crash of Python's
+/// main thread has no line of its own before its traceback.
+pub(crate) fn begins_crash(line: &[u8]) -> bool {
     let starts = [
         &b"panic: "[..],
         b"fatal error: ",
         b"FATAL ERROR: ",
         b"Fatal Python error: ",
-        b"Exception in thread \"",
+        b"Exception in thread ",
         b"Unhandled exception. ",
     ];
     starts.iter().any(|start| line.starts_with(start))
@@ -75,7 +122,7 @@ pub fn begins_crash(line: &[u8]) -> bool {
 }
 
 /// `/srv/shop.js:12` or `node:events:495`
-fn is_script_location(line: &[u8]) -> bool {
+pub(crate) fn is_script_location(line: &[u8]) -> bool {
     let is_builtin = line.starts_with(b"node:");
     if !is_builtin && !line.starts_with(b"/") && !line.starts_with(b"file://") {
         return false;
@@ -86,28 +133,47 @@ fn is_script_location(line: &[u8]) -> bool {
     file.is_some_and(|file| is_builtin || file.ends_with(b"js") || file.ends_with(b".ts"))
 }
 
-/// Whether `line` begins a traceback of Python directly after the last line of the one in `entry`. Those of one chain have a sentence
-/// between them.
-pub fn begins_second_traceback(entry: &[u8], line: &[u8]) -> bool {
-    const START: &[u8] = b"Traceback (most recent call last)";
-    line.starts_with(START)
-        && entry.rsplit(|byte| *byte == b'\n').next().is_some_and(begins_with_exception)
-        && memchr::memmem::find(entry, START).is_some()
+/// Whether `line` is the heading of a traceback of Python, or of a group of exceptions.
+pub(crate) fn begins_traceback(line: &[u8]) -> bool {
+    line.starts_with(b"Traceback (most recent call last)")
+        || line.starts_with(b"  + Exception Group Traceback")
 }
 
-/// Whether `line` begins a part of a trace whose further lines have no mark of their own.
-pub fn begins_trace(line: &[u8]) -> bool {
-    [&b"Traceback ("[..], b"goroutine ", b"stack backtrace:"].iter().any(|start| line.starts_with(start))
-        || begins_crash(line)
+/// Whether `line` is the sentence between two tracebacks of one chain.
+pub(crate) fn links_tracebacks(line: &[u8]) -> bool {
+    line.starts_with(b"During handling of the above exception")
+        || line.starts_with(b"The above exception was the direct cause")
 }
 
-/// `java.lang.IllegalStateException: …` or `ValueError: …`
-fn begins_with_exception(line: &[u8]) -> bool {
+/// The name with which a line such as `shop.OutOfStock: 7` or `KeyboardInterrupt` begins.
+pub(crate) fn type_name(line: &[u8]) -> Option<&[u8]> {
     let is_name = |byte: &&u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'$' | b'\\');
-    let length = line.iter().take_while(is_name).count();
-    let name = &line[..length];
-    let ends_here = matches!(line.get(length), None | Some(b':'));
-    ends_here && length > 5 && EXCEPTION_ENDS.iter().any(|end| name.ends_with(end))
+    let (name, rest) = line.split_at(line.iter().take_while(is_name).count());
+    // Node.js has the code of an error in brackets behind its name.
+    let ends_here = matches!(rest, [] | [b':'] | [b':', b' ', ..]) || rest.starts_with(b" [ERR_");
+    (ends_here && name.iter().any(u8::is_ascii_lowercase)).then_some(name)
+}
+
+/// Like [`type_name`], but only for a name that is an exception's by convention.
+pub(crate) fn exception_name(line: &[u8]) -> Option<&[u8]> {
+    type_name(line).filter(|name| EXCEPTION_ENDS.iter().any(|end| name.ends_with(end) && *name != b"Warning"))
+}
+
+/// Whether `line` repeats the timestamp of `first`, although the same log call has written both. PostgreSQL does so for the details
+/// of a message, and PHP for the frames of a trace.
+pub(crate) fn repeats_header(first: &[u8], line: &[u8]) -> bool {
+    const PARTS: &[&[u8]] =
+        &[b"DETAIL:  ", b"HINT:  ", b"QUERY:  ", b"CONTEXT:  ", b"STATEMENT:  ", b"LOCATION:  "];
+    let (common, rest) =
+        line.split_at(first.iter().zip(line).take_while(|(one, other)| one == other).count());
+    // The levels `LOG` and `DEBUG` begin like the names of two parts.
+    let word_start = common.iter().rposition(|byte| !byte.is_ascii_uppercase()).map_or(0, |at| at + 1);
+    let is_php_frame = || {
+        rest.starts_with(b"Stack trace:")
+            || (rest.starts_with(b" ") && rest.trim_ascii_start().first().is_some_and(u8::is_ascii_digit))
+    };
+    (word_start > 0 && PARTS.iter().any(|part| line[word_start..].starts_with(part)))
+        || (common.ends_with(b"] PHP ") && is_php_frame())
 }
 
 #[cfg(test)]

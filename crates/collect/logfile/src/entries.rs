@@ -1,7 +1,8 @@
 //! Entries of a log: a line with its time, and the lines that continue it.
 
-use crate::continuation::begins_trace;
+use crate::continuation::looks_like_continuation;
 use crate::encoding::Encoding;
+use crate::joining::{Part, Relation};
 use crate::lines::{LINE_BYTES_MAX, LineReader};
 use crate::open::{LogText, open};
 use crate::records::Records;
@@ -80,8 +81,8 @@ impl<'a> EntryReader<'a> {
         let sample = records.sample(is_live)?;
         let times = LineTimes::learn(sample.iter().map(Vec::as_slice), &settings, survey_all);
         let mut first = times.clone();
-        let first_ns = sample.iter().find_map(|record| first.time_ns_of(record));
-        let last_ns = first_ns.unwrap_or(settings.latest_ns);
+        let first_time = sample.iter().find_map(|record| first.time_of(record));
+        let last_ns = first_time.map_or(settings.latest_ns, |(_, ts_ns)| ts_ns);
         Ok(Self {
             records,
             is_live,
@@ -126,14 +127,12 @@ impl<'a> EntryReader<'a> {
             return self.error.take().map_or(Ok(false), Err);
         }
         std::mem::swap(entry, &mut self.next);
-        let mut is_in_trace = begins_trace(&entry.text);
+        let mut part = Part::of_first(&entry.text);
         // Waiting for a continuation would hold back the newest entry of a pipe.
         while (!self.is_live || self.records.has_next()) && self.error.is_none() && !self.has_next {
-            let length = entry.text.len();
-            if !self.read_line(Some((&mut *entry, is_in_trace))) {
+            if !self.read_line(Some((&mut *entry, &mut part))) {
                 break;
             }
-            is_in_trace |= entry.text.get(length + 1..).is_some_and(begins_trace);
         }
         while entry.text.ends_with(b"\n") {
             entry.text.pop();
@@ -142,9 +141,10 @@ impl<'a> EntryReader<'a> {
         Ok(true)
     }
 
-    /// Reads a line and appends it to `current`, an entry with the information whether it has a trace, if the line continues it.
+    /// Reads a line and appends it to `current`, an entry with the part that it ends in, if the line continues it.
     /// Otherwise the line begins the next entry. Returns `false` at the end.
-    fn read_line(&mut self, current: Option<(&mut Entry, bool)>) -> bool {
+    fn read_line(&mut self, current: Option<(&mut Entry, &mut Part)>) -> bool {
+        let is_table = self.records.is_table();
         let line = match self.records.next() {
             Ok(Some(line)) => line,
             Ok(None) => return false,
@@ -153,12 +153,15 @@ impl<'a> EntryReader<'a> {
                 return false;
             }
         };
-        let time = self.times.time_ns_of(line);
-        if let Some((entry, is_in_trace)) = current
-            && time.is_none()
+        // A line in a second format has its time where that format puts it.
+        let time =
+            self.times.time_of(line).or_else(|| self.times.time_in_format(line)).map(|(_, ts_ns)| ts_ns);
+        if let Some((entry, part)) = current
             && entry.text.len() + line.len() < LINE_BYTES_MAX
-            && self.times.continues(&entry.text, line, is_in_trace)
+            && (line.is_empty()
+                || (!is_table && continues(&self.times, &entry.text, *part, line, time.is_some())))
         {
+            *part = part.after(line);
             entry.text.push(b'\n');
             entry.text.extend_from_slice(line);
             return true;
@@ -174,6 +177,22 @@ impl<'a> EntryReader<'a> {
         self.next.text.extend_from_slice(line);
         self.has_next = true;
         true
+    }
+}
+
+/// Whether `line` goes on with `entry`, which ends in `part`. Unlike a live log, a whole file can show that all its entries have a
+/// time. Any line without a header is then a part of a message.
+fn continues(times: &LineTimes, entry: &[u8], part: Part, line: &[u8], has_time: bool) -> bool {
+    if times.is_directive(line) || times.is_directive(entry) {
+        return false;
+    }
+    match part.relation(entry, line) {
+        Relation::RepeatsHeader => true,
+        Relation::Continues => !has_time,
+        Relation::Unknown => {
+            !has_time && (times.is_regular() || (times.has_times() && looks_like_continuation(line)))
+        }
+        Relation::Begins => false,
     }
 }
 

@@ -10,11 +10,13 @@
 
 mod colors;
 pub mod content;
-pub mod continuation;
+mod continuation;
 pub mod encoding;
 pub mod entries;
 mod events;
 pub mod find;
+mod header;
+pub mod joining;
 mod json;
 pub mod lines;
 pub mod open;

@@ -107,6 +107,11 @@ impl<'a> Records<'a> {
         Ok(Some(&self.event[..]).filter(|row| !row.is_empty()))
     }
 
+    /// Whether the records are the rows of a table, of which none continues another.
+    pub fn is_table(&self) -> bool {
+        self.splitter.is_none() && self.table.is_some()
+    }
+
     /// Whether the next record can be returned without waiting for input.
     pub fn has_next(&self) -> bool {
         self.lines.has_line() || self.splitter.as_ref().is_some_and(EventSplitter::has_event)

@@ -8,6 +8,7 @@ mod lines;
 mod live;
 mod local;
 mod names;
+mod own;
 mod parse;
 mod w3c;
 mod zone;
@@ -17,7 +18,9 @@ pub use calendar::{Calendar, Date, DateOrder, Survey};
 pub use finder::TimeFinder;
 pub(crate) use json::{own_time_of, time_of as time_of_object};
 pub use lines::LineTimes;
-pub use live::{LiveTimes, is_ahead_of_clock};
+pub use live::{LiveTimes, TimeOrigin, is_ahead_of_clock};
+pub use own::TimePlace;
+pub(crate) use own::own_time;
 pub use parse::{DateLayout, WrittenTime, parse};
 
 use jiff::tz::TimeZone;

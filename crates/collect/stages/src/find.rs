@@ -1,210 +1,207 @@
-//! Finds the times of lines, wherever they stand and however they are spelled, and joins stack traces.
+//! `find_times`: joins the lines of one log call, and gives entries the times in their text.
 
-use super::{Flush, LineAge, Stage, StageContext};
+mod times;
+
+use super::{Decisions, Flush, LineAge, Stage, StageContext};
 use crate::entry::{Entry, SourceId};
 use base::Clock;
-use base::unit::{MINUTE_NS, Period, SECOND_NS};
-use jiff::tz::TimeZone;
-use logfile::TimeSettings;
-use logfile::continuation::begins_trace;
-use logfile::time::LiveTimes;
+use base::unit::SECOND_NS;
+use logfile::joining::{Part, Relation};
+use logfile::time::TimeOrigin;
 use std::collections::HashMap;
+use times::SourceTimes;
 
-/// An entry ends when no line came for this long.
+/// An entry ends when no line was read for this long.
 const WAIT_NS: i64 = SECOND_NS;
-/// An entry ends this long after its first line, unless it has a stack trace. Lines that keep coming are new events.
+/// Lines whose times are this far apart are never joined. Syslog has whole seconds, so one second would split entries.
+const GAP_NS: i64 = 2 * SECOND_NS;
+/// An entry ends this long after its first line. Lines that keep coming are new events.
 const JOIN_NS_MAX: i64 = 10 * SECOND_NS;
+/// A container's other output can interrupt an entry for this long.
+const INTERRUPTION_NS_MAX: i64 = SECOND_NS / 10;
+/// Maximum number of entries that a source holds while an interrupted one may go on.
+const HELD_ENTRIES_MAX: usize = 256;
 /// Longest joined entry. Servers reject longer lines.
 const ENTRY_BYTES_MAX: usize = 256 << 10;
-/// Lines without any time after which a source has none.
-const LINES_WITHOUT_TIME_MAX: usize = 500;
-/// Lines that stay this far behind the clock probably have another time zone.
-const LAG_NS_MAX: i64 = 25 * MINUTE_NS;
-/// Time in which the lag of a backlog shrinks noticeably, and that of new lines does not.
-const LAG_WATCH_NS: i64 = 10 * SECOND_NS;
-/// Maximum number of streams without an open entry that are remembered. Those of ports and of the journal never end.
-const IDLE_STREAMS_MAX: usize = 10_000;
 
 /// The kind of lines that a source has.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum LineKind {
     /// Lines of a file or a command, whose only time is in their text.
     Plain,
-    /// Lines of a container. They keep the times of its runtime, which have a zone.
+    /// Lines of a container. They keep the times of its runtime.
     Container,
-    /// Messages, as of syslog. They keep their times too. Many programs can share a stream, so no format is learned.
+    /// Messages, as of syslog. They keep their times too, and an empty one can have its content in its labels.
     Message,
 }
 
-/// Gives lines their own times, or that of reading them if the source has no times.
+/// The stage of jobs with `find_times`.
 pub struct FindTimes {
     clock: Clock,
     kind: LineKind,
-    sources: HashMap<SourceId, SourceTimes>,
+    /// The times of sources with plain lines, from their first call of `learn` until their end.
+    times: HashMap<SourceId, SourceTimes>,
+    /// Entries of each source in the order of their first lines. The last one of each output may go on. They are released together,
+    /// because a restart reads the source again from the first held line, and must not meet a line that was sent.
+    held: HashMap<SourceId, Vec<HeldEntry>>,
+    /// Entries that the next flush returns.
+    released: Vec<Entry>,
+    joined_lines: u64,
+    origin: Option<TimeOrigin>,
+    has_seen_lines: bool,
 }
 
-#[derive(Default)]
-struct SourceTimes {
-    output: LearnedTimes,
-    /// A container's standard error, which often has another format.
-    error_output: LearnedTimes,
-    /// The last entry, which may go on.
-    open: Option<OpenEntry>,
-    /// The time of reading and the lag of the line with which later lags are compared.
-    watched_lag: Option<(i64, i64)>,
-    has_warned_of_lag: bool,
-}
-
-#[derive(Default)]
-struct LearnedTimes {
-    times: LiveTimes,
-    /// Lines from which the times were learned.
-    line_count: usize,
-}
-
-impl LearnedTimes {
-    fn learn(&mut self, lines: &[&str], is_past: bool, now_ns: i64) {
-        if self.times.has_times() || self.line_count >= LINES_WITHOUT_TIME_MAX {
-            return;
-        }
-        let settings =
-            TimeSettings { zone: TimeZone::system(), order: None, first_year: None, latest_ns: now_ns };
-        self.times.learn(lines.iter().map(|line| line.as_bytes()), &settings);
-        self.line_count += lines.len();
-        if is_past {
-            lines.iter().for_each(|line| self.times.skip(line.as_bytes(), now_ns));
-        }
-    }
-}
-
-impl SourceTimes {
-    /// Gives `entry` its time, and warns once if the times of the source do not fit the clock.
-    fn set_time(&mut self, entry: &mut Entry, now_ns: i64) {
-        const FIX: &str = "if the log is written in another time zone, set TZ for the agent or use a timestamp stage with a location";
-        let times = &mut self.output.times;
-        let has_warned = times.has_time_ahead();
-        entry.ts_ns = times.next(entry.line.as_bytes(), now_ns);
-        if times.has_time_ahead() && !has_warned {
-            let file = entry.labels.get("filename");
-            tracing::warn!(
-                file,
-                "timestamps of a log are ahead of the clock, so its lines get the time of reading; {FIX}"
-            );
-        }
-        let lag_ns = now_ns.saturating_sub(entry.ts_ns);
-        if lag_ns > LAG_NS_MAX && !self.has_warned_of_lag && self.is_lag_steady(lag_ns, now_ns) {
-            self.has_warned_of_lag = true;
-            let (file, lag) = (entry.labels.get("filename"), Period(lag_ns / MINUTE_NS * MINUTE_NS));
-            tracing::warn!(file, %lag, "new lines of a log have old timestamps, so alerts may miss them; {FIX}");
-        }
-    }
-
-    fn is_lag_steady(&mut self, lag_ns: i64, now_ns: i64) -> bool {
-        let (since_ns, earlier_lag_ns) = *self.watched_lag.get_or_insert((now_ns, lag_ns));
-        if (lag_ns - earlier_lag_ns).abs() > LAG_WATCH_NS / 2 {
-            self.watched_lag = Some((now_ns, lag_ns));
-            return false;
-        }
-        now_ns - since_ns >= LAG_WATCH_NS
-    }
-}
-
-struct OpenEntry {
+struct HeldEntry {
     entry: Entry,
-    is_in_trace: bool,
+    part: Part,
     is_error_output: bool,
-    begun_ns: i64,
+    /// Times with which its first and its last line entered the stage: those of the runtime, or of reading.
+    first_ns: i64,
+    last_ns: i64,
+    /// Time of the clock at its last line.
     changed_ns: i64,
+}
+
+impl HeldEntry {
+    fn is_continued_by(&self, line: &Entry) -> bool {
+        line.ts_ns.abs_diff(self.last_ns) < GAP_NS.unsigned_abs()
+            && line.ts_ns.saturating_sub(self.first_ns) < JOIN_NS_MAX
+            && self.entry.line.len() + line.line.len() < ENTRY_BYTES_MAX
+            && matches!(
+                self.part.relation(self.entry.line.as_bytes(), line.line.as_bytes()),
+                Relation::Continues | Relation::RepeatsHeader
+            )
+    }
+
+    fn append(&mut self, line: &Entry, now_ns: i64) {
+        self.part = self.part.after(line.line.as_bytes());
+        self.entry.line.push('\n');
+        self.entry.line.push_str(&line.line);
+        (self.last_ns, self.changed_ns) = (line.ts_ns, now_ns);
+    }
+
+    /// Whether it is likely to go on behind a line of the other output that was written at `ts_ns`.
+    fn is_interrupted_at(&self, ts_ns: i64) -> bool {
+        ts_ns.saturating_sub(self.last_ns) < INTERRUPTION_NS_MAX
+            && self.part.expects_more(self.entry.line.as_bytes())
+    }
+
+    /// The entry without blank lines at its end.
+    fn finish(mut self) -> Entry {
+        let text_end = self.entry.line.trim_ascii_end().len();
+        if let Some(line_end) = self.entry.line[text_end..].find('\n').filter(|_| text_end > 0) {
+            self.entry.line.truncate(text_end + line_end);
+        }
+        self.entry
+    }
 }
 
 impl FindTimes {
     pub fn new(context: &StageContext, kind: LineKind) -> Self {
-        Self { clock: context.clock.clone(), kind, sources: HashMap::new() }
+        Self {
+            clock: context.clock.clone(),
+            kind,
+            times: HashMap::new(),
+            held: HashMap::new(),
+            released: Vec::new(),
+            joined_lines: 0,
+            origin: None,
+            has_seen_lines: false,
+        }
     }
 }
 
 impl Stage for FindTimes {
     fn learn(&mut self, source: SourceId, lines: &[&str], age: LineAge) {
-        let is_past = age == LineAge::Processed;
-        if !lines.is_empty() && self.kind == LineKind::Plain {
-            self.sources.entry(source).or_default().output.learn(lines, is_past, self.clock.now_ns());
+        if self.kind == LineKind::Plain && !lines.is_empty() {
+            let now_ns = self.clock.now_ns();
+            self.times.entry(source).or_insert_with(|| SourceTimes::new(now_ns)).learn(lines, age, now_ns);
         }
     }
 
     fn apply(&mut self, mut entry: Entry) -> Option<Entry> {
-        if self.kind != LineKind::Plain {
-            self.sources.entry(entry.source).or_default();
-        }
-        let Some(source) = self.sources.get_mut(&entry.source) else { return Some(entry) };
-        let (line, now_ns) = (entry.line.as_bytes(), self.clock.now_ns());
-        let is_error_output =
-            self.kind == LineKind::Container && entry.labels.get("stream") == Some("stderr");
-        let learned = if is_error_output { &mut source.error_output } else { &mut source.output };
-        if self.kind == LineKind::Container {
-            learned.learn(&[&entry.line], false, now_ns);
-        }
-        if let Some(open) = &mut source.open
-            && open.is_error_output == is_error_output
-            && open.entry.line.len() + line.len() < ENTRY_BYTES_MAX
-            && (open.is_in_trace || now_ns.saturating_sub(open.begun_ns) < JOIN_NS_MAX)
-            && learned.times.continues(open.entry.line.as_bytes(), line, open.is_in_trace)
-        {
-            open.is_in_trace |= begins_trace(line);
-            open.entry.line.push('\n');
-            open.entry.line.push_str(&entry.line);
-            open.changed_ns = now_ns;
-            return None;
-        }
-        let (is_json, is_in_trace) = (line.starts_with(b"{"), begins_trace(line));
-        if self.kind == LineKind::Plain {
-            source.set_time(&mut entry, now_ns);
-        }
-        // Nothing continues an object in JSON. It must not overtake an open entry, because the position stays before that.
-        if is_json && source.open.is_none() {
+        let times = self.times.get_mut(&entry.source);
+        if self.kind == LineKind::Plain && times.is_none() {
+            // The job has a further source of another kind, such as a push port, whose entries are complete.
             return Some(entry);
         }
-        let new = OpenEntry { entry, is_in_trace, is_error_output, begun_ns: now_ns, changed_ns: now_ns };
-        source.open.replace(new).map(|finished| finished.entry)
+        self.has_seen_lines = true;
+        let (held, now_ns, stamp_ns) =
+            (self.held.entry(entry.source).or_default(), self.clock.now_ns(), entry.ts_ns);
+        let is_error_output =
+            self.kind == LineKind::Container && entry.labels.get("stream") == Some("stderr");
+        let open = held.iter_mut().rfind(|open| open.is_error_output == is_error_output);
+        if let Some(open) = open.filter(|open| open.is_continued_by(&entry)) {
+            open.append(&entry, now_ns);
+            self.joined_lines += 1;
+            return None;
+        }
+        if self.kind != LineKind::Message && entry.line.trim_ascii().is_empty() {
+            self.joined_lines += 1;
+            return None;
+        }
+        if let Some(times) = times {
+            let origin = times.set_time(&mut entry);
+            // In a log with both kinds of lines, the format of the timed ones says more.
+            if self.origin.is_none() || !matches!(origin, TimeOrigin::Reading | TimeOrigin::Inherited) {
+                self.origin = Some(origin);
+            }
+        }
+        let other = held.iter().rfind(|other| other.is_error_output != is_error_output);
+        if held.len() >= HELD_ENTRIES_MAX || !other.is_some_and(|other| other.is_interrupted_at(stamp_ns)) {
+            self.released.extend(held.drain(..).map(HeldEntry::finish));
+        }
+        let part = Part::of_first(entry.line.as_bytes());
+        if part == Part::Object && held.is_empty() {
+            self.released.push(entry);
+        } else {
+            held.push(HeldEntry {
+                entry,
+                part,
+                is_error_output,
+                first_ns: stamp_ns,
+                last_ns: stamp_ns,
+                changed_ns: now_ns,
+            });
+        }
+        if self.released.len() == 1 { self.released.pop() } else { None }
+    }
+
+    fn take_decisions(&mut self, decisions: &mut Decisions) {
+        decisions.joined_lines += std::mem::take(&mut self.joined_lines);
+        if let Some(origin) = self.origin.take() {
+            decisions.time_format = Some(origin.to_string());
+        } else if std::mem::take(&mut self.has_seen_lines) && self.kind == LineKind::Container {
+            decisions.time_format = Some("time of the runtime".to_owned());
+        }
     }
 
     fn can_keep(&self) -> bool {
         true
     }
 
+    fn can_split(&self) -> bool {
+        true
+    }
+
     fn flush(&mut self, which: Flush, out: &mut Vec<Entry>) {
+        out.append(&mut self.released);
         let due_ns = match which {
             Flush::Source(ended) => {
-                return out.extend(self.sources.remove(&ended).and_then(|times| Some(times.open?.entry)));
+                self.times.remove(&ended);
+                return out.extend(self.held.remove(&ended).into_iter().flatten().map(HeldEntry::finish));
             }
             Flush::Idle(now_ns) => now_ns.saturating_sub(WAIT_NS),
             Flush::All => i64::MAX,
         };
-        for times in self.sources.values_mut() {
-            out.extend(times.open.take_if(|open| open.changed_ns <= due_ns).map(|open| open.entry));
-        }
-        if self.kind != LineKind::Plain && self.sources.len() > IDLE_STREAMS_MAX {
-            self.sources.retain(|_, times| times.open.is_some());
-        }
+        let due = self.held.extract_if(|_, held| held.iter().all(|entry| entry.changed_ns <= due_ns));
+        out.extend(due.flat_map(|(_, held)| held).map(HeldEntry::finish));
     }
 
     fn kept_from(&self, source: SourceId) -> Option<u64> {
-        self.sources.get(&source)?.open.as_ref().map(|open| open.entry.offset)
+        self.held.get(&source)?.first().map(|first| first.entry.offset)
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_the_lag_of_new_lines_is_steady() {
-        // In each second of the clock, the times of the lines advance by this many seconds.
-        for (speed, is_steady) in [(0, false), (1, true), (2, false), (50, false)] {
-            let mut source = SourceTimes::default();
-            let mut times_ns = (0..60).map(|second| second * SECOND_NS);
-            let found = times_ns
-                .any(|now_ns| source.is_lag_steady(120 * MINUTE_NS + now_ns - speed * now_ns, now_ns));
-            assert_eq!(found, is_steady, "{speed}");
-        }
-    }
-}
+mod tests;

@@ -98,7 +98,7 @@ trait Stage: Send {
         false
     }
 
-    /// Whether the stage can split a line into several, which the next flush releases.
+    /// Whether one line can make the stage give out several, which the next flush releases.
     fn can_split(&self) -> bool {
         false
     }

@@ -25,26 +25,3 @@ fn traces_of_many_languages_continue_an_entry() {
         assert!(!looks_like_continuation(line.as_bytes()), "{line}");
     }
 }
-
-#[test]
-fn traces_belong_together_without_times() {
-    for line in
-        ["\tat org.acme.Shop.pay(Shop.java:12)", "\t... 12 more", "Caused by: java.io.IOException: closed"]
-    {
-        assert!(continues_trace(line.as_bytes(), false), "{line}");
-    }
-    for line in [
-        "  File \"shop.py\", line 3",
-        "    pay()",
-        "ValueError: bad",
-        "",
-        "main.main()",
-        "\t/srv/main.go:5 +0x1d",
-    ] {
-        assert!(continues_trace(line.as_bytes(), true), "{line}");
-    }
-    for line in ["  more", "ValueError: bad", "INFO next", "at noon"] {
-        assert!(!continues_trace(line.as_bytes(), false), "{line}");
-    }
-    assert!(!continues_trace(b"INFO next", true));
-}

@@ -43,7 +43,7 @@ java.lang.IllegalStateException: no connection
 \t... 12 more
 
 Caused by: java.net.ConnectException: refused
-2026-12-20 10:00:02 INFO next
+2026-12-20 10:00:02 WARNING next
 Traceback (most recent call last):
   File \"shop.py\", line 3, in <module>
 ValueError: bad
@@ -56,7 +56,7 @@ ValueError: bad
         entries[1].starts_with("2026-12-20T10:00:01Z 2026-12-20 10:00:01 ERROR payment failed\njava.lang")
     );
     assert!(entries[1].ends_with("12 more\n\nCaused by: java.net.ConnectException: refused"));
-    assert!(entries[2].ends_with("INFO next\nTraceback (most recent call last):\n  File \"shop.py\", line 3, in <module>\nValueError: bad"));
+    assert!(entries[2].ends_with("WARNING next\nTraceback (most recent call last):\n  File \"shop.py\", line 3, in <module>\nValueError: bad"));
 }
 
 #[test]
@@ -120,6 +120,20 @@ fn a_crash_begins_an_entry() {
         assert_eq!(found[..2], [&logged, crash].map(|text| format!("2026-12-20T10:00:00Z {text}")));
     }
     assert_eq!(entries("placed\nthread 'main' panicked at a.rs:1:2:\nno stock\nstarted\n").len(), 3);
+}
+
+#[test]
+fn a_line_with_another_header_begins_an_entry() {
+    let text = "[2026-12-20 10:00:00 +0000] [7] [INFO] Booting\nINFO:root:placed\n\
+                127.0.0.1 - - [20/Dec/2026:10:00:01 +0000] \"GET / HTTP/1.1\" 200\n\
+                2026-12-20 10:00:02,000 INFO next\nTraceback (most recent call last):\n  File \"a.py\", line 1\nKeyError: 1\n";
+    let lines: Vec<usize> = entries(text).iter().map(|entry| entry.lines().count()).collect();
+    assert_eq!(lines, [1, 1, 1, 1, 3]);
+}
+
+#[test]
+fn the_total_of_a_table_is_a_row_of_its_own() {
+    assert_eq!(entries("2026-03-14 10:00:00,\"a\",1\n2026-03-14 10:00:01,\"b\",2\nTotal,,3\n").len(), 3);
 }
 
 #[test]

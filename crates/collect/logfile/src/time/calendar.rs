@@ -438,6 +438,21 @@ impl Calendar {
         Some(ts_ns)
     }
 
+    /// Like [`Calendar::resolve_ns`] for a line that is read at `now_ns`. Of several readings of its date, the nearest counts.
+    pub fn resolve_near_ns(&mut self, time: &WrittenTime, now_ns: i64) -> Option<i64> {
+        let has_clear_order = matches!(
+            time.layout,
+            DateLayout::Unix | DateLayout::Complete | DateLayout::NoYear | DateLayout::NoDate
+        );
+        let orders = if has_clear_order { &DateOrder::ALL[..1] } else { &DateOrder::ALL };
+        let readings = orders.iter().filter_map(|order| {
+            self.set_latest(now_ns);
+            (self.order, self.expected_ns) = (*order, Some(now_ns));
+            self.resolve_ns(time)
+        });
+        readings.min_by_key(|ts_ns| (*ts_ns > now_ns.saturating_add(AHEAD_NS_MAX), ts_ns.abs_diff(now_ns)))
+    }
+
     /// Days since 1970 of the next line, which has no date.
     fn infer_day(&mut self, time_of_day_ns: i64) -> i64 {
         match self.first_day {

@@ -54,24 +54,9 @@ pub struct TimeFinder {
     is_regular: bool,
     /// A number such as `+07` behind a time belongs to the text, because lines have many different ones.
     has_numbers_behind: bool,
-    mentions: Option<Mentions>,
+    /// All times of the sample occur in sentences, such as `Last backup: 2026-12-01 03:00:00`.
+    has_only_mentions: bool,
     assumptions: Vec<Assumption>,
-}
-
-/// Counts the lines of a sample whose only times occur in sentences, such as `Last backup: 2026-12-01 03:00:00`.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Mentions {
-    /// Lines with such a time.
-    pub timed: usize,
-    /// Lines without any time.
-    pub untimed: usize,
-}
-
-impl Mentions {
-    /// Whether the times are too rare to be the timestamps of the lines.
-    pub fn are_rare(self) -> bool {
-        self.timed <= self.untimed
-    }
 }
 
 /// Facts about the lines of a sample.
@@ -104,9 +89,8 @@ impl TimeFinder {
         for line in lines {
             sample.add(&without_colors(line));
         }
-        let mentions = (sample.mentioned == sample.timed)
-            .then_some(Mentions { timed: sample.timed, untimed: sample.untimed });
-        let are_rare = mentions.is_some_and(Mentions::are_rare);
+        let has_only_mentions = sample.mentioned == sample.timed;
+        let are_rare = has_only_mentions && sample.timed <= sample.untimed;
         // A single date, such as that of a build in a banner, says nothing about the other lines.
         let best = sample.best_vote().filter(|_| !are_rare || sample.has_other_mention);
         let mut assumptions = sample.assumptions();
@@ -123,14 +107,14 @@ impl TimeFinder {
             is_regular: sample.untimed <= untimed_max,
             // A zone has at most two offsets, for summer and winter. More distinct numbers must belong to the text.
             has_numbers_behind: sample.zone_hours.0.len() > 2,
-            mentions,
+            has_only_mentions,
             assumptions,
         }
     }
 
-    /// Counts of the sample, unless one of its lines has a time outside a sentence.
-    pub fn mentions(&self) -> Option<Mentions> {
-        self.mentions
+    /// Whether all times of the sample occur in sentences.
+    pub fn has_only_mentions(&self) -> bool {
+        self.has_only_mentions
     }
 
     /// Whether the sample had any time.
@@ -290,7 +274,7 @@ fn most_frequent<T: Copy>(counts: &[(T, usize)]) -> Option<T> {
 }
 
 /// Whether `layout` has both a date and a time of day in a form that other text at the start of a line is unlikely to have.
-fn has_date_and_time(layout: DateLayout) -> bool {
+pub(super) fn has_date_and_time(layout: DateLayout) -> bool {
     !matches!(layout, DateLayout::Unix | DateLayout::TwoNumbers | DateLayout::NoDate)
 }
 
@@ -303,9 +287,14 @@ fn is_head(text: &[u8]) -> bool {
 fn is_mentioned(line: &[u8], time: &WrittenTime) -> bool {
     let found = times_inside(line, SEARCHED_BYTES).find(|(_, other)| other == time);
     let Some(before) = found.and_then(|(at, _)| line[..at].strip_suffix(b" ")) else { return false };
-    let before = before.trim_ascii_end();
-    let before = before.strip_suffix(b":").unwrap_or(before);
-    let word = before.rsplit(|byte| matches!(byte, b' ' | b'(')).next().unwrap_or_default();
+    before.trim_ascii_end().rsplit(|byte| matches!(byte, b' ' | b'(')).next().is_some_and(is_sentence_word)
+}
+
+/// Whether `word` belongs to a sentence, and is no level, number or name in brackets.
+pub(super) fn is_sentence_word(word: &[u8]) -> bool {
+    let word = word.strip_suffix(b":").unwrap_or(word);
+    // Python puts only a colon between the name of the logger and the message.
+    let word = word.rsplit(|byte| *byte == b':').next().unwrap_or_default();
     let is_level =
         |level: &&[u8]| word.get(..level.len()).is_some_and(|start| start.eq_ignore_ascii_case(level));
     word.iter().all(u8::is_ascii_alphabetic)
@@ -349,7 +338,7 @@ fn first_time(line: &[u8]) -> Option<(Place, WrittenTime)> {
 }
 
 /// Whether the first number of a line has decimals, which no id has.
-fn has_fraction(line: &[u8]) -> bool {
+pub(super) fn has_fraction(line: &[u8]) -> bool {
     let mut behind =
         line.iter().skip_while(|byte| !byte.is_ascii_digit()).skip_while(|byte| byte.is_ascii_digit());
     behind.next() == Some(&b'.') && behind.next().is_some_and(u8::is_ascii_digit)
@@ -367,7 +356,7 @@ fn is_same_day(unix: &WrittenTime, written: &WrittenTime) -> bool {
 }
 
 /// The time at the start of a line, behind brackets, quotes and the priority of syslog.
-fn time_at_start(line: &[u8]) -> Option<WrittenTime> {
+pub(super) fn time_at_start(line: &[u8]) -> Option<WrittenTime> {
     let mut at = 0;
     if line.first() == Some(&b'<') {
         let digits = line[1..].iter().take_while(|byte| byte.is_ascii_digit()).count();
@@ -404,7 +393,7 @@ pub fn is_padded_month(text: &[u8]) -> bool {
 }
 
 /// Times that begin in the first `bytes` of a line, behind other text, with their positions.
-fn times_inside(line: &[u8], bytes: usize) -> impl Iterator<Item = (usize, WrittenTime)> {
+pub(super) fn times_inside(line: &[u8], bytes: usize) -> impl Iterator<Item = (usize, WrittenTime)> {
     let mut at = 1;
     std::iter::from_fn(move || {
         while at < line.len().min(bytes) {

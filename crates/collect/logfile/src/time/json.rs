@@ -39,6 +39,17 @@ const FIELDS: &[&str] = &[
     "time_local",
     "msec",
 ];
+/// Names in the list above that applications also use for their own data, so that a field with such a name can have any time.
+const DATA_FIELDS: &[&str] = &[
+    "date",
+    "eventtime",
+    "event_time",
+    "creationtime",
+    "published",
+    "created_at",
+    "createdat",
+    "start_time",
+];
 /// Number of names at the start of the list above that are also searched in nested objects. In a nested object, the other names
 /// may not refer to the time of the line.
 const NESTED_FIELDS: usize = 6;
@@ -59,6 +70,14 @@ pub fn own_time_of(line: &[u8]) -> Option<WrittenTime> {
         best_time(line, |name| FIELDS.iter().position(|field| name.eq_ignore_ascii_case(field.as_bytes())))?;
     let date = (time.layout == DateLayout::NoDate).then(|| midnight_of_date(line)).flatten();
     Some(date.map_or(time, |date| WrittenTime { ns: time.ns, zone: time.zone, ..date }))
+}
+
+/// The time in a field of `line` in which loggers put the time of a line.
+pub fn logged_time_of(line: &[u8]) -> Option<WrittenTime> {
+    best_time(line, |name| {
+        let rank = FIELDS.iter().position(|field| name.eq_ignore_ascii_case(field.as_bytes()))?;
+        (!DATA_FIELDS.contains(&FIELDS[rank])).then_some(rank)
+    })
 }
 
 /// The start of the day in the field `date` of `line`.

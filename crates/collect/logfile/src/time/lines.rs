@@ -1,17 +1,13 @@
-//! Times of the lines of one file, and the lines that belong together.
+//! Times of the lines of one file, in the place that a sample of it has shown.
 
 use super::assumption::Assumption;
 use super::calendar::{Calendar, Survey};
-use super::finder::{Mentions, TimeFinder};
+use super::finder::TimeFinder;
+use super::own::own_time;
 use super::w3c::{self, W3cLog};
-use super::{TimeSettings, WrittenTime};
+use super::{DateLayout, TimeSettings};
 use crate::colors::without_colors;
-use crate::continuation::{begins_crash, begins_second_traceback, continues_trace, looks_like_continuation};
 use jiff::tz::TimeZone;
-
-/// First lines of the entries in MySQL's log of slow queries. The time stands before the first query of a second alone.
-const QUERY_TIME: &[u8] = b"# Time: ";
-const QUERY_USER: &[u8] = b"# User@Host: ";
 
 /// Knows the times of the lines of one file.
 #[derive(Clone, Debug)]
@@ -20,10 +16,6 @@ pub struct LineTimes {
     calendar: Calendar,
     /// The file has W3C's format, whose directives are no entries.
     is_w3c: bool,
-    /// The file is a log of MySQL's slow queries.
-    has_queries: bool,
-    /// Each line of PHP's stack traces has a time.
-    has_timed_traces: bool,
     /// Whether the user's zone is another one than that of the format.
     has_other_zone: bool,
 }
@@ -46,9 +38,7 @@ impl LineTimes {
         sample.clone().filter_map(|line| finder.find(line)).for_each(|time| part.add(&time));
         let whole = if part.needs_whole_file() { survey_all() } else { None };
         let calendar = Calendar::new(&settings, whole.as_ref().unwrap_or(&part), whole.is_some());
-        let has_queries = sample.clone().any(|line| line.starts_with(QUERY_USER));
-        let has_timed_traces = sample.clone().any(is_php_frame);
-        Self { finder, calendar, is_w3c: w3c.is_some(), has_queries, has_timed_traces, has_other_zone }
+        Self { finder, calendar, is_w3c: w3c.is_some(), has_other_zone }
     }
 
     /// Finds out where the times of lines are, and whether the file has W3C's format.
@@ -65,9 +55,14 @@ impl LineTimes {
         self.finder.has_times()
     }
 
-    /// Counts of the sample, unless one of its lines has a time outside a sentence.
-    pub(super) fn mentions(&self) -> Option<Mentions> {
-        self.finder.mentions()
+    /// Whether all times of the sample occur in sentences.
+    pub(super) fn has_only_mentions(&self) -> bool {
+        self.finder.has_only_mentions()
+    }
+
+    /// Whether lines without a time are so rare that each belongs to the entry before it.
+    pub fn is_regular(&self) -> bool {
+        self.has_times() && self.finder.is_regular()
     }
 
     /// Assumptions that were made where times have several readings.
@@ -89,71 +84,30 @@ impl LineTimes {
         self.calendar.set_latest(latest_ns);
     }
 
-    /// Unix nanoseconds of the time that `line` has itself.
-    pub fn time_ns_of(&mut self, line: &[u8]) -> Option<i64> {
-        if self.is_directive(line) {
-            let start = w3c::start_time(line)?;
-            self.calendar.begin_day(&start);
-            return self.calendar.resolve_ns(&start);
-        }
-        let time = self.written_time(line)?;
-        self.calendar.resolve_ns(&time)
+    /// The layout and the Unix nanoseconds of the time that `line` has itself.
+    pub fn time_of(&mut self, line: &[u8]) -> Option<(DateLayout, i64)> {
+        let time = if self.is_directive(line) {
+            w3c::start_time(line).inspect(|start| self.calendar.begin_day(start))?
+        } else {
+            self.finder.find(line)?
+        };
+        Some((time.layout, self.calendar.resolve_ns(&time)?))
+    }
+
+    /// Like [`LineTimes::time_of`] for a line in any format that leaves no doubt about its time.
+    pub fn time_in_format(&mut self, line: &[u8]) -> Option<(DateLayout, i64)> {
+        let time =
+            own_time(&without_colors(line)).filter(|time| !time.is_doubtful && self.has_times())?.written;
+        Some((time.layout, self.calendar.resolve_ns(&time)?))
     }
 
     /// Whether `line` has a time of its own.
     pub fn has_time(&self, line: &[u8]) -> bool {
-        !self.is_directive(line) && self.written_time(line).is_some()
+        !self.is_directive(line) && self.finder.find(line).is_some()
     }
 
-    fn written_time(&self, line: &[u8]) -> Option<WrittenTime> {
-        let is_frame = self.has_timed_traces && is_php_frame(line);
-        if is_frame { None } else { self.finder.find(line) }
-    }
-
-    fn is_directive(&self, line: &[u8]) -> bool {
+    /// Whether `line` is a directive of W3C's format, which stands alone.
+    pub fn is_directive(&self, line: &[u8]) -> bool {
         self.is_w3c && w3c::is_directive(line)
     }
-
-    /// Whether `line`, which has no time of its own, goes on with `entry`, which `is_in_trace` if it has the start of a stack trace.
-    pub fn continues(&self, entry: &[u8], line: &[u8], is_in_trace: bool) -> bool {
-        if self.is_directive(line) {
-            return false;
-        }
-        if self.is_directive(entry) {
-            return line.is_empty();
-        }
-        if !self.has_times() {
-            return continues_without_times(entry, line, is_in_trace);
-        }
-        let line = without_colors(line);
-        if ends_entry(entry, &line) {
-            return false;
-        }
-        if self.has_queries && line.starts_with(QUERY_USER) {
-            return entry.starts_with(QUERY_TIME) && !entry.contains(&b'\n');
-        }
-        is_in_trace || self.finder.is_regular() || looks_like_continuation(&line)
-    }
-}
-
-/// Like [`LineTimes::continues`] for a log without times.
-pub(super) fn continues_without_times(entry: &[u8], line: &[u8], is_in_trace: bool) -> bool {
-    let line = without_colors(line);
-    // The message of a panic of Rust has a line of its own.
-    let is_message = entry.ends_with(b":") && begins_crash(entry) && !entry.contains(&b'\n');
-    (is_message || continues_trace(&line, is_in_trace)) && !ends_entry(entry, &line)
-}
-
-fn ends_entry(entry: &[u8], line: &[u8]) -> bool {
-    // An object in JSON ends with its line.
-    entry.starts_with(b"{") || begins_crash(line) || begins_second_traceback(entry, line)
-}
-
-/// Whether `line` is a part of a stack trace that PHP has written: `[time] PHP Stack trace:` or `[time] PHP   1. {main}()`.
-fn is_php_frame(line: &[u8]) -> bool {
-    const MARK: &[u8] = b"] PHP ";
-    let Some(at) = memchr::memmem::find(line, MARK) else { return false };
-    let text = &line[at + MARK.len()..];
-    text.starts_with(b"Stack trace:")
-        || text.starts_with(b"  ") && text.trim_ascii_start().first().is_some_and(u8::is_ascii_digit)
 }

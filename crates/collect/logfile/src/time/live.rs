@@ -1,104 +1,216 @@
-//! Times of the lines of a file that is still written.
+//! Times of the lines of a log that is still written.
+//!
+//! A line that is appended while the agent watches was written now, so its text can only make its time more exact. The exception is a
+//! certain time in the place of its format, which is kept however old it is. Only old text is searched for times.
 
-use super::finder::Mentions;
+use super::calendar::{Calendar, Survey};
+use super::own::{OwnTime, TimePlace, own_time};
+use super::parse::DateLayout;
 use super::{LineTimes, TimeSettings};
-use base::unit::{MINUTE_NS, SECOND_NS};
+use crate::colors::without_colors;
+use crate::continuation::looks_like_continuation;
+use base::unit::{HOUR_NS, MINUTE_NS, Period, SECOND_NS};
+use jiff::tz::TimeZone;
+use std::fmt;
 
-/// A line cannot be newer than the moment in which it is read, apart from small differences of clocks.
-const AHEAD_NS_MAX: i64 = MINUTE_NS;
-/// A line without a time inherits that of an earlier line only if it is read within this time. Otherwise it was written later.
-const INHERIT_NS_MAX: i64 = 2 * SECOND_NS;
+/// A time this close to the clock is that of now. Clocks differ a little, and some formats have no seconds.
+const NOW_NS_MAX: i64 = MINUTE_NS;
+/// Zones differ by multiples of this step, up to a maximum.
+const ZONE_STEP_NS: i64 = 15 * MINUTE_NS;
+const ZONE_DIFFERENCE_NS_MAX: i64 = 26 * HOUR_NS;
+/// Time between the writing and the reading of a line up to which another zone is recognised.
+const DELAY_NS_MAX: i64 = 15 * SECOND_NS;
+/// Old times in a row that show that an old log is being copied into the file.
+const COPIED_LINES_MIN: u8 = 2;
+/// Lines of old text from which the place of times is learned, unless the first batch is larger.
+const SAMPLE_LINES_MAX: usize = 500;
 
 /// Whether `ts_ns` is too late for a line that is read at `now_ns`, as happens when its time zone is unknown.
 pub fn is_ahead_of_clock(ts_ns: i64, now_ns: i64) -> bool {
-    ts_ns > now_ns.saturating_add(AHEAD_NS_MAX)
+    ts_ns > now_ns.saturating_add(NOW_NS_MAX)
 }
 
-/// Gives each line its own time, or that of reading it if it has no usable one.
-pub struct LiveTimes {
-    /// `None` while the lines have no timestamps.
-    times: Option<LineTimes>,
-    /// Counts of all samples without timestamps.
-    mentions: Mentions,
-    /// Time of the last line.
-    last_ns: i64,
-    /// Time until which lines without a time get `last_ns`.
-    inherits_until_ns: i64,
-    has_time_ahead: bool,
+/// Where the time of an entry comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TimeOrigin {
+    /// The line has no usable time, and gets that of reading.
+    Reading,
+    /// The line gets the time of reading, because its own is ahead of the clock or is that of another zone.
+    Replaced {
+        /// Distance of its own time from the clock; negative if it is behind.
+        ahead_ns: i64,
+    },
+    /// A line of old text has no time, and gets that of the entry before it.
+    Inherited,
+    /// The line has the time in its text.
+    Text(DateLayout, TimePlace),
 }
 
-impl Default for LiveTimes {
-    fn default() -> Self {
-        Self {
-            times: None,
-            mentions: Mentions::default(),
-            last_ns: i64::MIN,
-            inherits_until_ns: i64::MIN,
-            has_time_ahead: false,
+impl fmt::Display for TimeOrigin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Self::Reading => f.write_str("time of reading"),
+            Self::Replaced { ahead_ns } => {
+                let minutes = ahead_ns.saturating_abs().saturating_add(MINUTE_NS / 2) / MINUTE_NS;
+                let side = if ahead_ns > 0 { "ahead" } else { "behind" };
+                write!(f, "time of reading; the log is {} {side}", Period(minutes * MINUTE_NS))
+            }
+            Self::Inherited => f.write_str("time of the entry before"),
+            Self::Text(layout, place) => {
+                let layout = match layout {
+                    DateLayout::Unix => "Unix time",
+                    DateLayout::NoDate => "time of day",
+                    DateLayout::NoYear | DateLayout::TwoNumbers => "time without a year",
+                    _ => "date and time",
+                };
+                let place = match place {
+                    TimePlace::Start => "at the start",
+                    TimePlace::Json => "in JSON",
+                    TimePlace::Logfmt => "in logfmt",
+                    TimePlace::AccessLog => "of an access log",
+                    TimePlace::BehindPrefix => "behind a prefix",
+                    TimePlace::Learned => "found by a search",
+                };
+                write!(f, "{layout} {place}")
+            }
         }
     }
 }
 
+/// Chooses the time of each entry of one log.
+pub struct LiveTimes {
+    zone: TimeZone,
+    calendar: Calendar,
+    /// The place of times in old text, if most of its entries have one.
+    learned: Option<LineTimes>,
+    /// Entries in the samples of old text, and those of them that have a time.
+    sampled_entries: usize,
+    timed_entries: usize,
+    /// The time that the next entry of old text gets if it has none.
+    inherited_ns: Option<i64>,
+    /// Live lines in a row whose times were old, and when the last of them was read.
+    copied: (u8, i64),
+}
+
 impl LiveTimes {
-    /// Learns from further lines of the file where its times are and how they are written.
-    pub fn learn<'a>(&mut self, sample: impl Iterator<Item = &'a [u8]> + Clone, settings: &TimeSettings) {
-        let times = LineTimes::learn(sample, settings, || None);
-        if let Some(Mentions { timed, untimed }) = times.mentions() {
-            self.mentions.timed += timed;
-            self.mentions.untimed += untimed;
-            if self.mentions.are_rare() {
-                return;
-            }
+    /// Times of a log whose timestamps are in `zone` unless they name another.
+    pub fn new(zone: TimeZone, now_ns: i64) -> Self {
+        let calendar = Calendar::new(&settings(&zone, now_ns), &Survey::default(), false);
+        Self {
+            zone,
+            calendar,
+            learned: None,
+            sampled_entries: 0,
+            timed_entries: 0,
+            inherited_ns: None,
+            copied: (0, now_ns),
         }
-        self.times = Some(times).filter(LineTimes::has_times);
+    }
+
+    /// Learns from old text where its times are and how they are written.
+    pub fn learn<'a>(&mut self, sample: impl Iterator<Item = &'a [u8]> + Clone, now_ns: i64) {
+        if self.sampled_entries >= SAMPLE_LINES_MAX {
+            return;
+        }
+        let times = LineTimes::learn(sample.clone(), &settings(&self.zone, now_ns), || None);
+        let mut found_entries = 0;
+        for line in sample.map(without_colors).filter(|line| !looks_like_continuation(line)) {
+            let is_found = !times.has_only_mentions() && times.has_time(&line);
+            found_entries += usize::from(is_found);
+            self.sampled_entries += 1;
+            self.timed_entries +=
+                usize::from(is_found || own_time(&line).is_some_and(|time| !time.is_doubtful));
+        }
+        if !self.is_mostly_timed() {
+            self.learned = None;
+        } else if self.learned.is_none() && found_entries > 0 {
+            self.learned = Some(times);
+        }
+    }
+
+    fn is_mostly_timed(&self) -> bool {
+        self.timed_entries * 2 >= self.sampled_entries
     }
 
     /// Notes a line that was read before a restart. Its date helps to complete later ones, but no line inherits its time.
     pub fn skip(&mut self, line: &[u8], now_ns: i64) {
-        self.time_ns_of(line, now_ns);
+        self.learned_time(line, now_ns);
     }
 
-    /// Whether `line` has no time of its own and belongs to `entry`, the text before it, which `is_in_trace` if it has the start of a
-    /// stack trace.
-    pub fn continues(&self, entry: &[u8], line: &[u8], is_in_trace: bool) -> bool {
-        match &self.times {
-            Some(times) => !times.has_time(line) && times.continues(entry, line, is_in_trace),
-            None => super::lines::continues_without_times(entry, line, is_in_trace),
-        }
-    }
-
-    /// Whether lines have times of their own.
-    pub fn has_times(&self) -> bool {
-        self.times.is_some()
-    }
-
-    /// Whether the time of any line was ahead of the clock, and was replaced.
-    pub fn has_time_ahead(&self) -> bool {
-        self.has_time_ahead
-    }
-
-    /// Time of the next line, which is read at `now_ns`.
-    pub fn next(&mut self, line: &[u8], now_ns: i64) -> i64 {
-        // These times all differ, which keeps the order of lines and equal lines apart.
-        let read_ns = now_ns.max(self.last_ns.saturating_add(1));
-        let Some(ts_ns) = self.time_ns_of(line, now_ns) else {
-            if now_ns >= self.inherits_until_ns {
-                self.last_ns = read_ns;
-            }
-            return self.last_ns;
+    /// The time of an entry that begins with `line`, was written just now, and is read at `now_ns`.
+    pub fn of_live_line(&mut self, line: &[u8], now_ns: i64) -> (i64, TimeOrigin) {
+        let Some((time, ts_ns)) = self.time_in_format(&without_colors(line), now_ns) else {
+            return (now_ns, TimeOrigin::Reading);
         };
-        let is_ahead = is_ahead_of_clock(ts_ns, now_ns);
-        self.has_time_ahead |= is_ahead;
-        self.last_ns = if is_ahead { read_ns } else { ts_ns };
-        self.inherits_until_ns = now_ns.saturating_add(INHERIT_NS_MAX);
-        self.last_ns
+        let (ahead_ns, origin) =
+            (ts_ns.saturating_sub(now_ns), TimeOrigin::Text(time.written.layout, time.place));
+        if ahead_ns.saturating_abs() <= NOW_NS_MAX {
+            return (ts_ns, origin);
+        }
+        if time.is_doubtful {
+            return (now_ns, TimeOrigin::Reading);
+        }
+        let (copied_lines, copied_ns) = self.copied;
+        let copied_lines = if now_ns.saturating_sub(copied_ns) < SECOND_NS { copied_lines } else { 0 };
+        let has_other_zone = time.written.zone.is_none()
+            && copied_lines < COPIED_LINES_MIN
+            && is_zone_difference(ahead_ns.saturating_neg());
+        if ahead_ns > 0 || has_other_zone {
+            return (now_ns, TimeOrigin::Replaced { ahead_ns });
+        }
+        self.copied = (copied_lines.saturating_add(1), now_ns);
+        (ts_ns, origin)
     }
 
-    fn time_ns_of(&mut self, line: &[u8], now_ns: i64) -> Option<i64> {
-        let times = self.times.as_mut()?;
-        times.set_latest(now_ns);
-        times.time_ns_of(line)
+    /// The time of an entry that begins with `line`, and was written at an unknown time before `now_ns`.
+    pub fn of_old_line(&mut self, line: &[u8], now_ns: i64) -> (i64, TimeOrigin) {
+        let line = without_colors(line);
+        let (own, learned) = (self.time_in_format(&line, now_ns), self.learned_time(&line, now_ns));
+        let (layout, place, ts_ns) = match (own, learned) {
+            // The sample has shown the order of day and month, and has removed any doubt.
+            (Some((own, _)), Some((layout, ts_ns))) if own.written.layout == layout => {
+                (layout, own.place, ts_ns)
+            }
+            (Some((own, ts_ns)), _) if !own.is_doubtful => (own.written.layout, own.place, ts_ns),
+            (_, Some((layout, ts_ns))) => (layout, TimePlace::Learned, ts_ns),
+            (_, None) => {
+                let inherited_ns = self.inherited_ns.filter(|_| self.is_mostly_timed());
+                return inherited_ns
+                    .map_or((now_ns, TimeOrigin::Reading), |ts_ns| (ts_ns, TimeOrigin::Inherited));
+            }
+        };
+        if is_ahead_of_clock(ts_ns, now_ns) {
+            self.inherited_ns = None;
+            return (now_ns, TimeOrigin::Replaced { ahead_ns: ts_ns.saturating_sub(now_ns) });
+        }
+        if place != TimePlace::Learned {
+            self.inherited_ns = Some(ts_ns);
+        }
+        (ts_ns, TimeOrigin::Text(layout, place))
     }
+
+    fn time_in_format(&mut self, line: &[u8], now_ns: i64) -> Option<(OwnTime, i64)> {
+        let time = own_time(line)?;
+        Some((time, self.calendar.resolve_near_ns(&time.written, now_ns)?))
+    }
+
+    fn learned_time(&mut self, line: &[u8], now_ns: i64) -> Option<(DateLayout, i64)> {
+        let times = self.learned.as_mut()?;
+        times.set_latest(now_ns);
+        times.time_of(line)
+    }
+}
+
+fn settings(zone: &TimeZone, latest_ns: i64) -> TimeSettings {
+    TimeSettings { zone: zone.clone(), order: None, first_year: None, latest_ns }
+}
+
+/// Whether a line that seems to be `age_ns` old was rather written just now in another zone.
+fn is_zone_difference(age_ns: i64) -> bool {
+    // The clock of the writer may be a little ahead.
+    let delay_ns = age_ns.saturating_add(SECOND_NS) % ZONE_STEP_NS;
+    (2 * ZONE_STEP_NS - SECOND_NS..=ZONE_DIFFERENCE_NS_MAX + DELAY_NS_MAX).contains(&age_ns)
+        && delay_ns <= DELAY_NS_MAX
 }
 
 #[cfg(test)]

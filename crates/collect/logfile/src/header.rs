@@ -1,0 +1,95 @@
+//! Recognises the header that a logger puts before a message: a timestamp, a level, or both.
+
+use crate::time::{TimePlace, own_time, parse};
+
+/// A level stands within this many bytes of the start of its line.
+const LEVEL_BYTES_MAX: usize = 100;
+/// Loggers pad a level with at most this many spaces.
+const PADDING_MAX: usize = 3;
+const ORDINARY_LEVELS: &[&str] = &["trace", "debug", "dbg", "fine", "info", "inf", "notice", "log"];
+const PROBLEM_LEVELS: &[&str] =
+    &["warn", "warning", "wrn", "error", "err", "fail", "severe", "crit", "critical", "fatal", "panic"];
+const METHODS: &[&[u8]] = &[b"GET /", b"POST /", b"PUT /", b"PATCH /", b"DELETE /", b"HEAD /", b"OPTIONS /"];
+
+/// What the first line of an entry says about its kind.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Header {
+    /// The level is a warning or worse.
+    Problem,
+    /// The level is lower.
+    Ordinary,
+    /// The line is that of a request in an access log.
+    Request,
+    /// The line has a timestamp, but no level.
+    Time,
+    /// The line is a bare message.
+    Missing,
+}
+
+impl Header {
+    pub(crate) fn of(line: &[u8]) -> Self {
+        let time = own_time(line);
+        if is_request(line) || time.is_some_and(|time| time.place == TimePlace::AccessLog) {
+            return Self::Request;
+        }
+        first_level(line).map_or(if time.is_some() { Self::Time } else { Self::Missing }, |(_, level)| level)
+    }
+}
+
+/// Whether `line` begins with a header, so that it is the first line of an entry.
+pub(crate) fn has_header(line: &[u8]) -> bool {
+    let text = line.trim_ascii_start();
+    let padding = line.len() - text.len();
+    if padding == 0 {
+        let begins_with_level = first_level(line).is_some_and(|(at, _)| matches!(line[..at], [] | [b'[']));
+        return line.starts_with(b"{\"") || is_request(line) || begins_with_level || own_time(line).is_some();
+    }
+    // The fields of a printed object are indented by two spaces, and can be dates or have the name `error`.
+    let has_padded_level =
+        || first_level(text).is_some_and(|(at, _)| at == 0 && text[1].is_ascii_uppercase());
+    line[0] == b' '
+        && ((padding <= PADDING_MAX && has_padded_level())
+            || (padding == 1 && (is_request(text) || parse(text).is_some())))
+}
+
+/// Whether `line` is the header of a message that begins on the next line: a timestamp alone, or with a class and a method as
+/// `java.util.logging` writes it. `next` is that line.
+pub(crate) fn is_header_of(line: &[u8], next: &[u8]) -> bool {
+    let Some((_, length)) = parse(line) else { return false };
+    let source = line[length..].trim_ascii();
+    if source.is_empty() {
+        return !has_header(next);
+    }
+    let is_name = |byte: &u8| byte.is_ascii_alphanumeric() || b"._$<> ".contains(byte);
+    // The level is translated, so any word in capitals counts.
+    let level = next.iter().take_while(|byte| byte.is_ascii_uppercase() || !byte.is_ascii()).count();
+    level > 0
+        && matches!(next[level..], [b':', b' '] | [b':', b' ', b'!'..=u8::MAX, ..])
+        && source.iter().all(is_name)
+        && source.split(|byte| *byte == b' ').count() <= 2
+        && first_level(source).is_none()
+}
+
+fn is_request(line: &[u8]) -> bool {
+    METHODS.iter().any(|method| line.starts_with(method))
+}
+
+/// The position and kind of the first level in `line`. A word in lower case is a level only beside a bracket, colon or equals sign.
+fn first_level(line: &[u8]) -> Option<(usize, Header)> {
+    let (head, mut start) = (&line[..line.len().min(LEVEL_BYTES_MAX)], 0);
+    for word in head.split(|byte| !byte.is_ascii_alphabetic()) {
+        let is_in = |levels: &[&str]| levels.iter().any(|level| word.eq_ignore_ascii_case(level.as_bytes()));
+        let is_marked = word.iter().all(u8::is_ascii_uppercase)
+            || (word.iter().all(u8::is_ascii_lowercase)
+                && (matches!(head[..start].last(), Some(b'[' | b'='))
+                    || matches!(head.get(start + word.len()), Some(b']' | b':'))));
+        if is_marked && is_in(PROBLEM_LEVELS) {
+            return Some((start, Header::Problem));
+        }
+        if is_marked && is_in(ORDINARY_LEVELS) {
+            return Some((start, Header::Ordinary));
+        }
+        start = (start + word.len() + 1).min(head.len());
+    }
+    None
+}

@@ -1,0 +1,211 @@
+//! Decides whether a line continues the entry before it.
+//!
+//! A line begins an entry unless it looks like a continuation. The decision depends on that entry and the line alone. Nothing is
+//! learned from other entries, because programs mix several loggers in one output.
+
+use crate::colors::without_colors;
+use crate::continuation::{
+    begins_crash, begins_traceback, closes_bracket, ends_trace, exception_name, is_go_function,
+    is_script_location, is_trace_line, links_tracebacks, repeats_header, type_name,
+};
+use crate::header::{Header, has_header, is_header_of};
+
+/// The header of an entry lies within this many bytes.
+const HEADER_BYTES_MAX: usize = 512;
+/// The message of an exception can have this many further lines before the first frame.
+const MESSAGE_LINES_MAX: u8 = 20;
+/// First lines of the entries in MySQL's log of slow queries. The time stands before the first query of a second alone.
+const QUERY_TIME: &[u8] = b"# Time: ";
+const QUERY_USER: &[u8] = b"# User@Host: ";
+/// Words with which a line without a level reports a problem.
+const PROBLEM_WORDS: &[&[u8]] = &[b"error", b"exception", b"fail", b"warning", b"fatal"];
+
+/// The relation of a line to the entry before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Relation {
+    /// The line has a header, or begins a stack trace that has nothing to do with the entry.
+    Begins,
+    /// The line looks like a continuation.
+    Continues,
+    /// The line has a timestamp, but the same log call has written it.
+    RepeatsHeader,
+    /// The line has neither a header nor the form of a continuation.
+    Unknown,
+}
+
+/// The part of an entry that its last line is in.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Part {
+    /// The message, before any stack trace.
+    Message,
+    /// An object in JSON, which ends with its line.
+    Object,
+    /// A slow query of MySQL, whose text can be anything.
+    Query,
+    /// The place of a crash of Node.js, which a line of source code follows.
+    Location,
+    /// The message of an exception whose frames have not come yet.
+    Exception {
+        /// Further lines that it may have.
+        lines_left: u8,
+    },
+    /// The frames of a traceback of Python, which the exception follows.
+    Traceback,
+    /// The sentence that announces the next traceback of a chain.
+    Link,
+    /// Any other part of a stack trace.
+    Trace,
+}
+
+impl Part {
+    /// The part of an entry that begins with `line`.
+    pub fn of_first(line: &[u8]) -> Self {
+        let line = &*without_colors(line);
+        if line.starts_with(b"{") && line.trim_ascii_end().ends_with(b"}") {
+            Self::Object
+        } else if line.starts_with(QUERY_TIME) || line.starts_with(QUERY_USER) {
+            Self::Query
+        } else if is_script_location(line) {
+            Self::Location
+        } else if line.starts_with(b"Exception in thread \"") {
+            Self::Exception { lines_left: MESSAGE_LINES_MAX }
+        } else if begins_crash(line) {
+            Self::Trace
+        } else {
+            Self::Message.after(line)
+        }
+    }
+
+    /// The part of an entry after `line` was appended to it.
+    #[must_use]
+    pub fn after(self, line: &[u8]) -> Self {
+        let line = &*without_colors(line);
+        match self {
+            Self::Object | Self::Query => self,
+            Self::Location => Self::Exception { lines_left: MESSAGE_LINES_MAX },
+            _ if line.is_empty() => self,
+            _ if begins_traceback(line) || line.starts_with(b"  File \"") => Self::Traceback,
+            _ if links_tracebacks(line) => Self::Link,
+            Self::Traceback if type_name(line).is_none() => self,
+            _ if is_trace_line(line) => Self::Trace,
+            Self::Exception { lines_left: lines_left @ 1.. } => {
+                Self::Exception { lines_left: lines_left - 1 }
+            }
+            Self::Message => match exception_name(line) {
+                // The frames of Java always follow, whereas other programs also print an exception alone.
+                Some(name) if name.contains(&b'.') => Self::Exception { lines_left: MESSAGE_LINES_MAX },
+                Some(_) => Self::Trace,
+                None => self,
+            },
+            _ => Self::Trace,
+        }
+    }
+
+    /// Whether further lines are likely to follow `entry`, which ends in this part.
+    pub fn expects_more(self, entry: &[u8]) -> bool {
+        match self {
+            Self::Object => false,
+            Self::Message => Header::of(&without_colors(first_line(entry))) == Header::Problem,
+            _ => true,
+        }
+    }
+
+    /// The relation of `line` to `entry`, which ends in this part.
+    pub fn relation(self, entry: &[u8], line: &[u8]) -> Relation {
+        let (first, line) = (&*without_colors(first_line(entry)), &*without_colors(line));
+        let has_one_line = || memchr::memrchr(b'\n', entry).is_none();
+        if line.trim_ascii().is_empty() || self == Self::Location {
+            return Relation::Continues;
+        }
+        if self == Self::Object || begins_crash(line) {
+            return Relation::Begins;
+        }
+        if line.starts_with(QUERY_USER) {
+            return joins_if(first.starts_with(QUERY_TIME) && has_one_line());
+        }
+        if begins_traceback(line) {
+            return joins_if(self == Self::Link || (self == Self::Message && may_have_traceback(first)));
+        }
+        if let Some(name) = exception_name(line) {
+            return joins_if(self.takes_exception(first, name));
+        }
+        if is_trace_line(line) || links_tracebacks(line) || closes_bracket(line) {
+            return Relation::Continues;
+        }
+        if repeats_header(first, line) {
+            return Relation::RepeatsHeader;
+        }
+        if is_header_of(first, line) && has_one_line() {
+            return Relation::Continues;
+        }
+        if has_header(line) {
+            return Relation::Begins;
+        }
+        if self.takes_bare_line(entry, first, line) { Relation::Continues } else { Relation::Unknown }
+    }
+
+    /// Whether the exception `name` belongs to the entry that begins with `first`.
+    fn takes_exception(self, first: &[u8], name: &[u8]) -> bool {
+        match self {
+            Self::Message => match Header::of(first) {
+                Header::Problem | Header::Time => true,
+                // The loggers of Java attach exceptions to messages of any level.
+                Header::Ordinary => name.contains(&b'.'),
+                Header::Request | Header::Missing => first.ends_with(b":"),
+            },
+            Self::Trace | Self::Object => false,
+            Self::Query | Self::Location | Self::Exception { .. } | Self::Traceback | Self::Link => true,
+        }
+    }
+
+    /// Whether `line`, which has no header and no mark of a stack trace, belongs to `entry`.
+    fn takes_bare_line(self, entry: &[u8], first: &[u8], line: &[u8]) -> bool {
+        let is_indented = line.first().is_some_and(u8::is_ascii_whitespace);
+        match self {
+            Self::Query | Self::Exception { lines_left: 1.. } => true,
+            Self::Traceback => is_indented || ends_trace(line) || type_name(line).is_some(),
+            _ if entry.ends_with(b":") => true,
+            Self::Message if is_indented => has_indented_body(entry, first),
+            Self::Message => is_go_function(line) && Header::of(first) == Header::Problem,
+            _ => is_indented || ends_trace(line) || is_go_function(line),
+        }
+    }
+}
+
+fn joins_if(continues: bool) -> Relation {
+    if continues { Relation::Continues } else { Relation::Begins }
+}
+
+fn first_line(entry: &[u8]) -> &[u8] {
+    let head = &entry[..entry.len().min(HEADER_BYTES_MAX)];
+    &head[..memchr::memchr(b'\n', head).unwrap_or(head.len())]
+}
+
+/// Whether a traceback behind the line `first` was logged with it. Behind an ordinary line, it is a crash.
+fn may_have_traceback(first: &[u8]) -> bool {
+    match Header::of(first) {
+        Header::Problem | Header::Time => true,
+        Header::Ordinary | Header::Request => false,
+        Header::Missing => names_problem(first),
+    }
+}
+
+/// Whether indented lines belong to `entry`. Programs without a logger also indent messages of their own.
+fn has_indented_body(entry: &[u8], first: &[u8]) -> bool {
+    let has_further_lines = entry.trim_ascii_end().contains(&b'\n');
+    has_further_lines
+        || matches!(
+            without_colors(&entry[entry.len().saturating_sub(8)..]).last(),
+            Some(b'{' | b'[' | b'(' | b',')
+        )
+        || Header::of(first) != Header::Missing
+        || names_problem(first)
+}
+
+fn names_problem(line: &[u8]) -> bool {
+    let line = line.to_ascii_lowercase();
+    PROBLEM_WORDS.iter().any(|word| memchr::memmem::find(&line, word).is_some())
+}
+
+#[cfg(test)]
+mod tests;

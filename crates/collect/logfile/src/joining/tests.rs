@@ -1,0 +1,37 @@
+use super::*;
+
+fn continues(entry: &str, line: &str) -> bool {
+    let mut lines = entry.split('\n').map(str::as_bytes);
+    let part = Part::of_first(lines.next().unwrap());
+    let relation = lines.fold(part, Part::after).relation(entry.as_bytes(), line.as_bytes());
+    matches!(relation, Relation::Continues | Relation::RepeatsHeader)
+}
+
+#[test]
+fn traces_belong_together_without_headers() {
+    for line in
+        ["\tat org.acme.Shop.pay(Shop.java:12)", "\t... 12 more", "Caused by: java.io.IOException: closed"]
+    {
+        assert!(continues("started", line), "{line}");
+    }
+    let traceback = "Traceback (most recent call last):";
+    for line in ["  File \"shop.py\", line 3", "    pay()", "ValueError: bad", "OutOfStock", ""] {
+        assert!(continues(traceback, line), "{line}");
+    }
+    for line in ["", "main.main()", "\t/srv/main.go:5 +0x1d"] {
+        assert!(continues("panic: x\n\ngoroutine 1 [running]:\nmain.add()", line), "{line}");
+    }
+    for line in ["  more", "ValueError: bad", "INFO next", "at noon", "exit status 1"] {
+        assert!(!continues("started", line), "{line}");
+    }
+    assert!(!continues(traceback, "INFO next"));
+}
+
+#[test]
+fn the_details_of_postgresql_belong_to_the_message_of_their_process() {
+    let line = |process: u32, text: &str| format!("2026-12-20 10:00:00.123 UTC [{process}] {text}");
+    assert!(continues(&line(7, "LOG:  duration: 1 ms"), &line(7, "LOCATION:  exec_simple_query")));
+    assert!(continues(&line(7, "ERROR:  no"), &line(7, "STATEMENT:  select 1")));
+    assert!(!continues(&line(7, "ERROR:  no"), &line(8, "STATEMENT:  select 1")));
+    assert!(!continues(&line(7, "ERROR:  no"), &line(7, "LOG:  checkpoint")));
+}
