@@ -55,3 +55,33 @@ def test_agents_of_earlier_releases_know_the_keys() -> None:
     config = file(agent({"diskBuffer.sizeMiB": 2_000_000, "config.disk_buffer.when_full": "wait"}), "agent.yaml")
     assert config["outbox"] == {"directory": "/data", "max_size": "2000000MiB", "when_full": "wait"}
     assert "disk_buffer" not in config
+
+
+EMPTY: list[object] = [[], {}, "", False, 0]
+
+
+@pytest.mark.parametrize("value", [*EMPTY, None], ids=repr)
+@pytest.mark.parametrize(
+    ("standard", "alias"),
+    [
+        ("diskBuffer.sizeMiB", "outbox.sizeMiB"),
+        ("diskBuffer.hostPath", "outbox.hostPath"),
+        ("hostMetrics.enabled", "machine.enabled"),
+        ("operator.crds", "operator.definitions"),
+        ("config.disk_buffer.max_size", "config.outbox.max_size"),
+    ],
+)
+def test_an_empty_value_means_the_same_under_both_names(standard: str, alias: str, value: object) -> None:
+    def objects(path: str) -> list[Object] | None:
+        try:
+            return with_agent(agent({"hostAccess": True, path: value}))
+        except helm.HelmError:
+            return None
+
+    assert objects(standard) == objects(alias)
+
+
+@pytest.mark.parametrize("value", [value for value in EMPTY if value != {}], ids=repr)
+def test_an_empty_key_of_the_configuration_replaces_that_of_the_chart(value: object) -> None:
+    """Helm merges maps, so only an empty map changes nothing."""
+    assert file(agent({"config.prometheus.divided_jobs": value}), "agent.yaml")["prometheus"]["divided_jobs"] == value

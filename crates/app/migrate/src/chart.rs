@@ -13,11 +13,13 @@
 //! | `service_aliases` | keeps the addresses that clients use |
 //! | `runtime_file` | rejects per-tenant limits that are outside the values |
 //! | `needs`, `volumes`, `objects`, `resources` | complete what kept values need, or reject them |
+//! | `empty` | removes empty values, and names those that a default replaces |
 //! | `remainder` | tells harmless values from those that need attention |
 
 mod config_text;
 mod configuration;
 mod defaults;
+mod empty;
 mod exposure;
 mod ingress;
 mod needs;
@@ -133,11 +135,13 @@ pub struct TranslatedValues {
     pub effects: Effects,
     /// Sentences about the result as a whole, which the operator must read before installing it.
     pub notes: Vec<String>,
+    /// Paths in the original values with their targets, whether they are set or not.
+    targets: Vec<(String, String)>,
 }
 
 impl TranslatedValues {
     fn new(chart: Chart) -> Self {
-        Self { chart, values: tree::empty(), effects: Effects::new(), notes: Vec::new() }
+        Self { chart, values: tree::empty(), effects: Effects::new(), notes: Vec::new(), targets: Vec::new() }
     }
 
     /// Whether the values name no bucket, although several pods need one or its kind is set. The chart rejects that.
@@ -211,6 +215,7 @@ pub fn translate(chart: Chart, file: &Value) -> TranslatedValues {
     exposure::judge(file, &mut translated);
     needs::judge(&mut translated);
     recognition::judge(written, &mut translated);
+    empty::note_replaced(written, file, &mut translated);
     defaults::report(written, &mut translated);
     translated
 }

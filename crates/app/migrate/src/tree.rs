@@ -92,6 +92,11 @@ pub fn paths(tree: &Value) -> Vec<String> {
     found
 }
 
+/// The paths of all keys in `tree` that are no sections.
+pub fn leaves(tree: &Value) -> Vec<String> {
+    paths(tree).into_iter().filter(|path| !at(tree, path).is_some_and(Value::is_object)).collect()
+}
+
 /// Sets the value at `path` and creates the sections on the way.
 pub fn set(tree: &mut Value, path: &str, value: Value) {
     if !tree.is_object() {

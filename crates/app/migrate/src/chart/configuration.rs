@@ -64,6 +64,7 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
     let mut configuration = defaults::of(chart)["configuration"].as_object().cloned().unwrap_or_default();
     configuration.retain(|key, _| has_default(key));
     let mut configuration = Value::from(configuration);
+    add_targets(&configuration, translated);
     take_tempo_switches(file, &mut configuration, translated);
     for (place, section) in sections(chart) {
         let value = match take(file, place).filter(|value| !is_empty(value)) {
@@ -120,6 +121,18 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
     note_defaults(&original, &configuration, &own, translated);
     runtime_file::refuse_mounts(&original, &own, translated);
     lift(own, translated);
+}
+
+/// Records the places in the values at which an empty value would remove one of the chart's `defaults` of the configuration.
+fn add_targets(defaults: &Value, translated: &mut TranslatedValues) {
+    for key in tree::leaves(defaults) {
+        for (place, section) in sections(translated.chart) {
+            if section.is_empty() || is_within(&key, section) {
+                let rest = key[section.len()..].trim_start_matches('.');
+                translated.targets.push((tree::joined(place, rest), "config".to_owned()));
+            }
+        }
+    }
 }
 
 /// Places of the product's configuration in the values, each with its section. A later one wins.

@@ -49,7 +49,7 @@ pub fn complete(translated: &mut TranslatedValues) {
 
 /// Leaves only the effects of the values that the user has `written`, and adds notes on the defaults that the translation lacks.
 pub fn report(written: &Value, translated: &mut TranslatedValues) {
-    let TranslatedValues { chart, values, effects, notes } = translated;
+    let TranslatedValues { chart, values, effects, notes, .. } = translated;
     let defaults = of(*chart);
     let is_default = |path: &str| {
         tree::at(written, path).is_none() && tree::schema_at(&defaults["values"], path).is_some()

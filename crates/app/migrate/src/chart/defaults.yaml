@@ -6,6 +6,7 @@
 #   alertmanager   defaults of routes and receivers, if the user has any
 #   volume         its volume for data
 #   unread         values that are translated, although its latest version ignores them
+#   harmless_if_empty  values that mean the same when they are empty as the default of their target
 loki:
   values: {compactor: {replicas: 0}, tableManager: {enabled: false}}
   configuration:
@@ -17,6 +18,7 @@ loki:
 loki-stack:
   volume: {enabled: false, size: 10Gi}
   unread: [loki.persistence.storageClass]
+  harmless_if_empty: [promtail.config.snippets.extraRelabelConfigs]
 loki-distributed:
   values: {compactor: {enabled: false}, ruler: {enabled: false}, tableManager: {enabled: false}}
   configuration: {ruler: {storage: {local: {directory: /etc/loki/rules}}}}
@@ -80,6 +82,7 @@ kube-prometheus-stack:
     inhibit_rules:
       - {source_matchers: [severity=critical], target_matchers: ["severity=~warning|info"], equal: [alertname, namespace]}
       - {source_matchers: [severity=warning], target_matchers: [severity=info], equal: [alertname, namespace]}
+  harmless_if_empty: [prometheus.prometheusSpec.scrapeInterval, prometheus.prometheusSpec.evaluationInterval]
 k8s-monitoring:
   values:
     global: {scrapeInterval: 60s}

@@ -61,7 +61,13 @@ impl Pods {
         file: &Value,
         translated: &mut TranslatedValues,
     ) -> Self {
-        let replicas = pods.first().and_then(|(place, _)| tree::at(file, &joined(place, "replicas")));
+        let path = joined(pods.first().map_or("", |(place, _)| *place), "replicas");
+        let replicas = tree::at(file, &path);
+        if replicas.is_some_and(|replicas| *replicas == 0) {
+            translated.notes.push(format!(
+                "{path} is 0, but the translation has {default}, because the server needs a pod."
+            ));
+        }
         let replicas = replicas.filter(|replicas| **replicas != 0).cloned();
         tree::set(&mut translated.values, "replicas", replicas.unwrap_or_else(|| default.into()));
         Self(pods)

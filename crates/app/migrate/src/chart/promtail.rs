@@ -1,7 +1,7 @@
 //! Promtail in the chart loki-stack. Trefoil's agent takes its place, and collects only the logs of pods, as it did.
 
 use super::remainder::{self, is_disabled, replaced_pods};
-use super::{TranslatedValues, items};
+use super::{TranslatedValues, empty, items};
 use crate::effect::{KeyEffect, ignored, not_needed, refused, used_as};
 use crate::tree::{self, take};
 use crate::walk::Table;
@@ -70,12 +70,19 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
     }
     for path in ["promtail.config.snippets.pipelineStages", "promtail.pipelineStages"] {
         let mut stages = items(&own, path).to_vec();
+        let is_of_runtime = |stage: &Value| stage.get("cri").or(stage.get("docker")).is_some();
+        if empty::written_at(&own, path).is_some() && !stages.iter().any(is_of_runtime) {
+            translated.notes.push(format!(
+                "{path} has neither cri nor docker, so Promtail kept the runtime's time and stream in each line. The agent always \
+                 removes them, before any stage."
+            ));
+        }
         if stages.is_empty() {
             continue;
         }
         take(&mut own, path);
         // The agent reads the formats of the container runtimes by itself.
-        stages.retain(|stage| stage.get("cri").or(stage.get("docker")).is_none());
+        stages.retain(|stage| !is_of_runtime(stage));
         translated.keep(path, "agent.logs.stages", stages.into());
     }
     let rows = [replaced_pods("promtail", "", "Trefoil's chart decides it")];

@@ -1,14 +1,11 @@
 //! Values that are not translated. One is harmless only if it is known by name or asks for nothing; any other needs attention.
 
-use super::TranslatedValues;
+use super::{TranslatedValues, empty};
 use crate::effect::{Effects, KeyEffect, ignored, not_needed, refused};
 use crate::review::is_unset;
 use crate::tree;
-use crate::walk::{Table, Translation, Walk};
+use crate::walk::{Table, Translation, Walk, paths_of};
 use serde_json::Value;
-
-/// Lists whose default has items, so that an empty one is a setting.
-const LISTS_WITH_DEFAULTS: [&str; 3] = ["group_by", "inhibit_rules", "metrics_generator_processors"];
 
 /// Effect of a value that is in no table.
 pub const UNKNOWN: KeyEffect = ignored("not translated; see whether Trefoil's chart has a value for it");
@@ -44,8 +41,12 @@ pub fn walk(
 ) {
     let rows = rows.iter().map(|(path, effect)| (path.as_str(), effect.clone()));
     let table: Vec<_> = table.iter().cloned().chain(rows).collect();
+    for (entry, effect) in &table {
+        let KeyEffect::UsedAs(target) = effect else { continue };
+        translated.targets.extend(paths_of(entry).map(|path| (path, target.to_string())));
+    }
     let mut file = file.clone();
-    remove_unset(&mut file);
+    empty::remove(&mut file);
     let walk = Walk { table: &table, schema: &tree::empty(), others: &[], unknown: UNKNOWN };
     let Translation { file: mut values, effects } = walk.translate(&file);
     tree::merge(&mut values, translated.values.take());
@@ -53,29 +54,15 @@ pub fn walk(
     translated.effects.extend(effects);
 }
 
-/// Removes keys without a value, and empty sections and lists. In the items of a list, an empty value has a meaning and stays, as in
-/// `replacement: ""` or `labelSelector: {}`.
-pub fn remove_unset(section: &mut Value) {
-    fn remove_nulls(value: &mut Value) {
-        match value {
-            Value::Object(keys) => {
-                keys.retain(|_, value| !value.is_null());
-                keys.values_mut().for_each(remove_nulls);
-            }
-            Value::Array(items) => items.iter_mut().for_each(remove_nulls),
-            _ => {}
-        }
-    }
-    let Value::Object(keys) = section else { return remove_nulls(section) };
-    keys.values_mut().for_each(remove_unset);
-    keys.retain(|key, value| {
-        !tree::is_empty(value) || value.is_array() && LISTS_WITH_DEFAULTS.contains(&key.as_str())
-    });
+/// Whether `section` has `enabled: false`, or 0, which is false in a template too.
+pub fn is_disabled(section: &Value) -> bool {
+    section.get("enabled").is_some_and(|enabled| !tree::is_empty(enabled) && is_unset(enabled))
 }
 
-/// Whether `section` has `enabled: false`.
-pub fn is_disabled(section: &Value) -> bool {
-    section.get("enabled").is_some_and(|enabled| !tree::is_empty(enabled) && tree::is_off(enabled))
+/// Whether the value at `path`, or a section around it, has `enabled: false`.
+pub fn is_in_disabled(file: &Value, path: &str) -> bool {
+    let ends = path.match_indices('.').map(|(end, _)| end).chain([path.len()]);
+    ends.filter_map(|end| tree::at(file, &path[..end])).any(is_disabled)
 }
 
 /// Takes the values out of the top-level sections of `file` that are turned off, so that they do not take effect here.
@@ -94,10 +81,8 @@ pub fn take_disabled(file: &mut Value, translated: &mut TranslatedValues) {
 /// Marks the ignored values of `file` that need no attention.
 pub fn find_harmless(file: &Value, effects: &mut Effects) {
     for (path, effect) in effects.iter_mut().filter(|(_, effect)| matches!(effect, KeyEffect::Ignored(_))) {
-        let ends = path.match_indices('.').map(|(end, _)| end).chain([path.len()]);
-        let is_in_disabled = ends.filter_map(|end| tree::at(file, &path[..end])).any(is_disabled);
         let name = path.rsplit('.').next().unwrap_or_default();
-        if is_in_disabled || *effect == UNKNOWN && tree::at(file, path).is_some_and(is_unset) {
+        if is_in_disabled(file, path) || *effect == UNKNOWN && tree::at(file, path).is_some_and(is_unset) {
             *effect = not_needed("it is off");
         } else if *effect == UNKNOWN && PACKAGING.split('|').any(|known| known == name) {
             *effect = not_needed("Trefoil's chart decides it");

@@ -7,9 +7,10 @@ mod objects;
 
 use super::remainder::{self, replaced_pods};
 use super::tables::{NO_GRAFANA, OLD_LABELS, OPEN_TO_ALL_PODS, OTLP_PORTS};
-use super::{Chart, TranslatedValues, defaults, exposure, ingress, items};
+use super::{Chart, TranslatedValues, defaults, empty, exposure, ingress, items};
 use crate::effect::{KeyEffect, ignored, not_needed, refused, used_as};
 use crate::product::{Defaults, Product};
+use crate::review::is_unset;
 use crate::tree::{self, at, is_empty, take};
 use crate::walk::Table;
 use serde_json::{Value, json};
@@ -399,7 +400,12 @@ pub fn prometheus_stack(file: &Value) -> TranslatedValues {
             _ => own.effects.push((path, refused("the text is a template, or no list; write it as a list"))),
         }
     }
-    remainder::remove_unset(&mut file);
+    let class = format!("{SPEC}.storageSpec.volumeClaimTemplate.spec.storageClassName");
+    if tree::text(&file, &class) == Some("") {
+        // Kubernetes then binds a volume without a class, for which Trefoil's chart has this name.
+        tree::set(&mut file, &class, "-".into());
+    }
+    empty::remove(&mut file);
     mounts::take_all(&mut file, &mut own);
     ingress::take_all(&mut file, &["prometheus", "alertmanager"], &mut own);
     exposure::take_services(&mut file, &["prometheus", "alertmanager"], &mut own);
@@ -435,10 +441,10 @@ fn complete(file: &Value, translated: &mut TranslatedValues) {
         }
     }
     if at(values, "alertmanager").is_some() {
-        tree::add_defaults(
-            &mut values["alertmanager"],
-            &defaults::of(Chart::PrometheusStack)["alertmanager"],
-        );
+        let routes = &defaults::of(Chart::PrometheusStack)["alertmanager"];
+        tree::add_defaults(&mut values["alertmanager"], routes);
+        let target = |key| (format!("alertmanager.config.{key}"), format!("alertmanager.{key}"));
+        translated.targets.extend(tree::leaves(routes).iter().map(target));
         let has_null =
             items(values, "alertmanager.receivers").iter().any(|receiver| receiver["name"] == "null");
         if !has_null && values["alertmanager"]["route"]["receiver"] == "null" {
@@ -477,7 +483,13 @@ fn take_selectors(file: &mut Value, own: &mut TranslatedValues) {
 fn take_selector_pair(file: &mut Value, own: &mut TranslatedValues, prefix: &str, place: &str) {
     for (key, target) in [("Selector", "selector"), ("NamespaceSelector", "namespace_selector")] {
         let (path, target) = (format!("{prefix}{key}"), format!("{place}.{target}"));
-        let Some(selector) = take(file, &path).filter(|selector| !is_empty(selector)) else { continue };
+        let selector = take(file, &path);
+        if prefix.ends_with("scrapeConfig") && selector == Some(Value::Null) {
+            let reason =
+                format!("null limits the objects of the original, but here all are followed; set {target}");
+            own.report(&path, KeyEffect::Ignored(reason.into()));
+        }
+        let Some(selector) = selector.filter(|selector| !is_empty(selector)) else { continue };
         let effect = match selector_text(&selector) {
             Some(text) => {
                 tree::set(&mut own.values, &target, text.into());
@@ -568,7 +580,7 @@ pub fn k8s_monitoring(file: &Value) -> TranslatedValues {
     if let Some(logs) = take(&mut file, section) {
         tree::set(&mut file, POD_LOGS[0], logs);
     }
-    remainder::remove_unset(&mut file);
+    empty::remove(&mut file);
     let mut translated = TranslatedValues::new(Chart::K8sMonitoring);
     let reason = "one agent on each node does the work of all collectors";
     let rows: Vec<_> =
@@ -619,8 +631,7 @@ fn select_cluster_metrics(file: &Value, translated: &mut TranslatedValues) {
     let has_metrics = tree::is_true(file, "clusterMetrics.enabled");
     let is_on = |part: &str, default: bool| {
         has_metrics
-            && at(file, &format!("clusterMetrics.{part}.enabled"))
-                .map_or(default, |switch| !tree::is_off(switch))
+            && at(file, &format!("clusterMetrics.{part}.enabled")).map_or(default, |switch| !is_unset(switch))
     };
     let has_control_plane = is_on("controlPlane", false);
     // From version 4 on, which names its collectors, metrics of hosts are a feature of their own.

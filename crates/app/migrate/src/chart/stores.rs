@@ -5,8 +5,8 @@ use super::pods::{self, Pods};
 use super::remainder::{self, replaced_pods};
 use super::tables::{COMMON, LOKI_STACK, REPLACED, STORES};
 use super::{
-    Chart, TranslatedValues, configuration, exposure, ingress, is_in_folder, items, objects, promtail, texts,
-    volumes,
+    Chart, TranslatedValues, configuration, empty, exposure, ingress, is_in_folder, items, objects, promtail,
+    texts, volumes,
 };
 use crate::effect::{Effects, KeyEffect, not_needed, refused, used_as};
 use crate::tree::{self, is_empty, take};
@@ -31,7 +31,7 @@ pub fn translate(chart: Chart, file: &Value) -> TranslatedValues {
             translated.report("loki.enabled", refused(reason));
         }
     }
-    remainder::remove_unset(&mut rest);
+    empty::remove(&mut rest);
     remainder::take_disabled(&mut rest, &mut translated);
     let pods = Pods::take_mode(&mut rest, &mut translated);
     pods.take_lists(&mut rest, &mut translated);
@@ -59,7 +59,7 @@ pub fn translate(chart: Chart, file: &Value) -> TranslatedValues {
         take(&mut translated.values, "sidecar");
         translated.notes.push("The sidecar for rules is off, because the values have rules; name further ConfigMaps in `rules`.".to_owned());
     }
-    remainder::remove_unset(&mut translated.values);
+    empty::remove(&mut translated.values);
     if chart == Chart::Mimir && tree::is_true(&translated.values, "multiTenant") {
         let note = "Every client must send X-Scope-OrgID. Mimir's gateway uses the tenant `anonymous` for requests without it; if that is your only tenant, set multiTenant to false.";
         translated.notes.push(note.to_owned());
