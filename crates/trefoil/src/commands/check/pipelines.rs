@@ -1,8 +1,8 @@
 //! The pipelines of an agent as a tree: where each signal comes from, what happens to it, and where it goes.
 
 use agent_config::{
-    AgentConfig, ClientConfig, LogSourceConfig, OtlpReceiverConfig, ProcessorConfig, SendTo,
-    TraceSamplingConfig,
+    AgentConfig, ClientConfig, LogReceiverConfig, LogSourceConfig, OtlpReceiverConfig, ProcessorConfig,
+    SendTo, TraceSamplingConfig,
 };
 use model::Signal;
 use serde_json::Value;
@@ -44,7 +44,7 @@ struct Sources<'c> {
 
 /// Next part of a way.
 enum Branch<'c> {
-    Client(&'c ClientConfig),
+    Client(&'c ClientConfig, Signal),
     Step(&'c ProcessorConfig, Signal),
     Text(String, Vec<Branch<'c>>),
 }
@@ -88,6 +88,17 @@ fn sources(config: &AgentConfig, signal: Signal) -> Vec<Sources<'_>> {
                 let to = config.prometheus.send_to.get(&job.job_name);
                 add(format!("{} (scraped)", job.job_name), String::new(), to);
             }
+            let operator = &config.prometheus_operator;
+            for (name, kind) in [
+                ("ServiceMonitors", &operator.service_monitors),
+                ("PodMonitors", &operator.pod_monitors),
+                ("Probes", &operator.probes),
+                ("ScrapeConfigs", &operator.scrape_configs),
+            ] {
+                if operator.enabled && kind.enabled {
+                    add(name.to_owned(), String::new(), kind.send_to.as_ref());
+                }
+            }
             if config.kubernetes_state.enabled {
                 let to = config.kubernetes_state.send_to.as_ref();
                 add("state of Kubernetes".to_owned(), String::new(), to);
@@ -123,6 +134,21 @@ fn wants(client: &ClientConfig, signal: Signal) -> bool {
     client.signals.is_empty() || client.signals.iter().any(|name| name == signal.name())
 }
 
+/// The URL that `client` has for `signal`, or else that of its server.
+fn destination(client: &ClientConfig, signal: Signal) -> &str {
+    let own = match signal {
+        Signal::Line => &client.otlp_logs_url,
+        Signal::Sample if client.otlp_url.is_empty() => &client.metrics_url,
+        Signal::Sample => &client.otlp_metrics_url,
+        Signal::Span => &client.traces_url,
+    };
+    match (own.as_str(), client.server_url()) {
+        ("", server) if signal == Signal::Line => server,
+        ("", server) => server.strip_suffix("/loki/api/v1/push").unwrap_or(server),
+        (own, _) => own,
+    }
+}
+
 fn names(to: &SendTo, signal: Signal) -> &[String] {
     match signal {
         Signal::Line => &to.logs,
@@ -140,6 +166,9 @@ fn kind_of(job: &LogSourceConfig) -> String {
         (!job.file_sd_configs.is_empty(), "files that a file lists".to_owned()),
         (!job.kubernetes_sd_configs.is_empty(), "pods".to_owned()),
         (!job.docker_sd_configs.is_empty(), "containers".to_owned()),
+        (job.docker_source.is_some(), "containers, through the Docker API".to_owned()),
+        (job.kafka.is_some(), "Kafka".to_owned()),
+        (job.receiver.is_some(), job.receiver.iter().map(receiver_kind).collect()),
         (job.journal.is_some(), "journal".to_owned()),
         (job.syslog.is_some(), "syslog".to_owned()),
         (job.loki_push_api.is_some(), "pushes".to_owned()),
@@ -151,6 +180,13 @@ fn kind_of(job: &LogSourceConfig) -> String {
     let kinds: Vec<String> =
         kinds.into_iter().filter_map(|(is_there, kind)| is_there.then_some(kind)).collect();
     if kinds.is_empty() { "nothing".to_owned() } else { kinds.join(", ") }
+}
+
+/// The type of a log receiver, with its files if it has any.
+fn receiver_kind(receiver: &LogReceiverConfig) -> String {
+    let files = receiver.settings["include"].as_array().into_iter().flatten();
+    let files: Vec<String> = files.filter_map(Value::as_str).map(str::to_owned).collect();
+    if files.is_empty() { receiver.r#type.clone() } else { list(&files) }
 }
 
 fn ports(receiver: &OtlpReceiverConfig) -> String {
@@ -235,12 +271,13 @@ impl<'c> Tree<'c, '_> {
     fn next(&self, to: Option<&'c SendTo>, signal: Signal) -> Vec<Branch<'c>> {
         let config = self.config;
         let clients = move || config.clients.iter().chain(&config.client);
+        let to_client = move |client| Branch::Client(client, signal);
         let Some(to) = to else {
-            return clients().filter(|client| wants(client, signal)).map(Branch::Client).collect();
+            return clients().filter(|client| wants(client, signal)).map(to_client).collect();
         };
         let branch = |name: &'c String| match config.processors.iter().find(|step| step.name == *name) {
             Some(step) => Some(Branch::Step(step, signal)),
-            None => clients().find(|client| agent::route::server_name(client) == *name).map(Branch::Client),
+            None => clients().find(|client| agent::route::server_name(client) == *name).map(to_client),
         };
         names(to, signal).iter().filter_map(branch).collect()
     }
@@ -251,8 +288,8 @@ impl<'c> Tree<'c, '_> {
             let (mark, below) = if is_last { ("└─ ", "   ") } else { ("├─ ", "│  ") };
             let below = format!("{indent}{below}");
             match branch {
-                Branch::Client(client) => {
-                    let url = base::masked::url(client.server_url());
+                Branch::Client(client, signal) => {
+                    let url = base::masked::url(destination(client, *signal));
                     let name = if client.name.is_empty() { url } else { format!("{}, {url}", client.name) };
                     let _ = writeln!(self.out, "{indent}{mark}{name}");
                 }
@@ -318,5 +355,41 @@ traces
      └─ few, http://u:xxxxx@all
 ";
         assert_eq!(tree(&config), expected);
+    }
+
+    #[test]
+    fn each_kind_of_source_has_a_name() {
+        // The other keys of a job choose no source.
+        const OTHERS: &str = "job_name pipeline_stages relabel_configs file_relabel_configs ignore_older_than keep_all_targets \
+                              legacy_positions_file decompression encoding find_times start_at_end importance send_to";
+        let keys = LogSourceConfig::SETTINGS.iter().map(|setting| setting.name);
+        for key in keys.filter(|key| !OTHERS.split_whitespace().any(|other| other == *key)) {
+            let source = match key {
+                "static_configs" => "[{labels: {__path__: /a}}]",
+                list if list.ends_with("_configs") => "[{}]",
+                _ => "{}",
+            };
+            assert_ne!(
+                kind_of(&config::yaml::from_str(&format!("{key}: {source}")).unwrap()),
+                "nothing",
+                "{key}"
+            );
+        }
+    }
+
+    #[test]
+    fn each_signal_shows_its_own_destination() {
+        for (client, expected) in [
+            ("url: 'http://a/loki/api/v1/push'", ["http://a/loki/api/v1/push", "http://a", "http://a"]),
+            (
+                "{url: 'http://a', metrics_url: 'http://m', traces_url: 'http://t'}",
+                ["http://a", "http://m", "http://t"],
+            ),
+            ("{otlp_url: 'http://a', otlp_logs_url: 'http://l'}", ["http://l", "http://a", "http://a"]),
+        ] {
+            let client: ClientConfig = config::yaml::from_str(client).unwrap();
+            let signals = [Signal::Line, Signal::Sample, Signal::Span];
+            assert_eq!(signals.map(|signal| destination(&client, signal)), expected);
+        }
     }
 }
