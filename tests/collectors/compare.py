@@ -27,7 +27,7 @@ class Verdict:
 
 def undocumented() -> set[str]:
     page = (HERE / "../../docs/reference/collectors/differences.md").read_text()
-    return {rule["name"] for rule in DIFFERENCES if f"# {rule['name']}\n" not in page}
+    return {rule["name"] for rule in DIFFERENCES if f"- **{rule['name']}** " not in page}
 
 
 def line(record: Record) -> str:

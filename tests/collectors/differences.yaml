@@ -1,4 +1,4 @@
-# Known differences from the real programs. Each name is a heading of docs/reference/collectors/differences.md.
+# Known differences from the real programs. Each name is a title in docs/reference/collectors/differences.md.
 # In files that match `config`, a rule leaves out the `fields` of the matching `records`, or these records if it has no `fields`.
 # With `text`, it leaves out only the matching part of the fields.
 - name: The agent's own metrics
@@ -24,11 +24,9 @@
   records: '"time": \d{19}'
   fields: time
   text: '\d{6}\Z'
-- name: Metrics of stages
+- name: Former names of metrics
   config: 'stage\.metrics'
-  records: _custom_
-  fields: name
-  text: '^(loki_process|promtail)'
+  records: '"name": "promtail_custom_'
 - name: Metrics of stages
   config: 'stage\.metrics'
   records: _custom_
@@ -36,10 +34,10 @@
 - name: Built-in exporters
   config: 'prometheus\.exporter\.(unix|blackbox)'
   records: '"label.job": "integrations/.*"name": "(scrape_|promhttp_|process_)'
-- name: Built-in exporters
+- name: Series of hosts
   config: 'prometheus\.exporter\.unix'
-  records: '"label.device": "zram|"name": "node_(scrape_collector|exporter_build_info|processes_|cpu_guest|kernel_hung|network_receive_nohandler|netstat_(TcpExt_TCPOFOQueue|TcpExt_TCPRcvQDrop|Tcp_MaxConn))'
-- name: Built-in exporters
+  records: '"name": "node_(scrape_collector|exporter_build_info|processes_|cpu_guest|kernel_hung|network_receive_nohandler|netstat_(TcpExt_TCPOFOQueue|TcpExt_TCPRcvQDrop|Tcp_MaxConn))'
+- name: Instance of probes
   records: '"integrations/blackbox/'
   fields: label.instance
 - name: Host information

@@ -94,7 +94,8 @@ def generate(seed: str, job_count: int) -> Case:
     jobs = {f"j{at}": [parser(random), *(stage(random) for _ in range(random.randint(1, 4))), shown] for at in range(job_count)}
     files: dict[str, str | bytes] = {name: "".join(line(random) + "\n" for _ in range(6)) for name in jobs}
     report = sandbox.call(programs.path("trefoil"), partial(agent.check, case_of(jobs, files))).log
-    return case_of({name: stages for name, stages in jobs.items() if f'- job "{name}": ' not in report}, files)
+    differences = report.partition("Differences from Promtail")[2]
+    return case_of({name: stages for name, stages in jobs.items() if f'job "{name}"' not in differences}, files)
 
 
 def run(seed: str) -> bool:

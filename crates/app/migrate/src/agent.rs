@@ -2,6 +2,8 @@
 
 pub mod alloy;
 pub mod collector;
+mod defaults;
+pub mod differences;
 mod expansion;
 mod kafka;
 mod memory_limiter;
@@ -23,6 +25,7 @@ use agent_config::{AgentConfig, ITEMS};
 use anyhow::{Context as _, Result, bail};
 use base::setting::Setting;
 use collector::providers::Providers;
+use differences::{Note, Part};
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -102,6 +105,8 @@ pub struct AgentFile {
     pub has_remote_parts: bool,
     /// Whether it was written for Alloy or the Collector.
     pub is_translated: bool,
+    /// The differences from Promtail, Alloy or the Collector that it meets.
+    pub differences: Vec<Note>,
 }
 
 impl AgentFile {
@@ -144,6 +149,10 @@ pub struct TranslatedFiles {
     unresolved: Value,
     /// All steps of the Collector's pipelines.
     steps: Vec<Value>,
+    /// The collectors that the files are written for.
+    originals: Vec<Collector>,
+    /// The parts of the files in their own keys.
+    written: Vec<Part>,
 }
 
 impl TranslatedFiles {
@@ -196,13 +205,14 @@ impl TranslatedFiles {
         let translate = |file: &Value| {
             let translation = collector::translate_resolved(file, written);
             let mut settings = Value::from(translation.settings);
+            defaults::add(Collector::OpenTelemetry, &mut settings);
             prefix_components(&mut settings, prefix);
             merge(&mut settings, take_over(&collector::storages(file)));
-            (settings, translation.effects, translation.steps)
+            (settings, translation.effects, translation.steps, translation.written)
         };
         let environment = |name: &str| std::env::var(name).ok();
         let mut providers = Providers::new(&environment);
-        let (settings, effects, steps) = translate(&providers.resolve(written)?);
+        let (settings, effects, steps, parts) = translate(&providers.resolve(written)?);
         let shown = if providers.has_references {
             translate(&Providers::hiding(&environment).resolve(written)?).0
         } else {
@@ -213,6 +223,10 @@ impl TranslatedFiles {
         self.components.extend(effects);
         self.steps.extend(steps);
         self.unset.extend(providers.unset);
+        self.originals.push(Collector::OpenTelemetry);
+        self.written.extend(parts);
+        let variable = |name| Part::new("nested_variable", format!("${{{name}}}"), Value::Null);
+        self.written.extend(providers.with_references.iter().map(variable));
         Ok(())
     }
 }
@@ -275,10 +289,21 @@ pub fn translate(
             continue;
         }
         found.unset.extend(unset);
+        found.originals.push(Collector::Agent);
+        let name = file.file_name().unwrap_or_default().to_string_lossy();
+        found.written.push(Part::new("promtail", &*name, keys.clone()));
+        if expand_env {
+            found.written.push(Part::new("expanded", &*name, keys.clone()));
+            let variable = |name| Part::new("bare_variable", name, Value::Null);
+            found.written.extend(expansion::bare_variables(&file)?.into_iter().map(variable));
+        }
         merge(&mut found.settings, keys);
     }
     for translation in translations {
-        let settings = Value::Object(translation.settings);
+        let mut settings = Value::Object(translation.settings);
+        defaults::add(Collector::Alloy, &mut settings);
+        found.originals.push(Collector::Alloy);
+        found.written.extend(translation.written);
         found.unset.extend(variables::unset(&settings.to_string()));
         merge(&mut found.settings, settings);
         found.components.extend(translation.effects);
@@ -352,7 +377,7 @@ pub fn load(sources: Sources<'_>) -> Result<AgentFile> {
     let translated = sources.file.map(|path| translate(path, sources.expand_env, sources.alloy_environment));
     let translated = translated.transpose()?.unwrap_or_default();
     let mut merged = translated.expanded(&sources.kubernetes);
-    let TranslatedFiles { unresolved, components, unset, modules, .. } = translated;
+    let TranslatedFiles { unresolved, components, unset, modules, originals, written, .. } = translated;
     refuse_all(&components).map_err(|error| variables::explain(error, &unset))?;
     let has_remote_parts =
         !modules.is_empty() || !components.is_empty() && !kubernetes_values(&unresolved).is_empty();
@@ -362,6 +387,7 @@ pub fn load(sources: Sources<'_>) -> Result<AgentFile> {
     let parsed = parse(&merged).with_context(|| format!("invalid configuration of the agent{hint}"));
     let mut file = parsed.map_err(|error| variables::explain(error, &unset))?;
     (file.unset, file.has_remote_parts) = (unset, has_remote_parts);
+    file.differences = differences::find(&file.config, &originals, written);
     if !components.is_empty() {
         file.is_translated = true;
         alloy::point_at_own_port(&mut file.config);
@@ -397,7 +423,8 @@ pub fn parse(file: &Value) -> Result<AgentFile> {
     let Translation { file, effects } = translate_keys(file);
     refuse_all(&effects)?;
     let config = read_config(file)?;
-    Ok(AgentFile { config, effects, unset: BTreeSet::new(), has_remote_parts: false, is_translated: false })
+    let (unset, differences) = (BTreeSet::new(), Vec::new());
+    Ok(AgentFile { config, effects, unset, has_remote_parts: false, is_translated: false, differences })
 }
 
 /// Effects of the keys in `file`, which are those of the agent or of Promtail.

@@ -12,7 +12,6 @@
 //! same lines with the same timestamps, so the server drops the duplicates.
 
 pub mod client;
-pub mod differences;
 pub mod dry_run;
 pub mod graph;
 mod held;

@@ -16,7 +16,7 @@ use migrate::effect::Effects;
 use migrate::{FileKind, KeyEffect, LoadedConfig, Product, RefusedKey, product};
 use model::Signal;
 use query::logql::run::compile_predicate;
-use report::{print_attention, print_effects, print_untranslated};
+use report::{print_attention, print_differences, print_effects, print_untranslated};
 use rules::source::RuleFiles;
 use serde_json::Value;
 use server::{ConfigSource, Installation, error_text};
@@ -113,21 +113,18 @@ async fn check_agent(options: &CheckOptions, collector: Collector) -> Result<()>
     print_attention(&effects, &[]);
     let unset: Vec<String> = loaded.iter().flat_map(|file| file.unset.clone()).collect();
     let checked = loaded.and_then(|file| match agent::runtime::check(&file.config, compile_predicate) {
-        Ok(()) => Ok(file.config),
+        Ok(()) => Ok(file),
         Err(error) => Err(file.explain(error)),
     });
-    let config = match checked {
-        Ok(config) => config,
+    let file = match checked {
+        Ok(file) => file,
         Err(error) => {
             println!();
             bail!("the agent does not start with this file: {}", all_reasons(&error, &translated));
         }
     };
-    print!("{}", pipelines::tree(&config));
-    let differences = Vec::from_iter(agent::differences::find(&config));
-    if !differences.is_empty() {
-        println!("\nNotes for a file that comes from Promtail or Alloy:\n- {}", differences.join("\n- "));
-    }
+    print!("{}", pipelines::tree(&file.config));
+    print_differences(collector, &file.differences);
     if !unset.is_empty() {
         println!("\nThese variables are not set, and count as empty: {}", unset.join(", "));
     }

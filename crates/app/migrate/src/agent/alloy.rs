@@ -19,12 +19,14 @@ mod syntax;
 mod targets;
 mod values;
 
+use super::differences::Part;
 use super::network::{Network, UNUSED};
 use super::translation::Translation;
 use crate::effect::{KeyEffect, not_needed, refused, used_as};
 use anyhow::Result;
 use modules::Modules;
 pub(super) use scrape::point_at_own_port;
+pub(super) use stages::FORMER_NAME;
 use std::collections::HashMap;
 use std::path::Path;
 pub use syntax::{Block, parse};
@@ -117,6 +119,8 @@ pub fn translate(
     }
     network.write(&mut translation);
     values.write(&mut translation.settings);
+    let part = |block: &&Block| Part::new(&block.name, id(block), values.keys(block).peek().clone());
+    translation.written.extend(translated.iter().map(part));
     translation.effects.extend(translated.into_iter().flat_map(|block| values.findings(block)));
     translation.effects.extend(values.problems());
     Ok(translation)

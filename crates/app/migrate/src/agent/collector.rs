@@ -8,6 +8,7 @@ mod receivers;
 pub mod servers;
 pub mod sources;
 
+use super::differences::Part;
 use super::network::{BUFFER, Kind, Network, STEP, missing};
 use super::translation::Translation;
 use super::{kafka, memory_limiter};
@@ -92,6 +93,13 @@ pub fn translate_resolved(resolved: &Value, written: &Value) -> Translation {
     network.write(&mut translation);
     extensions::add(&file.keys, &mut translation);
     file.note_rest(&mut translation);
+    translation.written.push(Part::new("service", "service", resolved["service"].clone()));
+    for (section, names) in [("receivers", receivers), ("exporters", exporters)] {
+        translation.written.extend(names.into_iter().map(|name| {
+            let keys = resolved[section][name].clone();
+            Part::new(format!("{section}.{}", kind_of(name)), format!("{section}.{name}"), keys)
+        }));
+    }
     translation
 }
 

@@ -32,6 +32,8 @@ const OWN_INNER_KEYS: [&str; 4] = ["components", "receiver", "send_to", "take_ov
 const EXPRESSION_KEYS: [&str; 3] = ["expression", "firstline", "regex"];
 /// Keys whose values contain string literals with Go's escapes.
 const LITERAL_KEYS: [&str; 3] = ["replace", "selector", "template"];
+/// An escaped dollar sign, a variable in braces, or a name without braces, which is the group.
+const REFERENCES: &str = r"\$\$|\$\{[^}\n]*\}|\$([A-Za-z_][A-Za-z0-9_]*)";
 
 /// Reads the file at `path`. Returns its keys, and the variables that it needs and that are not set.
 ///
@@ -56,12 +58,28 @@ pub fn read(path: &Path, expand_env: bool) -> Result<(Value, BTreeSet<String>)> 
     Ok((keys, variables::unset(&text)))
 }
 
-/// Escapes each `$name` that has a lower-case letter and is not set. It is a group of a regular expression or a variable of a
-/// template, and Promtail leaves it alone.
+/// The references of the form `$NAME` in the file at `path` that [`read`] replaces.
+///
+/// # Errors
+/// A file that cannot be read.
+pub fn bare_variables(path: &Path) -> Result<BTreeSet<String>> {
+    // A pipe can be read only once.
+    let text = if path.is_file() { base::text_file::read(path)? } else { String::new() };
+    let references = Regex::new(REFERENCES)?;
+    let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+    let found = lines.flat_map(|line| references.captures_iter(line));
+    let bare = found.filter(|found| found.get(1).is_some_and(|name| !is_other(name.as_str())));
+    Ok(bare.map(|found| found[0].to_owned()).collect())
+}
+
+/// Whether `$name` is a group of a regular expression or a variable of a template: it has a lower-case letter and is not set.
+fn is_other(name: &str) -> bool {
+    name.bytes().any(|byte| byte.is_ascii_lowercase()) && std::env::var_os(name).is_none()
+}
+
+/// Escapes each `$name` that is no variable of the environment. Promtail leaves it alone.
 fn escape_other_names(text: &str) -> Result<String> {
-    let references = Regex::new(r"\$\$|\$\{[^}\n]*\}|\$([A-Za-z_][A-Za-z0-9_]*)")?;
-    let is_other =
-        |name: &str| name.bytes().any(|byte| byte.is_ascii_lowercase()) && std::env::var_os(name).is_none();
+    let references = Regex::new(REFERENCES)?;
     let escaped = references.replace_all(text, |found: &Captures<'_>| {
         let escape = if found.get(1).is_some_and(|name| is_other(name.as_str())) { "$" } else { "" };
         format!("{escape}{}", &found[0])

@@ -1,5 +1,6 @@
 //! The configuration of another collector in the keys of the agent.
 
+use super::differences::Part;
 use super::remote::RemoteModule;
 use crate::effect::{Effects, KeyEffect};
 use crate::tree;
@@ -20,6 +21,8 @@ pub struct Translation {
     pub steps: Vec<Value>,
     /// Servers whose URLs came from variables, and so may have secrets.
     pub servers_with_variables: BTreeSet<String>,
+    /// The components that are in use, in their own keys.
+    pub written: Vec<Part>,
 }
 
 /// Keys of a client that are not options.

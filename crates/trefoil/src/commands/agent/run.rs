@@ -63,11 +63,11 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
         return print_dry_run(&file);
     }
     let programs = source.programs(&file);
-    let AgentFile { config, effects, .. } = file;
-    if let Err(error) = log_level.set(&config.server.log_level) {
+    if let Err(error) = log_level.set(&file.config.server.log_level) {
         tracing::warn!(%error, "server.log_level is not used");
     }
-    report(&source, &config, &effects);
+    report(&file);
+    let config = file.config;
     let outbox = agent::runtime::outbox_directory(&config, &options.data);
     if !config.processors.is_empty() || config.scrape_configs.iter().any(|job| job.receiver.is_some()) {
         crate::allocator::keep_freed_memory_briefly();
@@ -178,12 +178,17 @@ fn record_dialect(source: &ConfigSource, outbox: &Path) {
 }
 
 /// Logs keys without effect, and the differences from other collectors.
-fn report(source: &ConfigSource, config: &agent_config::AgentConfig, effects: &[(String, KeyEffect)]) {
-    for note in source.config_file.iter().flat_map(|_| agent::differences::find(config)) {
-        // This is no warning, because a file that was written for the agent could not avoid it.
-        tracing::info!(note, "if this file comes from Promtail or Alloy, check this part");
+fn report(file: &AgentFile) {
+    let message = if file.is_translated {
+        "the agent differs from the collector that this file was written for"
+    } else {
+        "if this file comes from Promtail, the agent differs from it"
+    };
+    for note in &file.differences {
+        // This is no warning, because many files cannot avoid it.
+        tracing::info!(difference = note.title, note = note.to_string(), "{message}");
     }
-    for (key, effect) in effects {
+    for (key, effect) in &file.effects {
         if let KeyEffect::Ignored(reason) | KeyEffect::Refused(reason) = effect {
             tracing::warn!(%key, %reason, "configuration key is not used");
         }
@@ -234,7 +239,7 @@ async fn reload_on_request(
         modified = now_modified;
         let applied = match load_in_cluster(options).await {
             Ok(file) => {
-                report(options, &file.config, &file.effects);
+                report(&file);
                 let programs = options.programs(&file);
                 agent
                     .apply(Configuration { config: file.config, programs })

@@ -2,6 +2,8 @@
 
 use crate::terminal::Colors;
 use migrate::KeyEffect;
+use migrate::agent::Collector;
+use migrate::agent::differences::Note;
 use migrate::effect::Effects;
 use std::fmt::Write as _;
 
@@ -42,6 +44,25 @@ pub fn print_untranslated(effects: &Effects) {
         if let KeyEffect::Ignored(reason) | KeyEffect::Refused(reason) = effect {
             println!("{}", format!("# not translated: {key}: {reason}").replace(['\r', '\n'], " "));
         }
+    }
+}
+
+/// Prints the differences that a file for `collector` meets. Ordinary files meet several minor ones, so these share a line.
+pub fn print_differences(collector: Collector, notes: &[Note]) {
+    if notes.is_empty() {
+        return;
+    }
+    match collector {
+        Collector::Agent => println!("\nDifferences from Promtail, if the file was written for it:"),
+        other => println!("\nDifferences from {other}:"),
+    }
+    let (minor, others): (Vec<&Note>, Vec<&Note>) = notes.iter().partition(|note| note.is_minor);
+    for note in others {
+        println!("- {note}");
+    }
+    if !minor.is_empty() {
+        let titles = Vec::from_iter(minor.iter().map(|note| note.title)).join("; ");
+        println!("- Minor ones, which docs/reference/collectors/differences.md describes: {titles}.");
     }
 }
 

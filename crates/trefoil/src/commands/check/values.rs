@@ -3,6 +3,7 @@
 use super::report::{print_attention, print_effects, print_untranslated};
 use crate::args::CheckOptions;
 use anyhow::{Result, bail};
+use migrate::agent::{Collector, differences};
 use migrate::chart::{self, Chart, umbrella};
 use migrate::{FileKind, KeyEffect};
 use serde_json::Value;
@@ -51,7 +52,8 @@ fn check_values(options: &CheckOptions, chart: Chart, file: &Value) -> Result<()
     let stages = &translated.values["agent"]["logs"]["stages"];
     let pods = serde_json::json!({"scrape_configs": [{"job_name": "pods", "pipeline_stages": stages}]});
     if let Ok(pods) = migrate::agent::parse(&pods) {
-        translated.notes.extend(agent::differences::find(&pods.config));
+        let found = differences::find(&pods.config, &[Collector::Agent], Vec::new());
+        translated.notes.extend(found.iter().map(ToString::to_string));
     }
     let mut refused = translated.effects.clone();
     refused.retain(|(_, effect)| matches!(effect, KeyEffect::Refused(_)));

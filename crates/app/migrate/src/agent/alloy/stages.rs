@@ -3,10 +3,15 @@
 use super::NO_SETTING;
 use super::client::declared;
 use super::syntax::Block;
-use agent_config::{MetricActionConfig, STAGES, TruncateRuleConfig};
+use agent_config::{MetricActionConfig, MetricStageConfig, STAGES, TruncateRuleConfig};
 use config::keys::Keys;
 use serde_json::{Map, Value, json};
 use std::collections::HashMap;
+
+/// Alloy's prefix for a metric that names none.
+const METRIC_PREFIX: &str = "loki_process_custom_";
+/// Beginning of the description of a metric that repeats another one.
+pub const FORMER_NAME: &str = "Former name of ";
 
 /// Takes the stages in `keys`. Only `block` knows their order.
 pub fn of_block(block: &Block, keys: &Keys) -> Vec<Value> {
@@ -15,6 +20,10 @@ pub fn of_block(block: &Block, keys: &Keys) -> Vec<Value> {
         let Some(name) = inner.name.strip_prefix("stage.") else { continue };
         let same = by_name.entry(name).or_insert_with(|| keys.items(&inner.name).into_iter());
         let Some(keys) = same.next() else { continue };
+        if name == "metrics" {
+            stages.extend(with_prefixes(metrics(&keys)));
+            continue;
+        }
         stages.extend(of_stage(name, inner, &keys));
         // The agent has a stage of its own for this attribute.
         if name == "structured_metadata" {
@@ -44,7 +53,6 @@ fn of_stage(name: &str, block: &Block, keys: &Keys) -> Option<Value> {
             keys.entries();
             json!({name: {}})
         }
-        "metrics" => json!({name: metrics(keys)}),
         "truncate" => {
             let rule = |rule: &Keys| declared(rule, TruncateRuleConfig::SETTINGS);
             json!({name: {"rules": keys.items("rule").iter().map(rule).collect::<Value>()}})
@@ -64,6 +72,23 @@ fn of_stage(name: &str, block: &Block, keys: &Keys) -> Option<Value> {
             json!({name: settings})
         }
     })
+}
+
+/// The stages for `metrics`. Those without a prefix get Alloy's, and a second stage counts them under the name that the agent's own
+/// default gives them, because users have alerts on both names.
+fn with_prefixes(mut metrics: Map<String, Value>) -> Vec<Value> {
+    let mut former = Map::new();
+    for (name, metric) in &mut metrics {
+        if metric["prefix"].as_str().is_none_or(str::is_empty) {
+            let mut copy = metric.clone();
+            copy["description"] = format!("{FORMER_NAME}{METRIC_PREFIX}{name}.").into();
+            crate::tree::set_default(&mut copy, "prefix", MetricStageConfig::default().prefix.into());
+            former.insert(name.clone(), copy);
+            crate::tree::set(metric, "prefix", METRIC_PREFIX.into());
+        }
+    }
+    let former = (!former.is_empty()).then_some(former);
+    std::iter::once(metrics).chain(former).map(|metrics| json!({"metrics": metrics})).collect()
 }
 
 /// Metrics by name, each with its settings.

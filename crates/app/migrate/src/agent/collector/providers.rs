@@ -20,6 +20,8 @@ pub struct Providers<'e> {
     pub has_references: bool,
     /// Variables that have neither a value nor a default.
     pub unset: BTreeSet<String>,
+    /// Variables whose values the Collector would search for references again.
+    pub with_references: BTreeSet<String>,
 }
 
 impl<'e> Providers<'e> {
@@ -31,6 +33,7 @@ impl<'e> Providers<'e> {
             files_read: 0,
             has_references: false,
             unset: BTreeSet::new(),
+            with_references: BTreeSet::new(),
         }
     }
 
@@ -113,10 +116,14 @@ impl<'e> Providers<'e> {
         let (name, default) =
             variable.split_once(':').map_or((variable, None), |(name, rest)| (name, Some(rest)));
         let default = default.map(|default| default.strip_prefix('-').unwrap_or(default).to_owned());
-        Ok((self.environment)(name).or(default).unwrap_or_else(|| {
+        let value = (self.environment)(name).or(default).unwrap_or_else(|| {
             self.unset.insert(name.to_owned());
             String::new()
-        }))
+        });
+        if value.contains("$$") || value.contains("${") {
+            self.with_references.insert(name.to_owned());
+        }
+        Ok(value)
     }
 
     fn file(&mut self, file: &str, is_alone: bool, path: &str, depth: usize) -> Result<Value> {

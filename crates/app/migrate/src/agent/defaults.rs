@@ -1,0 +1,141 @@
+//! Defaults of Alloy and the Collector for keys that the agent has too, but with Promtail's or its own default.
+//!
+//! They are added to a complete translation, because exporters with equal options share a client, and with it a place in the disk buffer.
+//! Defaults that only tune connections, and timeouts below the agent's, are not taken over.
+
+use super::Collector;
+use crate::tree;
+use serde_json::{Value, json};
+
+/// The filters of `prometheus.exporter.unix` on Linux. The agent's own also leave out NFS, CIFS, zram and the volumes of pods.
+const HOST_FILTERS: [(&str, &str); 3] = [
+    ("mount_points_exclude", "^/(dev|proc|run/credentials/.+|sys|var/lib/docker/.+)($|/)"),
+    (
+        "fs_types_exclude",
+        "^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|\
+         procfs|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tracefs)$",
+    ),
+    ("disk_devices_exclude", r"^(ram|loop|fd|(h|s|v|xv)d[a-z]|nvme\d+n\d+p)\d+$"),
+];
+
+/// Completes `settings`, which are the translation of a file for `original`.
+pub fn add(original: Collector, settings: &mut Value) {
+    for client in sections(settings, "/clients") {
+        let is_otlp_http = client.get("otlp_url").is_some() && client["otlp_protocol"] != "grpc";
+        let is_remote_write = client.get("otlp_url").is_none() && client.get("metrics_url").is_some();
+        if is_otlp_http || is_remote_write && original == Collector::Alloy {
+            tree::set_default(client, "timeout", "30s".into());
+        }
+    }
+    for step in sections(settings, "/processors").filter(|step| step["type"] == "k8sattributes") {
+        // These pods pass on the spans of others, which must not get their metadata.
+        let pods = json!({"pods": [{"name": "jaeger-agent"}, {"name": "jaeger-collector"}]});
+        tree::set_default(step, "settings.exclude", pods);
+    }
+    if original == Collector::Alloy {
+        add_of_alloy(settings);
+    }
+}
+
+fn add_of_alloy(settings: &mut Value) {
+    const NAMES: &str = "metric_name_validation_scheme";
+    for list in ["/host_metrics", "/host_metrics_jobs"] {
+        for host in sections(settings, list) {
+            HOST_FILTERS.iter().for_each(|(key, filter)| tree::set_default(host, key, (*filter).into()));
+        }
+    }
+    // Alloy asks targets for names with underscores in place of dots.
+    for job in sections(settings, "/prometheus/scrape_configs") {
+        if job["metric_name_escaping_scheme"] != "allow-utf-8" {
+            tree::set_default(job, NAMES, "legacy".into());
+        }
+    }
+    if settings.get("prometheus_operator").is_some() {
+        tree::set_default(settings, &format!("prometheus.global.{NAMES}"), "legacy".into());
+    }
+}
+
+/// The section at `pointer`, or the items of the list there.
+fn sections<'s>(settings: &'s mut Value, pointer: &str) -> std::slice::IterMut<'s, Value> {
+    match settings.pointer_mut(pointer) {
+        Some(Value::Array(items)) => items.iter_mut(),
+        Some(section) => std::slice::from_mut(section).iter_mut(),
+        None => std::slice::IterMut::default(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::agent::{Sources, load};
+    use agent_config::AgentConfig;
+
+    const ALLOY: &str = r#"
+prometheus.exporter.unix "a" { @host }
+prometheus.scrape "a" {
+    targets = array.concat(prometheus.exporter.unix.a.targets, [{__address__ = "a:1"}])
+    forward_to = [prometheus.remote_write.a.receiver]
+    @scrape
+}
+prometheus.remote_write "a" { endpoint { url = "http://a/api/v1/push" } }
+loki.source.file "a" {
+    targets = [{__path__ = "/a"}]
+    forward_to = [loki.process.a.receiver]
+}
+loki.process "a" {
+    stage.metrics { metric.counter {
+        name = "lines_total"
+        action = "inc"
+        @metric
+    } }
+    forward_to = [loki.write.a.receiver]
+}
+loki.write "a" { endpoint { url = "http://a/loki/api/v1/push" } }
+"#;
+
+    fn loaded(name: &str, text: &str) -> AgentConfig {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join(name);
+        std::fs::write(&file, text).unwrap();
+        let config = load(Sources { file: Some(&file), ..Sources::default() }).unwrap().config;
+        agent::runtime::check(&config, agent::stage::reject_filters).unwrap();
+        config
+    }
+
+    fn alloy(host: &str, scrape: &str, metric: &str) -> AgentConfig {
+        loaded("a.alloy", &ALLOY.replace("@host", host).replace("@scrape", scrape).replace("@metric", metric))
+    }
+
+    fn prefixes(config: &AgentConfig) -> Vec<&str> {
+        let stages = config.scrape_configs[0].pipeline_stages.iter();
+        stages.map(|stage| stage["metrics"]["lines_total"]["prefix"].as_str().unwrap()).collect()
+    }
+
+    #[test]
+    fn a_file_of_alloy_has_the_defaults_of_alloy() {
+        let config = alloy("", "", "");
+        assert_eq!(prefixes(&config), ["loki_process_custom_", "promtail_custom_"]);
+        assert_eq!(prefixes(&alloy("", "", "prefix = \"\"")), ["loki_process_custom_", ""]);
+        assert_eq!(config.prometheus.scrape_configs[0].metric_name_validation_scheme, "legacy");
+        assert!(!config.host_metrics.fs_types_exclude.contains("nfs"));
+        let timeouts = Vec::from_iter(config.clients.iter().map(|client| client.timeout.to_string()));
+        assert_eq!(timeouts, ["30s"], "both components still share one client");
+    }
+
+    #[test]
+    fn written_values_win() {
+        let host = "filesystem { fs_types_exclude = \"nfs\" }";
+        let config = alloy(host, "metric_name_validation_scheme = \"utf8\"", "prefix = \"a_\"");
+        assert_eq!(prefixes(&config), ["a_"]);
+        assert_eq!(config.prometheus.scrape_configs[0].metric_name_validation_scheme, "utf8");
+        assert_eq!(config.host_metrics.fs_types_exclude, "nfs");
+    }
+
+    #[test]
+    fn a_file_of_the_collector_has_the_defaults_of_the_collector() {
+        let file = "{receivers: {otlp: {protocols: {grpc: }}}, processors: {k8sattributes: }, exporters: {otlphttp: {endpoint: 'http://a'}}, \
+                    service: {pipelines: {traces: {receivers: [otlp], processors: [k8sattributes], exporters: [otlphttp]}}}}";
+        let config = loaded("a.yaml", file);
+        assert_eq!(config.clients[0].timeout.to_string(), "30s");
+        assert_eq!(config.processors[0].settings["exclude"]["pods"][0]["name"], "jaeger-agent");
+    }
+}
