@@ -1,0 +1,24 @@
+import logging
+import os
+
+from fastapi import FastAPI, Request
+from work import charge
+
+DATABASE_URL = os.environ["DATABASE_URL"]
+logging.basicConfig(level=logging.INFO)
+app = FastAPI()
+
+
+@app.get("/orders/{number}")
+def order(number: str) -> str:
+    return number
+
+
+@app.post("/log")
+async def log(request: Request) -> None:
+    logging.getLogger("shop").info((await request.body()).decode())
+
+
+@app.get("/fail")
+def fail() -> None:
+    charge()

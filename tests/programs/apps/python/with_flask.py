@@ -1,0 +1,31 @@
+import logging
+import time
+
+from flask import Flask, request
+from work import charge
+
+logging.basicConfig(level=logging.INFO)
+app = Flask("shop")
+
+
+@app.get("/orders/<number>")
+def order(number: str) -> str:
+    return number
+
+
+@app.post("/log")
+def log() -> str:
+    app.logger.info(request.get_data(as_text=True))
+    return "ok"
+
+
+@app.get("/fail")
+def fail() -> str:
+    charge()
+    return "paid"
+
+
+@app.get("/crash")
+def hang() -> str:
+    time.sleep(600)
+    return "late"

@@ -1,0 +1,10 @@
+require "sinatra"
+require_relative "work"
+
+DATABASE_URL = ENV.fetch("DATABASE_URL")
+
+get("/orders/:number") { params[:number] }
+post("/log") { logger.info(request.body.read) && "ok" }
+get("/fail") { charge }
+
+run Sinatra::Application

@@ -1,0 +1,282 @@
+"""What each program is made to do: ordinary work, errors and a crash."""
+
+import socket
+import subprocess
+import time
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from signal import SIGINT, SIGSEGV
+
+from harness.ports import HOST
+
+from .recorder import HOME, Recorder
+
+# Each program logs one of these messages with line breaks.
+JSON = 'Loaded the settings {\n  "currency": "EUR",\n  "valid_from": "2024-03-01T00:00:00Z"\n}'
+SQL = "Slow query:\n    SELECT id, total\n    FROM orders\n    WHERE created_at > '2024-03-01 00:00:00'"
+PAGE = "The provider answered: <html>\n<head><title>502 Bad Gateway</title></head>\n<body>Try again later</body>\n</html>"
+PORT = 8080
+
+
+def events(message_with_breaks: str) -> Iterator[tuple[str, str]]:
+    """Yields kinds and texts at an uneven pace, with bursts."""
+    for pause_s, kind, text in [
+        (0, "info", "Starting the order service"),
+        (1, "info", "Order 1041 placed by customer 77"),
+        (0, "info", "Exporting orders since 2024-03-01 00:00:00"),
+        (0, "info", "Order 1042 placed by customer 12"),
+        (0.3, "warn", "Stock of A-1 is low: 3 left"),
+        (2, "error", "Payment of order 1042 failed"),
+        (0, "info", "Retrying in 5s"),
+        (0.5, "fields", "Order shipped"),
+        (0.1, "info", "1700000456 is the tracking number of order 1041"),
+        (3, "info", message_with_breaks),
+        (0, "info", "Export finished in 00:03:12"),
+        (0.2, "warn", "The certificate expires on Mar 15 12:00:00 2031 GMT"),
+        (1, "info", "request 4bf92f3577b34da6a3ce929d0e0e4736 took 1250 ms"),
+        (0, "error", "Payment of order 1043 failed"),
+        (0, "error", "Payment of order 1044 failed"),
+        (1.5, "info", "Next delivery window: 08:30:00 to 11:00:00"),
+        (0, "info", "Order 1045 placed by customer 9"),
+    ]:
+        time.sleep(pause_s)
+        yield kind, text
+
+
+def tell(process: subprocess.Popen[bytes], kind: str, text: str) -> None:
+    assert process.stdin
+    process.stdin.write(f"{kind}\t{text}".replace("\n", "\\n").encode() + b"\n")
+    process.stdin.flush()
+
+
+def send(data: str, port: int = PORT, timeout_s: float = 60) -> None:
+    with suppress(OSError), socket.create_connection((HOST, port), timeout_s) as connection:
+        connection.sendall(data.encode())
+        while connection.recv(65536):
+            pass
+
+
+def request(path: str, body: str = "") -> None:
+    head = f"Host: {HOST}:{PORT}\r\nUser-Agent: shop-app/2.4\r\nConnection: close\r\nContent-Type: text/plain"
+    send(f"{'POST' if body else 'GET'} {path} HTTP/1.1\r\n{head}\r\nContent-Length: {len(body)}\r\n\r\n{body}")
+
+
+def browse(run: Recorder, message: str) -> None:
+    run.wait_for_port(PORT)
+    run.wait_for_rest()
+    for number, (kind, text) in enumerate(events(message)):
+        if kind == "error":
+            request("/fail")
+        else:
+            request("/log", text)
+        if number % 3 == 0:
+            request(f"/orders/{1700000120 + number}" + ("?since=2024-03-01T00:00:00Z" if number % 2 else ""))
+    request("/favicon.ico")
+    send("not a request\r\n\r\n", timeout_s=2)
+
+
+Scene = Callable[[Recorder], None]
+
+
+def logger(command: str, message: str) -> Scene:
+    """A program that logs each command on its standard input, and dies of an uncaught error."""
+
+    def scene(run: Recorder) -> None:
+        run.start(command)
+        run.ordered_calls = 1
+        for kind, text in events(message):
+            # Without the wait, an asynchronous logger such as pino puts several calls into one write.
+            before = run.output()
+            tell(run.process, kind, text)
+            run.wait_for_more(before)
+            run.ordered_calls += 1
+        run.expect_report("stderr")
+        tell(run.process, "crash", "now")
+        run.wait_for_end()
+
+    return scene
+
+
+def web(command: str, message: str, crash: Scene) -> Scene:
+    """A server of HTTP. An application also logs the body of each request to `/log`."""
+
+    def scene(run: Recorder) -> None:
+        run.start(command)
+        browse(run, message)
+        crash(run)
+
+    return scene
+
+
+def worker_segfault(run: Recorder) -> None:
+    run.kill(SIGSEGV, depth=2)
+    time.sleep(3)
+    request("/orders/1")
+    if run.process.poll() is None:
+        run.stop()
+
+
+def segfault(stream: str) -> Scene:
+    def crash(run: Recorder) -> None:
+        run.expect_report(stream)
+        run.kill(SIGSEGV)
+        run.wait_for_end()
+
+    return crash
+
+
+def uncaught_error(run: Recorder) -> None:
+    run.expect_report("stderr")
+    request("/crash")
+    run.wait_for_end()
+
+
+def failed_request(run: Recorder) -> None:
+    """The worker of the request dies, and the server logs that."""
+    request("/crash")
+    request("/orders/1")
+    run.stop()
+
+
+def failed_restart(run: Recorder) -> None:
+    run.stop(SIGINT)
+    del run.environment["DATABASE_URL"]
+    run.expect_report("stderr")
+    run.start(run.command)
+    run.wait_for_end()
+
+
+STATEMENTS = [
+    "CREATE TABLE orders (id bigint PRIMARY KEY, created_at timestamp)",
+    "INSERT INTO orders VALUES (1700000123, '2024-03-01 09:30:00')",
+    "INSERT INTO orders VALUES (1700000123, '2024-03-01 09:30:00')",
+    "SELECT id,\n       totl\nFROM orders\nWHERE created_at > '2024-03-01 00:00:00'",
+    "SELECT 1 / 0",
+    "CHECKPOINT",
+]
+
+
+def postgresql(run: Recorder) -> None:
+    folder = "/usr/lib/postgresql/15/bin"
+    run.beside(f"{folder}/initdb --no-sync --username shop data").wait()
+    run.start(f"{folder}/postgres -D data -k . -h {HOST}")
+    run.wait_for_text("ready to accept")
+    for statement in STATEMENTS:
+        run.beside(f'{folder}/psql -h {HOST} -U shop postgres -c "{statement}"').wait()
+        time.sleep(0.7)
+    run.beside(f"{folder}/psql -h {HOST} -U intern postgres -c ''").wait()
+    run.beside(f"{folder}/psql -h {HOST} -U shop postgres -c 'SELECT pg_sleep(60)'")
+    time.sleep(4)
+    run.kill(SIGSEGV, depth=2)
+    run.wait_for_text("ready to accept", 2)
+    run.stop(SIGINT)
+
+
+def mariadb(run: Recorder) -> None:
+    options = f"--no-defaults --datadir={HOME}/data --innodb-log-file-size=8M"
+    run.beside(f"mariadb-install-db {options} --auth-root-authentication-method=normal").wait()
+    command = f"mariadbd {options} --socket={HOME}/socket --bind-address={HOST}"
+    run.start(command)
+    run.wait_for_text("ready for connections")
+    client = f"mariadb --no-defaults -h {HOST}"
+    for statement in STATEMENTS:
+        run.beside(f'{client} -u root test -e "{statement}"').wait()
+    for options in ("-u intern -psecret", "-u root missing", "-u root -pwrong"):
+        run.beside(f"{client} {options} -e 'SELECT 1'").wait()
+        time.sleep(0.7)
+    send("GET / HTTP/1.1\r\n\r\n", 3306, 2)
+    segfault("stderr")(run)
+    run.start(command)
+    run.wait_for_text("ready for connections", 2)
+    run.stop()
+
+
+def redis(run: Recorder) -> None:
+    run.start(f"redis-server --bind {HOST}")
+    run.wait_for_port(6379)
+    for command in ("SET order 1700000123", "BGSAVE", "BGREWRITEAOF", f"REPLICAOF {HOST} 9", "PING", "REPLICAOF NO ONE", "SAVE"):
+        send(f"{command}\r\nQUIT\r\n", 6379)
+        time.sleep(1)
+    segfault("stdout")(run)
+    run.start(run.command)
+    run.wait_for_port(6379)
+    run.stop()
+
+
+def celery(run: Recorder) -> None:
+    run.beside(f"redis-server --bind {HOST}")
+    time.sleep(2)
+    run.start("python3 -m celery -A with_celery worker --loglevel=INFO")
+    run.wait_for_text("ready.")
+    sender = run.beside("python3 with_celery.py")
+    for kind, text in events(JSON):
+        tell(sender, kind, text)
+        run.wait_for_text("Starting")
+    tell(sender, "crash", "now")
+    run.wait_for_text("WorkerLostError")
+    run.stop()
+
+
+def tomcat(run: Recorder) -> None:
+    classes = "webapps/ROOT/WEB-INF/classes/com/example/shop"
+    prepare = f"""cp -r /opt/tomcat/conf . && mkdir -p logs temp {classes} &&
+        cp /opt/java/classes/com/example/shop/Wo* /opt/java/classes/com/example/shop/WithTomcat* {classes} &&
+        sed -i 's/Connector port=.8080./& address=\\"{HOST}\\"/' conf/server.xml"""
+    run.beside(f'sh -c "{prepare}"').wait()
+    run.start(f"env CATALINA_BASE={HOME} /opt/tomcat/bin/catalina.sh run")
+    run.wait_for_text("Server startup")
+    browse(run, JSON)
+    segfault("stdout")(run)
+
+
+def java(main: str, *libraries: str) -> str:
+    path = ":".join(f"/opt/java/{name}" for name in ("classes", *libraries))
+    return f"java -XX:TieredStopAtLevel=1 -Dlog4j2.level=INFO -cp {path} com.example.shop.{main}"
+
+
+@dataclass
+class Program:
+    scene: Scene
+    zone: str = "UTC"
+    # Model-labelled: a write that begins with one of these patterns belongs to the log call before it.
+    corrections: tuple[str, ...] = ()
+
+
+GUNICORN = f"python3 -m gunicorn --bind {HOST}:{PORT} --timeout 15 --access-logfile - with_flask:app"
+DJANGO = f"python3 -m django runserver --settings with_django {PORT}"
+SPRING = f"{java('WithSpring', 'spring/*')} --server.address={HOST}"
+LOGBACK = java("WithLogback", "spring/logback-classic.jar", "spring/logback-core.jar", "spring/slf4j-api.jar")
+
+PROGRAMS = {
+    "nginx": Program(web(f"nginx -e stderr -p {HOME} -c nginx.conf", JSON, worker_segfault)),
+    "apache": Program(web(f"apache2 -DFOREGROUND -f {HOME}/httpd.conf", JSON, worker_segfault), "America/New_York"),
+    "postgresql": Program(postgresql),
+    "mariadb": Program(mariadb, "Europe/Berlin"),
+    "redis": Program(redis),
+    "haproxy": Program(web("haproxy -W -db -f haproxy.cfg", JSON, worker_segfault)),
+    "caddy": Program(web("caddy run", JSON, segfault("stderr"))),
+    "gunicorn": Program(web(GUNICORN, JSON, failed_request)),
+    "uvicorn": Program(web(f"python3 -m uvicorn --port {PORT} with_fastapi:app", SQL, failed_restart)),
+    "django": Program(web(DJANGO, SQL, failed_restart), "America/Chicago"),
+    "celery": Program(celery),
+    "spring-boot": Program(web(SPRING, PAGE, failed_restart), "Europe/Berlin", (" :: Spring Boot ::",)),
+    "tomcat": Program(tomcat),
+    "express": Program(web("node with_express.js", SQL, uncaught_error)),
+    "puma": Program(web(f"puma --bind tcp://{HOST}:{PORT}", JSON, failed_restart)),
+    "php": Program(web(f"php -d log_errors=1 -S {HOST}:{PORT} index.php", PAGE, failed_request)),
+    "python-logging": Program(logger("python3 with_logging.py", PAGE)),
+    "loguru": Program(logger("python3 with_loguru.py", JSON), "Asia/Kolkata"),
+    "structlog": Program(logger("python3 with_structlog.py", SQL)),
+    "winston": Program(logger("node with_winston.js", PAGE)),
+    "pino": Program(logger("node with_pino.js", JSON)),
+    "node-console": Program(logger("node with_console.js", JSON)),
+    "java-util-logging": Program(logger(java("WithJul"), SQL), "America/Los_Angeles"),
+    "logback": Program(logger(LOGBACK, PAGE), "Asia/Tokyo"),
+    "log4j": Program(logger(java("WithLog4j", "log4j-core.jar", "spring/log4j-api.jar"), JSON)),
+    "go-log": Program(web("/opt/shop log", SQL, uncaught_error), "Australia/Sydney"),
+    "slog": Program(logger("/opt/shop slog", PAGE)),
+    "zap": Program(logger("/opt/shop zap", JSON)),
+    "logrus": Program(logger("/opt/shop logrus", SQL)),
+    "ruby-logger": Program(logger("ruby with_logger.rb", PAGE), "America/Sao_Paulo"),
+}
