@@ -42,6 +42,16 @@ pub const CLUSTER: &[&str] = &["crates/engine/cluster/"];
 /// The code that decides about pages.
 pub const ALERTING: &[&str] =
     &["crates/alerting/", "crates/collect/scrape/", "crates/ingestion/stopped_sources/"];
+/// The code that makes entries, series and groups of errors from the output of real programs.
+pub const COLLECTION: &[&str] = &[
+    "crates/analysis/error_groups/",
+    "crates/analysis/exceptions/",
+    "crates/collect/agent/",
+    "crates/collect/logfile/",
+    "crates/collect/stages/",
+    "crates/core/wire/src/otlp",
+    "crates/ingestion/push_admission/",
+];
 const QUERIES: &[&str] = &[
     "crates/core/template/",
     "crates/engine/logql",

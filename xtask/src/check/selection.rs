@@ -4,17 +4,18 @@ use crate::ci::steps::STEPS;
 use crate::inputs::{self, WORKSPACE_FILES, is_documentation};
 use crate::packages::{self, PROGRAM, Package};
 use crate::source::Source;
-use crate::suites::{self, ALERTING, CLUSTER, STORAGE};
+use crate::suites::{self, ALERTING, CLUSTER, COLLECTION, STORAGE};
 use crate::test_run::PROCESS_TESTS;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The module of process tests that runs after every change of the program. It starts a server, and runs the commands against it.
 const SMOKE_TESTS: &str = "command_line";
-/// The modules of process tests that guard stored data and pages, after the paths that they guard.
+/// The modules of process tests that guard stored data, pages and counts, after the paths that they guard.
 const GUARDS: &[(&[&str], &[&str])] = &[
     (STORAGE, &["chaos", "crash", "earlier_release", "life_cycle", "marker"]),
     (CLUSTER, &["chaos", "cluster", "crash", "life_cycle"]),
     (ALERTING, &["alert_histories", "alerts", "cluster_alerts"]),
+    (COLLECTION, &["shop"]),
 ];
 /// The settings of the formatter and the linter.
 const LINT_SETTINGS: &[&str] = &["clippy.toml", "rustfmt.toml"];

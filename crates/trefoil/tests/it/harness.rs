@@ -12,6 +12,7 @@ mod process;
 mod random;
 mod requests;
 mod server;
+pub mod shop;
 mod tokens;
 mod wait;
 

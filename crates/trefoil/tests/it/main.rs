@@ -86,6 +86,7 @@ mod rule_tools;
 mod sampling;
 mod security;
 mod senders;
+mod shop;
 mod shop_incident;
 mod sign_in;
 mod signals;

@@ -1,0 +1,61 @@
+//! The bytes that the shop's programs wrote and sent.
+
+use serde::Deserialize;
+
+/// The replay lets this much time pass at once, or a little more.
+const MOMENT_MS: i64 = 2000;
+/// A moment ends only in a pause of this length, so that no time passes within a stack trace.
+const PAUSE_MS: i64 = 150;
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Step {
+    time_ms: i64,
+    size: usize,
+    #[serde(flatten)]
+    pub action: Action,
+    #[serde(skip)]
+    pub body: Vec<u8>,
+}
+
+/// The paths of files start at the log folder.
+#[derive(Deserialize)]
+#[serde(tag = "kind", rename_all = "camelCase", rename_all_fields = "camelCase")]
+pub enum Action {
+    Append { path: String },
+    Rename { path: String, new_path: String },
+    Push { path: String, content_type: String },
+    Scrape { job: String, instance: String },
+}
+
+impl Step {
+    pub fn time_ns(&self) -> i64 {
+        self.time_ms * 1_000_000
+    }
+}
+
+pub fn read() -> Vec<Step> {
+    let (bytes, mut steps) = (super::unpack("steps.zst"), Vec::new());
+    let mut rest = bytes.as_slice();
+    while let Some(end) = memchr::memchr(b'\n', rest) {
+        let step: Step = serde_json::from_slice(&rest[..end]).unwrap();
+        let body;
+        (body, rest) = rest[end + 1..].split_at(step.size);
+        steps.push(Step { body: body.to_vec(), ..step });
+    }
+    steps
+}
+
+/// Groups the steps that the replay takes at one time.
+pub fn moments(steps: &[Step]) -> Vec<&[Step]> {
+    let (mut moments, mut first) = (Vec::new(), 0);
+    for next in 1..steps.len() {
+        let is_pause = steps[next].time_ms - steps[next - 1].time_ms >= PAUSE_MS;
+        if is_pause && steps[next].time_ms - steps[first].time_ms >= MOMENT_MS {
+            moments.push(&steps[first..next]);
+            first = next;
+        }
+    }
+    moments.push(&steps[first..]);
+    moments
+}
