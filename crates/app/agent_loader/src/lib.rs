@@ -1,8 +1,10 @@
 //! The agent's configuration: its file, with the servers and sources that the command line names.
 
+mod data_directory;
 pub mod modules;
 mod remote;
 
+pub use data_directory::DataDirectory;
 pub use remote::RemoteConfig;
 
 use agent::Programs;

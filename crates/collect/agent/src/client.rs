@@ -8,6 +8,7 @@ mod file;
 mod grpc;
 mod http;
 mod kafka;
+mod location;
 pub mod naming;
 mod otlp;
 mod prometheus;
@@ -35,6 +36,7 @@ use detail::DetailWork;
 use file::FileExporter;
 use grpc::Channel;
 use http::Addresses;
+use location::Location;
 use model::Signal;
 use otlp::{OtlpFormat, Transport};
 use parking_lot::Mutex;
@@ -76,7 +78,7 @@ pub struct Client {
     name: String,
     /// Name by which the configuration calls the server.
     server: String,
-    addresses: Addresses,
+    location: Location,
     http: HttpClient,
     /// Takes the place of `http` for a client of Kafka.
     producer: Option<Producer>,
@@ -208,6 +210,17 @@ fn http_client(config: &ClientConfig) -> Result<HttpClient> {
     Ok(client.with_identity(identity.open(&options)?))
 }
 
+/// The address of a client in the status.
+fn shown_url(config: &ClientConfig, part: OutboxPart, addresses: &Addresses) -> String {
+    let url = match part {
+        OutboxPart::Lines => &addresses.lines,
+        OutboxPart::Signals if !request::is_wanted(Protocol::OtlpMetrics, config) => &addresses.traces,
+        OutboxPart::Signals if !config.otlp_url.is_empty() => &addresses.otlp_metrics,
+        OutboxPart::Signals => &addresses.metrics,
+    };
+    config.local_target().map_or_else(|| masked::url(url.as_str()), str::to_owned)
+}
+
 impl Client {
     /// A client for the server in `config`.
     ///
@@ -220,20 +233,15 @@ impl Client {
         facts: AgentFacts,
         registry: &Registry,
     ) -> Result<Self> {
-        let (producer, addresses) = (producer(config)?, Addresses::new(config)?);
+        let (producer, location) = (producer(config)?, Location::new(config)?);
+        let addresses = location.addresses();
         let host = addresses.lines.host_str().unwrap_or_default();
         let host = addresses.lines.port().map_or(host.to_owned(), |port| format!("{host}:{port}"));
         let host = config.local_target().map_or(host, str::to_owned);
         let format = OtlpFormat::new(config)?;
-        let url = match part {
-            OutboxPart::Lines => &addresses.lines,
-            OutboxPart::Signals if !request::is_wanted(Protocol::OtlpMetrics, config) => &addresses.traces,
-            OutboxPart::Signals if !config.otlp_url.is_empty() => &addresses.otlp_metrics,
-            OutboxPart::Signals => &addresses.metrics,
-        };
         let status = ClientStatus {
             name: if config.name.is_empty() { host.clone() } else { config.name.clone() },
-            url: config.local_target().map_or_else(|| masked::url(url.as_str()), str::to_owned),
+            url: shown_url(config, part, addresses),
             ..ClientStatus::default()
         };
         Ok(Self {
@@ -247,7 +255,7 @@ impl Client {
             prometheus: config.prometheus_exporter.as_ref().map(PrometheusExporter::new).transpose()?,
             format,
             channel: (format.transport == Transport::Grpc).then(|| Channel::new(config)),
-            addresses,
+            location,
             working_targets: WorkingTargets::open(outbox.directory()),
             outbox,
             metrics: ClientMetrics::new(registry, &host),
@@ -257,6 +265,10 @@ impl Client {
             takes_old_lines: AtomicBool::new(false),
             detail_work: DetailWork::default(),
         })
+    }
+
+    fn addresses(&self) -> &Addresses {
+        self.location.addresses()
     }
 
     /// State of the server.
@@ -286,14 +298,25 @@ impl Client {
             let bytes = self.batch_bytes.load(Ordering::Relaxed) as u64;
             let portion = Portion { enough: bytes, max: bytes, wait: self.config.batchwait.duration() };
             let records = reader.next(portion).await;
-            self.send_requests(requests(&records, &self.config, self.part)).await;
+            let requests = requests(&records, &self.config, self.part);
+            self.status.lock().waiting_since_ns = match requests.first().map(Request::received_ns) {
+                // The outbox has no time for metrics and spans, so theirs is that of the first attempt.
+                Some(0) => self.outbox.clock().now_ns(),
+                since_ns => since_ns.unwrap_or(0),
+            };
+            self.note_waiting_bytes();
+            self.send_requests(requests).await;
             reader.confirm();
-            let waiting_bytes = self.outbox.waiting_bytes(&self.name);
-            let mut status = self.status.lock();
-            status.waiting_bytes = waiting_bytes;
-            if waiting_bytes == 0 {
-                status.waiting_since_ns = 0;
-            }
+            self.note_waiting_bytes();
+        }
+    }
+
+    fn note_waiting_bytes(&self) {
+        let waiting_bytes = self.outbox.waiting_bytes(&self.name);
+        let mut status = self.status.lock();
+        status.waiting_bytes = waiting_bytes;
+        if waiting_bytes == 0 {
+            status.waiting_since_ns = 0;
         }
     }
 
@@ -410,7 +433,7 @@ impl Client {
 
     /// Sends a request until the server accepts or rejects it, or is too slow for its size.
     async fn send(&self, request: &Request<'_>) -> Outcome {
-        let body = &match request.encode(self.addresses.line_protocol, self.format) {
+        let body = &match request.encode(self.addresses().line_protocol, self.format) {
             Ok(body) => body,
             Err(error) => return Outcome::Unwanted { status: 400, text: error.to_string() },
         };
@@ -419,11 +442,6 @@ impl Client {
         let timeout = self.config.timeout.duration();
         let slow_answers = &AtomicU32::new(0);
         let outcome = retry(backoff, |_| async move {
-            {
-                let mut status = self.status.lock();
-                status.waiting_since_ns = request.received_ns();
-                status.waiting_bytes = self.outbox.waiting_bytes(&self.name);
-            }
             let factor = 1u32.checked_shl(slow_answers.load(Ordering::Relaxed)).unwrap_or(u32::MAX);
             let timeout = timeout.saturating_mul(factor).min(TIMEOUT_MAX.max(timeout));
             let started = Instant::now();
@@ -454,13 +472,13 @@ impl Client {
     fn meaning(&self, request: &Request<'_>, answer: &Answer) -> Attempt<Outcome> {
         let unwanted = || Attempt::Last(Outcome::Unwanted { status: answer.status, text: answer.text() });
         // A gateway may answer 404 for an unknown tenant, whose data must not block that of the others.
-        let (url, tenant) = (request.target(&self.addresses).as_str(), request.tenant());
+        let (url, tenant) = (request.target(self.addresses()).as_str(), request.tenant());
         match answer.verdict() {
             Verdict::Accepted => {
                 if self.part == OutboxPart::Signals {
                     self.working_targets.insert(url, tenant);
                 }
-                let is_otlp = request.is_otlp(self.addresses.line_protocol);
+                let is_otlp = request.is_otlp(self.addresses().line_protocol);
                 let rejected = self.format.rejected_rows(&answer.body).filter(|_| is_otlp);
                 Attempt::Last(
                     rejected.map_or(Outcome::Complete, |(refused, text)| Outcome::Partial { refused, text }),
@@ -492,16 +510,23 @@ impl Client {
     /// Notes why a request has to be sent again.
     fn note_failure(&self, reason: &str) {
         self.metrics.retries.inc();
+        self.note_waiting_bytes();
         if self.status.lock().error.replace(reason.to_owned()).is_none() {
             tracing::warn!(%reason, server = masked::url(&self.part.name_of(&self.server)), "cannot send; lines wait in the disk buffer");
         }
     }
 
-    async fn post(&self, request: &Request<'_>, body: bytes::Bytes, timeout: Duration) -> Result<Answer> {
-        let url = request.target(&self.addresses);
-        let channel = self.channel.as_ref().filter(|_| request.is_otlp(self.addresses.line_protocol));
+    async fn post_to(
+        &self,
+        addresses: &Addresses,
+        request: &Request<'_>,
+        body: bytes::Bytes,
+        timeout: Duration,
+    ) -> Result<Answer> {
+        let url = request.target(addresses);
+        let channel = self.channel.as_ref().filter(|_| request.is_otlp(addresses.line_protocol));
         let post = channel.map_or_else(|| self.http.push(url.as_str()), |channel| channel.request(url))?;
-        let protocol = request.headers(self.addresses.line_protocol, self.format);
+        let protocol = request.headers(addresses.line_protocol, self.format);
         let is_free = |name: &str| !protocol.iter().any(|(taken, _)| name.eq_ignore_ascii_case(taken));
         let own = self.config.headers.iter().filter(|(name, _)| is_free(name));
         let tenant = Some(("x-scope-orgid", request.tenant())).filter(|(_, tenant)| !tenant.is_empty());

@@ -1,5 +1,6 @@
 //! State of sources and servers, for `trefoil agent status` and metrics.
 
+use crate::entry::SourceCounts;
 use crate::targets::Scrapers;
 use model::labels::GoQuoted;
 use parking_lot::Mutex;
@@ -7,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use wire::targets::TargetList;
 
 /// State of the agent.
@@ -69,7 +71,7 @@ pub struct SourceStatus {
     /// The name that the user knows, if that is not `name`: that of a container, or `namespace/pod/container`.
     #[serde(default)]
     pub display_name: Option<String>,
-    /// Where the times of its entries come from; `None` if they get the time of reading.
+    /// Where the times of its entries come from; `None` before its first line, and for sources of other data.
     #[serde(default)]
     pub time_format: Option<String>,
     /// Lines since the agent was started.
@@ -97,7 +99,32 @@ pub struct SourceStatus {
     /// Whether it is a port that could not be opened.
     #[serde(skip)]
     pub is_closed_port: bool,
+    /// The numbers that its lines carry through the stages. [`SourceRegistry::all`] adds them to those above.
+    #[serde(skip)]
+    pub counts: Arc<SourceCounts>,
 }
+
+impl SourceStatus {
+    /// The name that the user knows.
+    pub fn known_name(&self) -> &str {
+        self.display_name.as_deref().unwrap_or(&self.name)
+    }
+
+    fn snapshot(&self) -> Self {
+        let SourceCounts { left_out, joined, truncated } = &*self.counts;
+        Self {
+            left_out_lines: self.left_out_lines + left_out.load(Ordering::Relaxed),
+            joined_lines: self.joined_lines + joined.load(Ordering::Relaxed),
+            truncated_lines: self.truncated_lines + truncated.load(Ordering::Relaxed),
+            ..self.clone()
+        }
+    }
+}
+
+/// Time format of lines that get the time at which the agent reads them.
+pub const READING_TIME: &str = "time of reading";
+/// Time format of lines that keep the time of their container runtime.
+pub const RUNTIME_TIME: &str = "time of the runtime";
 
 /// State of a server that gets lines.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -116,7 +143,8 @@ pub struct ClientStatus {
     pub last_rejection: Option<String>,
     /// Bytes in the outbox that it has not confirmed.
     pub waiting_bytes: u64,
-    /// Time at which the lines that are sent now came into the outbox, Unix nanoseconds; 0 if none wait.
+    /// Time at which the lines that are sent now came into the outbox, or of the first attempt to send other data. Unix nanoseconds;
+    /// 0 if nothing waits.
     pub waiting_since_ns: i64,
     /// Failure of the last request, if it was not repeated with success.
     pub error: Option<String>,
@@ -201,7 +229,7 @@ impl SourceRegistry {
     }
 
     pub fn all(&self) -> Vec<SourceStatus> {
-        self.sources.lock().values().cloned().collect()
+        self.sources.lock().values().map(SourceStatus::snapshot).collect()
     }
 }
 

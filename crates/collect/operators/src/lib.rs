@@ -27,7 +27,7 @@ mod transformer;
 mod value;
 
 pub use expr::Template;
-pub use pipeline::Pipeline;
+pub use pipeline::{Pipeline, RecordFate};
 pub use record::{LogRecord, put_attributes};
 pub use value::{Attributes, Value, from_json, text, to_json};
 

@@ -24,6 +24,16 @@ pub struct Pipeline<T> {
     pending: Vec<(usize, LogRecord, Tokens<T>)>,
     /// Records that an operator has just stopped holding.
     released: Vec<(LogRecord, Tokens<T>)>,
+    /// Gets the fate of each record, with the token of its first part.
+    pub report: fn(&T, RecordFate),
+}
+
+/// The end of a record's way through the operators.
+#[derive(Clone, Copy, Debug)]
+pub struct RecordFate {
+    /// Number of the records that were appended to it.
+    pub joined: usize,
+    pub is_dropped: bool,
 }
 
 struct Operator<T> {
@@ -70,7 +80,7 @@ impl<T: Clone> Pipeline<T> {
     /// Reads a list of operators. Errors are noted in the keys, so use the result only if [`Keys::finish`] of their root succeeds.
     pub fn new(operators: &[Keys]) -> Self {
         let (operators, order) = build::graph(operators).unwrap_or_default();
-        Self { operators, order, pending: Vec::new(), released: Vec::new() }
+        Self { operators, order, pending: Vec::new(), released: Vec::new(), report: |_, _| {} }
     }
 
     /// Processes a record, and appends those that leave the pipeline. A joined record has the token of its first part.
@@ -140,13 +150,14 @@ impl<T: Clone> Pipeline<T> {
         now_ns: i64,
         out: &mut Vec<(LogRecord, T)>,
     ) {
+        let (report, joined) = (self.report, tokens.later.len());
         while let Some(operator) = self.operators.get_mut(at) {
             let next = operator.apply(&mut record, now_ns).unwrap_or_else(|error| {
                 operator.errors.note(error, now_ns);
                 if operator.drops_on_error { Next::Drop } else { Next::Pass }
             });
             let outputs = match (next, &mut operator.action) {
-                (Next::Drop, _) => return,
+                (Next::Drop, _) => return report(&tokens.first, RecordFate { joined, is_dropped: true }),
                 (Next::Hold { matches }, Action::Recombine(_, holder) | Action::Container(_, holder))
                     if !holder.passes(&record, matches) =>
                 {
@@ -161,6 +172,7 @@ impl<T: Clone> Pipeline<T> {
                 _ => return queue(&mut self.pending, outputs, record, tokens),
             }
         }
+        report(&tokens.first, RecordFate { joined, is_dropped: false });
         out.push((record, tokens.first));
     }
 

@@ -5,12 +5,29 @@ use model::{Labels, LabelsBuilder, Tenant};
 use operators::LogRecord;
 use std::borrow::Cow;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Source of lines within a job, such as one file or one connection. Numbers are not reused.
 pub type SourceId = u64;
 
 /// Label with which a stage chooses the tenant of a line, as in Promtail and Alloy.
 pub(crate) const TENANT_LABEL: &str = "__tenant_id__";
+
+/// Numbers of the lines of one source that did not become entries of their own, or were cut. Each line carries them along, because a
+/// line that stages have held may be dropped while another source has its turn.
+#[derive(Debug, Default)]
+pub struct SourceCounts {
+    pub left_out: AtomicU64,
+    pub joined: AtomicU64,
+    pub truncated: AtomicU64,
+}
+
+impl SourceCounts {
+    /// Counts a line that is dropped.
+    pub fn count_left_out(&self) {
+        self.left_out.fetch_add(1, Ordering::Relaxed);
+    }
+}
 
 /// A line with everything that stages can read and change.
 #[derive(Clone, Debug)]
@@ -35,6 +52,8 @@ pub struct Entry {
     pub route: Option<Arc<Route>>,
     /// The log record, in a job with a `receiver`. It takes the place of the line and its metadata.
     pub record: Option<Box<LogRecord>>,
+    /// The numbers of its source in the status.
+    pub counts: Option<Arc<SourceCounts>>,
 }
 
 impl Entry {
@@ -51,6 +70,7 @@ impl Entry {
             offset: 0,
             route: None,
             record: None,
+            counts: None,
         }
     }
 

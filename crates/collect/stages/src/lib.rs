@@ -34,7 +34,7 @@ pub use matching::{parse_selector, reject_filters};
 pub use metrics::{CustomMetrics, LineMetrics};
 pub use windows::label_name;
 
-use crate::entry::{Entry, SourceId, TENANT_LABEL};
+use crate::entry::{Entry, SourceCounts, SourceId, TENANT_LABEL};
 use crate::route::Route;
 use agent_config as settings;
 use base::{Clock, Error, Result};
@@ -103,6 +103,11 @@ trait Stage: Send {
         false
     }
 
+    /// Whether a line for which `apply` returns nothing is dropped. Other stages count the lines that they drop themselves.
+    fn drops_missing_lines(&self) -> bool {
+        !self.can_keep() && !self.can_split()
+    }
+
     /// Gives back lines that it has kept.
     fn flush(&mut self, _which: Flush, _out: &mut Vec<Entry>) {}
 
@@ -148,6 +153,8 @@ impl Default for StageContext {
 pub struct Pipeline {
     stages: Vec<Box<dyn Stage>>,
     end: End,
+    /// Set by [`Pipeline::count_in`].
+    counts: Option<Arc<SourceCounts>>,
 }
 
 /// The way behind the last stage.
@@ -183,7 +190,7 @@ impl Pipeline {
             let stage = parse_stage(name, value, context);
             parsed.push(stage.map_err(|error| Error::invalid(format!("stage {name}: {error}")))?);
         }
-        Ok(Self { stages: parsed, end: End::All })
+        Ok(Self { stages: parsed, ..Self::default() })
     }
 
     /// All stages of a source: its own, and those that it needs to read the lines.
@@ -193,7 +200,7 @@ impl Pipeline {
     pub fn of_job(config: &settings::LogSourceConfig, context: &StageContext) -> Result<Self> {
         if let Some(LogReceiver { mut operators, .. }) = LogReceiver::of(config)? {
             operators.clock = context.clock.clone();
-            return Ok(Self { stages: vec![Box::new(operators)], end: End::All });
+            return Ok(Self { stages: vec![Box::new(operators)], ..Self::default() });
         }
         let mut pipeline = Self::parse(&config.pipeline_stages, context)?;
         let has_containers = !config.docker_sd_configs.is_empty();
@@ -285,10 +292,18 @@ impl Pipeline {
         apply_all(&mut self.stages, entry)
     }
 
+    /// Counts the fate of the lines that [`Pipeline::process`] gets from now on in `counts`.
+    pub fn count_in(&mut self, counts: Arc<SourceCounts>) {
+        self.counts = Some(counts);
+    }
+
     /// Processes a line, and adds it to `out` once for each way behind the stages.
     pub fn process(&mut self, mut entry: Entry, out: &mut Vec<Entry>) {
         // Only stages may choose the tenant by this label. The sender of a line may not.
         entry.labels.remove(TENANT_LABEL);
+        if entry.counts.is_none() {
+            entry.counts.clone_from(&self.counts);
+        }
         if let Some(entry) = self.apply(entry) {
             self.end.send(entry, out);
         } else if self.can_split() {
@@ -346,7 +361,16 @@ impl End {
 }
 
 fn apply_all(stages: &mut [Box<dyn Stage>], entry: Entry) -> Option<Entry> {
-    stages.iter_mut().try_fold(entry, |entry, stage| stage.apply(entry))
+    let counts = entry.counts.clone();
+    stages.iter_mut().try_fold(entry, |entry, stage| {
+        let next = stage.apply(entry);
+        if next.is_none()
+            && let Some(counts) = counts.as_ref().filter(|_| stage.drops_missing_lines())
+        {
+            counts.count_left_out();
+        }
+        next
+    })
 }
 
 pub const STAGE_NAMES: &[&str] = &[

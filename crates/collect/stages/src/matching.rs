@@ -141,6 +141,10 @@ impl Stage for Match {
         None
     }
 
+    fn drops_missing_lines(&self) -> bool {
+        self.stages.is_none()
+    }
+
     fn can_keep(&self) -> bool {
         self.stages.as_ref().is_some_and(Pipeline::can_keep)
     }

@@ -5,10 +5,11 @@ use crate::entry::{Entry, SourceId};
 use crate::log_receiver::JournalFormat;
 use base::{Clock, Result};
 use config::keys::Keys;
-use operators::{Attributes, LogRecord, Pipeline, Template, text};
+use operators::{Attributes, LogRecord, Pipeline, RecordFate, Template, text};
 use processor::data::{attribute, set_attribute};
 use std::mem::take;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use wire::otlp::value::KeyValue;
 
 /// The `attributes`, `resource` and `operators` of a receiver.
@@ -30,10 +31,12 @@ impl Operators {
     /// Reads the settings of a receiver from `keys`, and records errors there. `parser` runs before the receiver's own operators.
     pub fn new(keys: &Keys, parser: Option<Keys>, journal: Option<JournalFormat>) -> Self {
         let operators: Vec<Keys> = parser.into_iter().chain(keys.items("operators")).collect();
+        let mut pipeline = Pipeline::new(&operators);
+        pipeline.report = count;
         Self {
             // `Pipeline::of_job` sets the real clock before the operators run.
             clock: Clock::manual(0),
-            pipeline: Pipeline::new(&operators),
+            pipeline,
             journal,
             attributes: templates(&keys.section("attributes")),
             resource: templates(&keys.section("resource")),
@@ -73,16 +76,23 @@ impl Operators {
     }
 }
 
+fn count(entry: &Entry, fate: RecordFate) {
+    let Some(counts) = &entry.counts else { return };
+    counts.joined.fetch_add(fate.joined as u64, Ordering::Relaxed);
+    counts.left_out.fetch_add(fate.is_dropped.into(), Ordering::Relaxed);
+}
+
 impl Stage for Operators {
     fn apply(&mut self, mut entry: Entry) -> Option<Entry> {
         let now_ns = entry.ts_ns;
         match self.take_record(&mut entry) {
             Ok(record) => self.pipeline.process(record, entry, now_ns, &mut self.ready),
-            Err(error) if !self.has_warned => {
-                self.has_warned = true;
-                tracing::warn!(%error, "an expression in the attributes or the resource of a receiver fails; such records are dropped");
+            Err(error) => {
+                count(&entry, RecordFate { joined: 0, is_dropped: true });
+                if !std::mem::replace(&mut self.has_warned, true) {
+                    tracing::warn!(%error, "an expression in the attributes or the resource of a receiver fails; such records are dropped");
+                }
             }
-            Err(_) => {}
         }
         if self.ready.len() == 1 { self.ready.pop().map(with_record) } else { None }
     }

@@ -34,6 +34,10 @@ pub struct Timestamp {
     /// Time of the last line of each stream; `None` unless lines whose time cannot be parsed get this time.
     last: Option<HashMap<Labels, i64>>,
     clock: Clock,
+    /// The format as the settings have it.
+    format_name: String,
+    /// Whether a line since the last decisions had a time in one of the formats; `None` if there was no line.
+    has_parsed: Option<bool>,
 }
 
 #[derive(Clone, Debug)]
@@ -69,6 +73,8 @@ impl Timestamp {
             zone,
             last,
             clock: context.clock.clone(),
+            format_name: config.format.clone(),
+            has_parsed: None,
         })
     }
 }
@@ -80,6 +86,7 @@ impl Stage for Timestamp {
         let parse =
             |text: &str| self.formats.iter().find_map(|format| format.parse(text, &self.zone, now_ns));
         let found = text.and_then(|text| parse(&text));
+        self.has_parsed = Some(found.is_some() || self.has_parsed == Some(true));
         let Some(last) = &mut self.last else {
             entry.ts_ns = found.unwrap_or(entry.ts_ns);
             return Some(entry);
@@ -95,6 +102,14 @@ impl Stage for Timestamp {
             entry.ts_ns = *ts_ns;
         }
         Some(entry)
+    }
+
+    fn take_decisions(&mut self, decisions: &mut super::Decisions) {
+        match self.has_parsed.take() {
+            Some(true) => decisions.time_format = Some(self.format_name.clone()),
+            Some(false) => decisions.time_format = Some(format!("no match of {}", self.format_name)),
+            None => {}
+        }
     }
 }
 

@@ -1,8 +1,8 @@
 //! Answers of servers to data that were sent to them by HTTP.
 
 use futures_util::future::BoxFuture;
-use reqwest::Response;
 use reqwest::header::{HeaderMap, HeaderValue, RETRY_AFTER};
+use reqwest::{Response, StatusCode};
 use std::time::{Duration, SystemTime};
 
 /// Longest body that is read.
@@ -64,9 +64,14 @@ pub struct Answer {
 }
 
 impl Answer {
-    /// Reads a response. A failure to read the body is ignored, because it does not change the verdict.
+    /// Reads a response. A failure to read the body is ignored, because it does not change the verdict. A
+    /// [`grpc_failure`] gets status 421, so that the data waits for the correct port.
     pub fn read(mut response: Response) -> BoxFuture<'static, Self> {
         Box::pin(async move {
+            if let Some(text) = grpc_failure(&response) {
+                let status = StatusCode::MISDIRECTED_REQUEST.as_u16();
+                return Self { status, headers: HeaderMap::new(), body: text.into_bytes() };
+            }
             let (status, headers) = (response.status().as_u16(), std::mem::take(response.headers_mut()));
             let mut body = Vec::new();
             while body.len() < BODY_BYTES_MAX
@@ -124,6 +129,18 @@ impl Answer {
     pub fn wanted_pause(&self) -> Option<Duration> {
         self.headers.get(RETRY_AFTER).and_then(|value| pause(value, SystemTime::now()))
     }
+}
+
+/// The error in a response that looks like a success. A gRPC port may answer plain HTTP with status 200 and a gRPC error.
+pub fn grpc_failure(response: &Response) -> Option<String> {
+    let code = response
+        .headers()
+        .get("grpc-status")
+        .filter(|code| *code != "0" && response.status().is_success())?;
+    Some(format!(
+        "this is a gRPC port, which answers with gRPC status {} and stores nothing; use the HTTP port of the server",
+        code.as_bytes().escape_ascii()
+    ))
 }
 
 /// The pause in `Retry-After`: seconds, or a date. Zero and the past stand for the usual one.

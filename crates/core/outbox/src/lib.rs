@@ -15,7 +15,7 @@ mod queue;
 mod reserve;
 mod retry;
 
-pub use answer::{Answer, Verdict};
+pub use answer::{Answer, Verdict, grpc_failure};
 pub use feed::{Feed, Portion};
 pub use queue::{Queue, QueueOptions, server_name};
 pub use retry::{Attempt, retry};

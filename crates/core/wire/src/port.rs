@@ -2,9 +2,11 @@
 //! answer that clients of the protocol read.
 //!
 //! A request takes this way: a path of [`paths`] names its [`Protocol`], [`Protocol::read`] finds the message in the body,
-//! [`BodyFormat::unpack`] decompresses it, [`lines`] or [`spans`] decodes it, and [`AnswerFormat`] writes the answer.
+//! [`BodyFormat::unpack`] decompresses it, [`MessageFormat::check_content`] rejects another protocol's message, [`lines`] or
+//! [`spans`] decodes it, and [`AnswerFormat`] writes the answer.
 
 mod answer;
+mod content;
 pub mod cors;
 mod decode;
 mod error;

@@ -15,12 +15,14 @@ mod integrations;
 mod log_pushes;
 mod methods;
 mod parameters;
+mod push_ports;
 mod pushgateway;
 mod shared_search;
 mod sign_in;
 mod table;
 
 pub use guards::Guards;
+pub use push_ports::{jaeger_http, otlp_grpc, otlp_http, zipkin};
 
 use crate::admin::{cluster_status, ha_tracker, lifecycle, process, ring, storage, targets, tenants, tokens};
 use crate::agent_targets;
@@ -49,7 +51,6 @@ use crate::tenant::RequiredPermission;
 use crate::web;
 use auth::token::Permission;
 use axum::middleware::{from_fn, from_fn_with_state};
-use axum::response::Response;
 use axum::{Extension, Router};
 use config::Role;
 use effect::Effect::{self, Operates, Reads, Removes, Stores, Tries};
@@ -61,8 +62,7 @@ use quota::ObjectKind::{
 };
 use rules::Origin;
 use table::Table;
-use wire::port::grpc::{self, Code};
-use wire::port::{PushError, paths};
+use wire::port::paths;
 
 const POST: &[Method] = &[Method::POST];
 const PUT: &[Method] = &[Method::PUT];
@@ -754,41 +754,9 @@ fn with_callers(
     endpoints.merge(methods.with_state(api)).merge(callers.with_state(context.clone()))
 }
 
-/// Service of the port for Jaeger's clients over HTTP.
-pub fn jaeger_http(context: &Context) -> Router {
-    on_role(context.cluster(), Role::Distributor, push::endpoints(paths::JAEGER_HTTP))
-        .fallback(not_found)
-        .with_state(context.clone())
-}
-
-/// Service of the port for Zipkin's clients.
-pub fn zipkin(context: &Context) -> Router {
-    on_role(context.cluster(), Role::Distributor, push::endpoints(paths::ZIPKIN))
-        .fallback(not_found)
-        .with_state(context.clone())
-}
-
-/// Service of the ports for pushes over gRPC.
-pub fn otlp_grpc(context: &Context) -> Router {
-    push::endpoints(paths::GRPC).fallback(unknown_method).with_state(context.clone())
-}
-
-/// Service of the port of OTLP over HTTP.
-pub fn otlp_http(context: &Context) -> Router {
-    on_role(context.cluster(), Role::Distributor, push::endpoints(paths::OTLP_HTTP))
-        .fallback(not_found)
-        .with_state(context.clone())
-}
-
 /// Answers requests to a path that is not in the table.
 async fn not_found() -> HttpError {
     HttpError::new(StatusCode::NOT_FOUND, "404 page not found")
-}
-
-/// Answers calls of a method that does not exist.
-async fn unknown_method() -> Response {
-    let error = PushError::of_call(Code::Unimplemented, "unknown service or method");
-    push::response(grpc::refusal(&error))
 }
 
 #[cfg(test)]

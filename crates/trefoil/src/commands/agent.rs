@@ -1,13 +1,14 @@
 //! `trefoil agent status` and `trefoil agent reference`.
 
 mod run;
+mod sources;
 
 pub use run::{reject_unknown_command, run};
 
 use crate::args::{AgentStatusOptions, ConnectionOptions};
 use crate::terminal::{Colors, bytes_text, print_table};
 use agent::AgentStatus;
-use agent::status::{ClientStatus, SourceStatus};
+use agent::status::ClientStatus;
 use anyhow::{Context as _, Result};
 use base::Clock;
 use base::unit::{Period, SECOND_NS};
@@ -34,18 +35,7 @@ pub async fn status(options: AgentStatusOptions) -> Result<()> {
 
 fn print_status(status: &AgentStatus, now_ns: i64) {
     let colors = Colors::stdout();
-    let rows = status.sources.iter().map(|source| source_row(source, now_ns)).collect();
-    print_table(&["job", "source", "lines", "last line", "to read", "error"], rows);
-    for source in status.sources.iter().filter(|source| source.truncated_lines > 0) {
-        let SourceStatus { job, name, truncated_lines, .. } = source;
-        println!("{}", colors.error(&format!("{job}: {name} has truncated {truncated_lines} of its lines")));
-    }
-    for (job, patterns) in &status.unmatched_patterns {
-        for pattern in patterns {
-            println!("{}", colors.error(&format!("{job}: no log file matches {pattern}")));
-        }
-    }
-    println!();
+    sources::print(status, now_ns);
     print_scrapes(&status.scrapes);
     for client in &status.clients {
         println!("{}", client_text(client, now_ns));
@@ -92,20 +82,10 @@ fn print_scrapes(list: &TargetList) {
     }
 }
 
-fn source_row(source: &SourceStatus, now_ns: i64) -> Vec<String> {
-    vec![
-        source.job.clone(),
-        source.name.clone(),
-        source.lines.to_string(),
-        if source.last_ns == 0 { "none".to_owned() } else { format!("{} ago", age(now_ns - source.last_ns)) },
-        source.lag_bytes.map(bytes_text).unwrap_or_default(),
-        source.error.clone().unwrap_or_default(),
-    ]
-}
-
 fn client_text(client: &ClientStatus, now_ns: i64) -> String {
     let waiting = match client.waiting_since_ns {
-        0 => "nothing waits".to_owned(),
+        0 if client.waiting_bytes == 0 => "nothing waits".to_owned(),
+        0 => format!("{} wait", bytes_text(client.waiting_bytes)),
         since_ns => {
             format!("{} wait, the oldest for {}", bytes_text(client.waiting_bytes), age(now_ns - since_ns))
         }
@@ -113,6 +93,7 @@ fn client_text(client: &ClientStatus, now_ns: i64) -> String {
     // Metrics and traces have no lines.
     let sent = match client.sent_lines + client.rejected_lines {
         0 if client.sent_requests > 0 => format!("{} requests sent", client.sent_requests),
+        0 => "nothing sent".to_owned(),
         _ => format!("{} lines sent, {} rejected", client.sent_lines, client.rejected_lines),
     };
     format!("{}: {sent}, {waiting}", client.url)
@@ -132,17 +113,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rows_name_what_waits() {
-        let source = SourceStatus {
-            job: "files".to_owned(),
-            name: "/a.log".to_owned(),
-            lines: 12,
-            lag_bytes: Some(2048),
-            last_ns: 60 * SECOND_NS,
-            ..SourceStatus::default()
-        };
-        assert_eq!(source_row(&source, 90 * SECOND_NS), ["files", "/a.log", "12", "30s ago", "2.0 kB", ""]);
+    fn a_client_names_what_waits() {
         let client = ClientStatus { url: "http://a".to_owned(), sent_lines: 3, ..ClientStatus::default() };
         assert_eq!(client_text(&client, 0), "http://a: 3 lines sent, 0 rejected, nothing waits");
+        let client = ClientStatus { waiting_bytes: 2048, ..client };
+        assert_eq!(client_text(&client, 0), "http://a: 3 lines sent, 0 rejected, 2.0 kB wait");
     }
 }

@@ -9,6 +9,7 @@ use crate::terminal::{Colors, clear_progress};
 use anyhow::{Context, Result, anyhow, bail};
 use config::client::{ClientOptions, TlsClientConfig};
 use futures_util::future::BoxFuture;
+use outbox::{Answer, Verdict};
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 use reqwest::{ClientBuilder, Method, StatusCode, Upgraded};
 use std::collections::BTreeSet;
@@ -97,6 +98,9 @@ impl Client {
     /// Sends `request`, and prints the reasons why its response may lack data.
     async fn execute(&self, request: reqwest::RequestBuilder) -> Result<reqwest::Response> {
         let response = request.send().await.map_err(|error| self.unreachable(&error))?;
+        if let Some(text) = outbox::grpc_failure(&response) {
+            bail!("{}: {text}", self.base_url);
+        }
         for reason in missing_data::reasons(response.headers()) {
             self.report_missing(&reason);
         }
@@ -227,8 +231,14 @@ impl Client {
             request = request.header("x-trefoil-backfill", "true");
         }
         let response = request.body(body).send().await.map_err(|error| self.unreachable(&error))?;
-        let status = response.status().as_u16();
-        Ok((status, response.text().await?))
+        let answer = Answer::read(response).await;
+        if Verdict::of_status(answer.status) == Verdict::Accepted && answer.verdict() != Verdict::Accepted {
+            let text = format!(
+                "{path} answers with a web page, perhaps a login; is --addr the address of the server itself?"
+            );
+            return Ok((StatusCode::MISDIRECTED_REQUEST.as_u16(), text));
+        }
+        Ok((answer.status, answer.text()))
     }
 
     /// Opens a websocket at `path`. It uses the same TLS options and credentials as other requests.
@@ -317,6 +327,9 @@ impl importer::Server for Client {
                 base::Error::unavailable(format!("no response from {} ({})", self.address(), cause(&error)))
             };
             let response = request.send().await.map_err(failed)?;
+            if let Some(text) = outbox::grpc_failure(&response) {
+                return Ok((StatusCode::MISDIRECTED_REQUEST.as_u16(), text));
+            }
             Ok((response.status().as_u16(), response.text().await.map_err(failed)?))
         })
     }

@@ -4,9 +4,11 @@
 #![allow(clippy::unwrap_used)]
 
 mod access_guards;
+mod agent_data_directory;
 mod agent_group;
 mod agent_guards;
 mod agent_sources;
+mod agent_status;
 mod agents;
 mod alert_deletions;
 mod alert_errors;
@@ -71,6 +73,7 @@ mod own_streams;
 mod parquet_export;
 mod passing_time;
 mod pins;
+mod ports;
 mod protective_keys;
 mod pushgateway;
 mod receiver_guards;

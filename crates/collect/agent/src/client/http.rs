@@ -65,6 +65,22 @@ impl Addresses {
         if matches!(lines.path(), "" | "/") {
             lines.set_path(PUSH_PATH);
         }
+        Self::beside(lines, config)
+    }
+
+    /// The addresses if the `url` in `config` is that of a server below a path. `None` if it cannot be meant so.
+    pub fn below_path(config: &ClientConfig) -> Option<Self> {
+        let mut lines = parse_url(&config.url).ok().filter(|_| config.otlp_url.is_empty())?;
+        let prefix = lines.path().trim_end_matches('/').to_owned();
+        if prefix.is_empty() || prefix.ends_with("/push") {
+            return None;
+        }
+        lines.set_path(&format!("{prefix}{PUSH_PATH}"));
+        Self::beside(lines, config).ok()
+    }
+
+    /// The addresses of the server whose push API is at `lines`.
+    fn beside(lines: Url, config: &ClientConfig) -> Result<Self> {
         // Servers behind a proxy have a prefix that all their paths share.
         let prefix = lines.path().strip_suffix(PUSH_PATH).unwrap_or("").to_owned();
         let beside = |path: &str| {

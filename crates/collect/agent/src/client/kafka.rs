@@ -16,12 +16,7 @@ impl Client {
     pub(super) async fn produce(&self, producer: &Producer, request: &Request<'_>) {
         let tenant = Some(("X-Scope-OrgID", request.tenant())).filter(|(_, tenant)| !tenant.is_empty());
         let headers: Vec<_> = tenant.into_iter().chain(self.config.headers.iter()).collect();
-        let note = |error: &Error| {
-            self.note_failure(&error.to_string());
-            let mut status = self.status.lock();
-            status.waiting_since_ns = request.received_ns();
-            status.waiting_bytes = self.outbox.waiting_bytes(&self.name);
-        };
+        let note = |error: &Error| self.note_failure(&error.to_string());
         let pauses = &self.config.backoff_config;
         let pauses = Backoff::new(
             FIRST_PAUSE.min(pauses.min_period.duration()),

@@ -40,14 +40,14 @@ impl Client {
         // A server has one client for each part of the outbox. Only the first of them polls for detail requests.
         let asks_for_detail =
             self.outbox.detail().is_some() && OutboxPart::wanted_by(&self.config).next() == Some(self.part);
-        if interval.is_zero() || self.addresses.reports.is_none() {
+        if interval.is_zero() || self.addresses().reports.is_none() {
             std::future::pending::<()>().await;
         }
         let mut takes_reports = false;
         loop {
             let is_listed =
                 self.part == OutboxPart::Lines || self.facts.has_no_log_client.load(Ordering::Relaxed);
-            if !is_listed && !asks_for_detail {
+            if (!is_listed && !asks_for_detail) || self.locate(&self.config.tenant_id).await.is_err() {
                 tokio::time::sleep(interval).await;
                 continue;
             }
@@ -76,7 +76,7 @@ impl Client {
     async fn send_report(&self, tenant: &str, report: AgentReport) -> Option<StatusCode> {
         let report = AgentReport { detail: self.detail_report(tenant), ..report };
         let body = serde_json::to_vec(&report).ok()?;
-        let url = self.addresses.reports.as_ref()?;
+        let url = self.addresses().reports.as_ref()?;
         let response = self.post_json(url, tenant, body).await.ok()?;
         let status = response.status();
         if status.is_success()
@@ -102,7 +102,7 @@ impl Client {
 
     fn agent_report(&self, interval: Duration) -> AgentReport {
         let (sources, status) = (self.facts.sources.all(), self.status.lock().clone());
-        let failed = sources.iter().filter_map(|source| Some((&source.name, source.error.as_ref()?)));
+        let failed = sources.iter().filter_map(|source| Some((source.known_name(), source.error.as_ref()?)));
         let reload = self.facts.reload_error.lock().clone().map(|error| format!("configuration: {error}"));
         let errors = reload
             .into_iter()

@@ -170,6 +170,11 @@ fn time_of(record: &[u8]) -> i64 {
 }
 
 impl<'r> Request<'r> {
+    /// An empty push of `tenant`.
+    pub fn without_lines(tenant: &str) -> Self {
+        Self { tenant: tenant.to_owned(), received_ns: 0, is_backfill: false, body: Body::Lines(Vec::new()) }
+    }
+
     /// Tenant; empty if the server has none.
     pub fn tenant(&self) -> &str {
         &self.tenant

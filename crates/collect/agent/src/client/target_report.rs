@@ -20,9 +20,9 @@ impl Client {
     /// Reports regularly while there are scrape jobs. Never returns.
     pub(super) async fn report_targets(&self) {
         let interval = self.config.report_interval.duration();
-        let Some(url) = self.targets_url().filter(|_| !interval.is_zero()) else {
+        if interval.is_zero() || self.targets_url().is_none() {
             return std::future::pending().await;
-        };
+        }
         // `Backoff` does not fit: the maximum changes with the answers, and jitter would exceed the interval that a report announces.
         let (mut pause, mut pause_max) = (FIRST_PAUSE.min(interval), interval);
         let (mut takes_reports, mut server_has_list, mut last_status) = (false, false, StatusCode::OK);
@@ -34,6 +34,8 @@ impl Client {
             if !has_list && !server_has_list {
                 continue;
             }
+            let located = self.locate(&self.config.tenant_id).await;
+            let Some(url) = located.ok().and_then(|()| self.targets_url()) else { continue };
             // Other products have the same paths for remote write. They get only this empty report.
             let mut answer = None;
             if !takes_reports {
@@ -70,10 +72,11 @@ impl Client {
         let signals = &self.config.signals;
         let has_metrics = self.part == OutboxPart::Signals
             && (signals.is_empty() || signals.iter().any(|name| name == "metrics"));
-        let prefix = WRITE_PATHS.iter().find_map(|path| self.addresses.metrics.path().strip_suffix(path))?;
-        let mut url = self.addresses.metrics.clone();
+        let prefix =
+            WRITE_PATHS.iter().find_map(|path| self.addresses().metrics.path().strip_suffix(path))?;
+        let mut url = self.addresses().metrics.clone();
         url.set_path(&format!("{prefix}/trefoil/api/v1/targets"));
-        (has_metrics && self.addresses.reports.is_some()).then_some(url)
+        (has_metrics && self.addresses().reports.is_some()).then_some(url)
     }
 
     fn target_report(&self, mut list: TargetList, interval: Duration) -> TargetReport {

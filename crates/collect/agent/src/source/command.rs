@@ -23,12 +23,16 @@ pub struct Lines<R> {
     is_at_end: bool,
     /// Longer lines are split.
     bytes_max: usize,
+    /// Whether the first part of the next line was given already.
+    is_continued: bool,
+    /// Number of the lines that were split.
+    split_lines: u64,
 }
 
 impl<R: AsyncRead + Unpin> Lines<R> {
     /// Lines of `input`. Those that are longer than `bytes_max` are split.
     pub fn new(input: R, bytes_max: usize) -> Self {
-        Self { input, buffer: Vec::new(), is_at_end: false, bytes_max }
+        Self { input, buffer: Vec::new(), is_at_end: false, bytes_max, is_continued: false, split_lines: 0 }
     }
 
     /// Waits for lines and returns all that are there. Empty at the end.
@@ -44,6 +48,9 @@ impl<R: AsyncRead + Unpin> Lines<R> {
                 None => 0,
             };
             if end > 0 {
+                let is_cut = self.buffer[end - 1] != b'\n' && !self.is_at_end;
+                self.split_lines += u64::from(is_cut && !self.is_continued);
+                self.is_continued = is_cut;
                 let text: Vec<u8> = self.buffer.drain(..end).collect();
                 let text = String::from_utf8_lossy(&text);
                 return Ok(text.lines().map(str::to_owned).collect());
@@ -192,6 +199,8 @@ async fn read(
             last_ns = now_ns.max(last_ns + 1);
             entries.push(Entry { source, ..Entry::new(last_ns, text, &labels) });
         }
+        job.note_time_format(name, crate::status::READING_TIME);
+        job.note_split(name, std::mem::take(&mut lines.split_lines));
         job.send(name, entries, None).await;
     }
     job.end_input(source).await;

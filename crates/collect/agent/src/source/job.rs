@@ -1,5 +1,6 @@
 //! A job: the sources of one entry of `scrape_configs`, with their stages and the way to the outbox.
 
+mod decisions;
 mod numbering;
 mod send;
 

@@ -67,6 +67,7 @@ impl Source for Journal {
             };
             let mut child = child.map_err(diagnosis::start_error)?;
             job.note_start(NAME);
+            job.note_time_format(NAME, "time of the journal");
             let (errors, stopped) = (child.stderr.take(), stop.clone());
             let is_retry = self.has_started.swap(true, Ordering::Relaxed);
             let reading = async {
@@ -206,7 +207,7 @@ async fn read(child: &mut Child, journal: &Journal, job: &Job, stop: &mut Stop) 
         if texts.is_empty() {
             return Ok(());
         }
-        let (mut entries, mut cursor) = (Vec::with_capacity(texts.len()), None);
+        let (read_lines, mut entries, mut cursor) = (texts.len(), Vec::with_capacity(texts.len()), None);
         for text in texts {
             match serde_json::from_str::<Map<String, Value>>(&text) {
                 Ok(fields) => {
@@ -228,6 +229,7 @@ async fn read(child: &mut Child, journal: &Journal, job: &Job, stop: &mut Stop) 
                 }
             }
         }
+        job.note_left_out(NAME, read_lines - entries.len());
         job.send(NAME, entries, cursor.map(|cursor| (job.key(NAME, NAME), cursor))).await;
     }
 }

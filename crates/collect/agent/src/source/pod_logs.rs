@@ -222,6 +222,7 @@ impl<'a> Follower<'a> {
         let source = fingerprint(id.as_bytes());
         let name = format!("{}/{}/{}", container.namespace, container.pod, container.name);
         self.job.note_start(&name);
+        self.job.note_time_format(&name, crate::status::RUNTIME_TIME);
         let (sender, container) = watch::channel(container);
         let (pods, events, room) = (self.pods.clone(), self.sender.clone(), self.room.clone());
         let reader = Reader { pods, source, container, position, events, room, restarts: None };
@@ -257,6 +258,7 @@ impl<'a> Follower<'a> {
                         tracing::warn!(container = %log.name, %error, "cannot read a log; trying again");
                     }
                 }
+                ReaderEvent::Split(lines) => job.note_split(&log.name, lines),
                 ReaderEvent::Open => job.note_start(&log.name),
                 ReaderEvent::End => log.has_ended = true,
             }

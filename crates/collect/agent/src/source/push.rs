@@ -124,6 +124,7 @@ async fn receive<R: Receiver>(
     let (format, body) = protocol.read(&headers, memory.read(body).await?)?;
     run_to_end(async move {
         let message = memory.unpack(&format, body)?;
+        format.message.check_content(protocol.signal(), &message)?;
         receiver.receive(Push { protocol, format: format.message, message, headers, peer, memory }).await
     })
     .await

@@ -10,6 +10,7 @@ use super::stop::Stop;
 use super::{JobSource, Source};
 use crate::entry::{Entry, SourceId};
 use crate::stage::log_receiver::{Input, SyslogInput};
+use crate::status::READING_TIME;
 use agent_config::{AgentConfig, LogSourceConfig, SyslogConfig};
 use base::{Error, Result};
 use config::tls::TlsConfig;
@@ -138,6 +139,10 @@ impl Receiver {
             return input.take_messages(buffer, is_final);
         }
         let mut messages = framing.take_messages(buffer);
+        if is_final && framing.is_waiting() {
+            framing.stop_waiting();
+            messages.extend(framing.take_messages(buffer));
+        }
         if framing.truncated_count > 0 {
             self.note_truncated(std::mem::take(&mut framing.truncated_count));
         }
@@ -147,6 +152,16 @@ impl Receiver {
             );
         }
         messages
+    }
+
+    /// Notes for the status whether the port was opened, and which times its messages get.
+    fn note_port<T>(&self, bound: std::io::Result<T>) -> std::io::Result<T> {
+        let address = &self.config.listen_address;
+        let socket = self.job.note_port(address, bound)?;
+        let keeps_times = self.input.is_some() || self.config.use_incoming_timestamp;
+        self.job
+            .note_time_format(address, if keeps_times { "time of the syslog header" } else { READING_TIME });
+        Ok(socket)
     }
 
     fn note_truncated(&self, count: u64) {
@@ -175,8 +190,8 @@ impl Receiver {
 
     /// Passes messages through the stages and to the outbox.
     async fn deliver(&self, messages: Vec<String>, source: SourceId, Ends { peer, local }: Ends) {
-        let now_ns = self.job.clock.now_ns();
-        let entries = match &self.input {
+        let (now_ns, read_lines) = (self.job.clock.now_ns(), messages.len());
+        let entries: Vec<Entry> = match &self.input {
             Some(input) => {
                 let attributes = input.attributes(peer, local);
                 let entry = |(ts_ns, text): (i64, String)| {
@@ -196,6 +211,7 @@ impl Receiver {
                 .filter_map(|(read_ns, text)| Some(Entry { source, ..self.entry(text, peer, read_ns)? }))
                 .collect(),
         };
+        self.job.note_left_out(&self.config.listen_address, read_lines - entries.len());
         self.job.send(&self.config.listen_address, entries, None).await;
     }
 

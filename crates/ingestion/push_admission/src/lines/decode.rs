@@ -71,6 +71,7 @@ fn decode_message(push: &LinePush, message: &[u8]) -> Result<AdmittedLines, Push
         }
         MessageFormat::LokiPlainProto => admit_proto(push, message),
         other => {
+            other.check_content(model::Signal::Line, message)?;
             let decoded = port::lines(other, message, |logs, budget| {
                 let rules = AttributeRules::new(&push.limits.otlp_config);
                 let rules = rules.map_err(|error| WireError::invalid(error.to_string()))?;
@@ -100,6 +101,7 @@ fn truncated_error(push: &LinePush, start: &[u8], error: WireError) -> PushError
 /// stream cache are not even decoded. Of several errors, one in the framing of the message comes first, then the first in
 /// labels, then the first in metadata.
 fn admit_proto(push: &LinePush, message: &[u8]) -> Result<AdmittedLines, PushError> {
+    push.format.message.check_content(model::Signal::Line, message)?;
     // The framing of lines takes about as many bytes as their times and lengths in a batch. The rest is for levels.
     let mut admission = LineAdmission::new(push.admission_context(), message.len() + message.len() / 4);
     let (mut labels_error, mut metadata_error) = (None, None);

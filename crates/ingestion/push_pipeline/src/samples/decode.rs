@@ -82,6 +82,7 @@ pub fn decode(
     };
     let untranslatable = match otlp_message {
         Some(message) => {
+            push.format.message.check_content(model::Signal::Sample, &message)?;
             let is_json = push.format.message == MessageFormat::OtlpJson;
             let metrics = if is_json { json::metrics(&message)? } else { proto::metrics(&message)? };
             to_series(&metrics, &translation(&push.limits), &mut admission)?
@@ -98,6 +99,10 @@ fn with_message<T>(
     bytes_max: u64,
     read: impl FnOnce(&[u8]) -> Result<T, PushError>,
 ) -> Result<T, PushError> {
+    let read = |message: &[u8]| {
+        push.format.message.check_content(model::Signal::Sample, message)?;
+        read(message)
+    };
     let mut buffer = MESSAGE.take();
     let block = (push.format.compression == Some(Encoding::Snappy))
         .then(|| snappy(&push.body, bytes_max.min(lease.decompressed_bytes_max()), &mut buffer));

@@ -3,7 +3,7 @@
 use crate::args::{AGENT_DATA_DIRECTORY, AgentRunOptions};
 use crate::server_log;
 use agent::{Agent, AgentOptions, Configuration};
-use agent_loader::{ConfigSource, RemoteConfig, load_in_cluster, modules};
+use agent_loader::{ConfigSource, DataDirectory, RemoteConfig, load_in_cluster, modules};
 use anyhow::{Result, bail};
 use api::context::LogLevel as _;
 use base::Clock;
@@ -45,6 +45,8 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
     let mut source = options.source();
     let (log_level, _) = server_log::start("info", false);
     source.check_paths()?;
+    let data = DataDirectory::find(&source);
+    source.data.clone_from(&data.path);
     let remote = RemoteConfig::new(&mut source, compile_predicate)?;
     if let Some(remote) = &remote {
         remote.start().await;
@@ -68,12 +70,13 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
     }
     report(&file);
     let config = file.config;
-    let outbox = agent::runtime::outbox_directory(&config, &options.data);
+    let outbox = agent::runtime::outbox_directory(&config, &data.path);
     if !config.processors.is_empty() || config.scrape_configs.iter().any(|job| job.receiver.is_some()) {
         crate::allocator::keep_freed_memory_briefly();
     }
     let server = config.server.clone();
-    let agent = start_agent(Configuration { config, programs }, options.data).await?;
+    let agent = start_agent(Configuration { config, programs }, data.path.clone()).await?;
+    data.remember(&outbox);
     record_dialect(&source, &outbox);
     let (reload, reloads) = mpsc::channel(1);
     let (stop_server, server_stopped) = oneshot::channel::<()>();

@@ -33,6 +33,7 @@ impl Agent {
     pub fn with_args(args: &[&str]) -> Self {
         let (dir, mut command) = (tempfile::tempdir().unwrap(), without_user_variables(&program()));
         command.arg("agent").args(args).current_dir(&dir).stdin(Stdio::piped()).stdout(Stdio::null());
+        command.env("XDG_STATE_HOME", dir.path().join("state"));
         Self {
             command,
             port: None,

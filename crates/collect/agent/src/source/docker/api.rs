@@ -24,6 +24,8 @@ pub struct Daemon {
 /// The facts about a container that a reader needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ContainerState {
+    /// Its name, without the slash that Docker puts before it.
+    pub name: Option<String>,
     pub has_terminal: bool,
     pub is_running: bool,
     /// End of the last run, which tells that a stopped container has run again.
@@ -70,6 +72,7 @@ impl Daemon {
             Error::unavailable(format!("Docker's description of a container is no JSON: {error}"))
         })?;
         Ok(Some(ContainerState {
+            name: container["Name"].as_str().map(|name| name.trim_start_matches('/').to_owned()),
             has_terminal: container["Config"]["Tty"] == true,
             is_running: container["State"]["Running"] == true,
             finished_at: container["State"]["FinishedAt"].to_string(),

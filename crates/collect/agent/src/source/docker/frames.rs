@@ -71,6 +71,11 @@ impl Decoder {
         Ok(())
     }
 
+    /// Takes the number of the lines that were split since the last call.
+    pub fn take_split_lines(&mut self) -> u64 {
+        self.streams.iter_mut().map(|lines| std::mem::take(&mut lines.split_lines)).sum()
+    }
+
     /// Gives the last lines of a container that has ended without a line break.
     pub fn finish(&mut self, sink: Sink<'_>) {
         self.streams.iter_mut().for_each(|lines| lines.emit(lines.rest.len(), sink));
@@ -87,6 +92,7 @@ struct Lines {
     is_continued: bool,
     /// Time of the previous line, which further lines of the same message share.
     ts_ns: Option<i64>,
+    split_lines: u64,
 }
 
 impl Lines {
@@ -108,6 +114,7 @@ impl Lines {
             while self.rest.len() > LINE_BYTES_MAX {
                 let begins_character = |at: &usize| self.rest[*at] & 0xc0 != 0x80;
                 let cut = (LINE_BYTES_MAX - 3..=LINE_BYTES_MAX).rfind(begins_character);
+                self.split_lines += u64::from(!self.is_continued);
                 self.emit(cut.unwrap_or(LINE_BYTES_MAX), sink);
             }
             if end.is_some() {

@@ -74,6 +74,7 @@ impl Reader {
     /// Reads until the container is no target any more, and returns its id and position.
     pub async fn run(mut self, mut stop: Stop) -> (String, Cursor) {
         self.job.note_start(self.name());
+        self.job.note_time_format(self.name(), crate::status::RUNTIME_TIME);
         let (mut completed, mut last_error) = (None, None);
         loop {
             // A container that has left the targets gets one more attempt, for the lines that it wrote before it stopped.
@@ -119,6 +120,9 @@ impl Reader {
         stop: &mut Stop,
     ) -> Result<()> {
         let Some(state) = unless_stopped(stop, self.daemon.inspect(&self.id)).await? else { return Ok(()) };
+        self.job
+            .sources
+            .update(&self.job.name, self.name(), |source| source.display_name.clone_from(&state.name));
         if completed.as_ref() == Some(&state) || state.is_running && !is_target {
             return Ok(());
         }
@@ -155,7 +159,7 @@ impl Reader {
             };
             let Ok(chunk) = chunk else { return Ok(false) };
             let chunk = chunk.map_err(|error| Error::unavailable(connect::reason(error)))?;
-            let mut entries = Vec::new();
+            let (mut entries, mut left_out_lines) = (Vec::new(), 0);
             let mut sink = |stream: usize, ts_ns, text| {
                 resumptions[stream].take(Line { ts_ns, text }, &mut new);
                 for Line { ts_ns, text } in new.drain(..) {
@@ -163,6 +167,8 @@ impl Reader {
                     if let Some(labels) = &self.labels[stream] {
                         let text = if self.writes_json { json_line(stream, ts_ns, text) } else { text };
                         entries.push(Entry { source: self.input, ..Entry::new(ts_ns, text, labels) });
+                    } else {
+                        left_out_lines += 1;
                     }
                 }
             };
@@ -171,7 +177,11 @@ impl Reader {
             if chunk.is_none() && !is_running {
                 decoder.finish(&mut sink);
             }
+            // Lines that are read again make no entries, and are not counted again.
+            let split_lines = decoder.take_split_lines();
+            self.job.note_left_out(self.name(), left_out_lines);
             if !entries.is_empty() {
+                self.job.note_split(self.name(), split_lines);
                 self.job
                     .send(self.name(), entries, Some((self.job.key(KIND, &self.id), self.cursor.text())))
                     .await;

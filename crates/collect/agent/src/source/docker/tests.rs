@@ -27,7 +27,7 @@ impl StandIn {
                 let ports = [80, 81].map(|port| json!({"Type": "tcp", "PrivatePort": port}));
                 json!([{"Id": "c1", "Names": ["/shop"], "Ports": ports, "NetworkSettings": {"Networks": {"a": {}}}}])
             }
-            "/containers/c1/json" => json!({"State": {"Running": !self.is_stopped}}),
+            "/containers/c1/json" => json!({"Name": "/shop", "State": {"Running": !self.is_stopped}}),
             "/containers/c1/logs" => {
                 self.last_since = uri.query().unwrap().rsplit_once("since=").unwrap().1.parse().unwrap();
                 let frame = |(stream, second): &(u8, i64)| {
@@ -64,7 +64,11 @@ async fn start_job(directory: &Path, job: serde_json::Value) -> Arc<Agent> {
 /// Waits until the status shows this many lines of the container, or no container.
 async fn wait_for(agent: &Agent, lines: Option<u64>) {
     for _ in 0..2000 {
-        if agent.status().sources.iter().map(|source| source.lines).find(|lines| *lines > 0) == lines {
+        let container = agent.status().sources.into_iter().find(|source| source.lines > 0);
+        if container.as_ref().map(|source| source.lines) == lines {
+            assert!(
+                container.is_none_or(|source| source.known_name() == "shop" && source.time_format.is_some())
+            );
             return;
         }
         tokio::time::sleep(Duration::from_millis(10)).await;

@@ -42,21 +42,25 @@ impl Job {
         position: Option<SourcePosition>,
         stored: Option<oneshot::Sender<()>>,
     ) {
-        if !entries.is_empty() {
+        // A call that only stores a position must not add a source to the status.
+        let has_lines = !entries.is_empty();
+        if has_lines {
             let bytes = entries.iter().map(|entry| entry.line.len() as u64).sum();
             self.note_lines(name, entries.len() as u64, bytes, self.clock.now_ns(), None);
         }
         let mut held = self.held.lock().await;
         let (mut delivery, pause) = {
-            let mut pipeline = self.pipeline.lock();
+            let mut pipeline = if has_lines { self.stages_for(name) } else { self.pipeline.lock() };
+            let mut delivery = held.process(&mut pipeline, entries);
             if self.is_closed.load(Ordering::Relaxed) {
                 // A slow request can outlive its port. No timer runs then, and the keys belong to the next job.
-                let mut delivery = held.process(&mut pipeline, entries);
                 held.flush(&mut pipeline, Flush::All, &mut delivery);
-                (Delivery { entries: delivery.entries, ..Delivery::default() }, pipeline.take_pause())
-            } else {
-                (held.process(&mut pipeline, entries), pipeline.take_pause())
+                delivery = Delivery { entries: delivery.entries, ..Delivery::default() };
             }
+            if has_lines {
+                self.note_decisions(name, pipeline.take_decisions());
+            }
+            (delivery, pipeline.take_pause())
         };
         delivery.positions.extend(position);
         self.deliver_unless_empty(Delivery { stored, ..delivery }).await;

@@ -54,10 +54,7 @@ pub fn of_push(push: &mut Push) -> Result<(Option<SignalRequest>, PushOutcome), 
             otlp::proto::logs(&message)?;
             (Protocol::OtlpLogs, message)
         }
-        (_, MessageFormat::OtlpProto) => {
-            crate::spans::spans(&message, &mut |_| {})?;
-            (Protocol::OtlpTraces, message)
-        }
+        (_, MessageFormat::OtlpProto) if has_trace_ids(&message)? => (Protocol::OtlpTraces, message),
         (_, format) => {
             let traces = spans(format, &message)?;
             let stored = traces.scopes.iter().map(|scope| scope.spans.len() as u64).sum();
@@ -68,6 +65,14 @@ pub fn of_push(push: &mut Push) -> Result<(Option<SignalRequest>, PushOutcome), 
         }
     };
     Ok(((!body.is_empty()).then_some(SignalRequest { protocol, tenant, body }), outcome))
+}
+
+/// Whether a request of OTLP has spans, each with a trace id. Logs and metrics have the same outer fields as spans, so any other
+/// request is decoded completely, which tells its sender what a server would reject.
+fn has_trace_ids(message: &[u8]) -> Result<bool, WireError> {
+    let mut has_ids = None;
+    crate::spans::spans(message, &mut |span| *has_ids.get_or_insert(true) &= span.trace_id.len() == 16)?;
+    Ok(has_ids == Some(true))
 }
 
 /// A request of remote write 1.0, made of one of any version.

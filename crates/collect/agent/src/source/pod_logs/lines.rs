@@ -18,6 +18,8 @@ pub struct LineSplitter {
     rest: Vec<u8>,
     /// Time of a long line whose first part was given.
     continued_ns: Option<i64>,
+    /// Number of the lines that were split.
+    pub split_lines: u64,
 }
 
 impl LineSplitter {
@@ -35,6 +37,7 @@ impl LineSplitter {
                 // A character has at most three bytes behind its first one.
                 let is_first_byte = |at: &usize| self.rest[*at] & 0xc0 != 0x80;
                 let cut = (LINE_BYTES_MAX - 3..=LINE_BYTES_MAX).rfind(is_first_byte);
+                self.split_lines += u64::from(self.continued_ns.is_none());
                 let line = self.take(cut.unwrap_or(LINE_BYTES_MAX))?;
                 self.continued_ns = Some(line.ts_ns);
                 found(line);

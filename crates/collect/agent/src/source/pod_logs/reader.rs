@@ -27,6 +27,8 @@ const RETRY_PAUSE: Duration = Duration::from_secs(5);
 pub enum ReaderEvent {
     /// The next lines, with their share of [`WAITING_BYTES_MAX`].
     Lines(Vec<Line>, OwnedSemaphorePermit),
+    /// This many lines were split because of their length.
+    Split(u64),
     /// The API server has begun to answer.
     Open,
     /// The log cannot be read at present.
@@ -125,6 +127,11 @@ impl Reader {
             for piece in chunk.chunks(PIECE_BYTES) {
                 let mut new = Vec::new();
                 let split = splitter.push(piece, &mut |line| resumption.take(line, &mut new));
+                // Lines that are read again are not handed over, and are not counted again.
+                let split_lines = std::mem::take(&mut splitter.split_lines);
+                if split_lines > 0 && !new.is_empty() {
+                    self.tell(ReaderEvent::Split(split_lines));
+                }
                 self.hand_over(new).await;
                 split.map_err(Interruption::Kubelet)?;
             }

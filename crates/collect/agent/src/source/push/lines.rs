@@ -7,6 +7,7 @@ use crate::source::job::Job;
 use crate::source::labels::MessageLabels;
 use crate::source::stop::Stop;
 use crate::source::{JobSource, Source};
+use crate::status::READING_TIME;
 use agent_config::{AgentConfig, LogSourceConfig, LokiPushConfig, TextMap};
 use axum::Router;
 use axum::body::Body;
@@ -92,12 +93,13 @@ async fn text(State(receiver): State<Arc<LineReceiver>>, headers: HeaderMap, bod
         let held_bytes = (text.len() + text_bytes) as u64;
         memory.hold(held_bytes)?;
         let text = String::from_utf8_lossy(&text);
-        let Some(labels) = receiver.labels.apply(&receiver.own_labels, []) else {
-            return Ok(PushOutcome::default());
-        };
         let now_ns = receiver.job.clock.now_ns();
         let lines = text.lines().filter(|line| !line.is_empty());
         let count = lines.clone().count();
+        let Some(labels) = receiver.labels.apply(&receiver.own_labels, []) else {
+            receiver.job.note_left_out(&receiver.name, count);
+            return Ok(PushOutcome::default());
+        };
         check_count(count)?;
         memory.hold(held_bytes + entry_bytes(count, text_bytes))?;
         let entries =
@@ -152,7 +154,13 @@ impl Receiver for LineReceiver {
             let entry_bytes = entry_bytes_of(&lines);
             // Half of the memory for the entries is allocated only after the message is dropped.
             memory.hold(entry_bytes.max(decoded_bytes).max(2 * message.len() as u64 + entry_bytes / 2))?;
-            (self.entries(&lines, tenant.as_ref(), now_ns), entry_bytes)
+            let entries = self.entries(&lines, tenant.as_ref(), now_ns);
+            self.job.note_left_out(&self.name, lines.entry_count().saturating_sub(entries.len()));
+            self.job.note_time_format(
+                &self.name,
+                if self.keeps_times { "time of the sender" } else { READING_TIME },
+            );
+            (entries, entry_bytes)
         };
         drop(message);
         memory.hold(entry_bytes)?;

@@ -1,4 +1,7 @@
 //! Splits a TCP stream into messages (RFC 6587): `12 <34>1 - …` with the length in front, or one message in each line.
+//!
+//! Python's `SysLogHandler` ends each message with a zero byte, and leaves the line breaks of a traceback in it. So a line break ends
+//! a message only once the connection has shown that no zero byte will.
 
 /// Maximum number of digits of a length.
 const DIGITS_MAX: usize = 9;
@@ -17,6 +20,10 @@ pub struct Framing {
     excess: Excess,
     /// The byte that ends a message of the format `raw`, which need not begin with a priority.
     raw_delimiter: Option<u8>,
+    /// Whether the last message ended with a line break.
+    ends_at_line_breaks: bool,
+    /// Whether a complete line waits for the bytes that tell if it is a whole message.
+    is_waiting: bool,
     /// Number of messages that were truncated.
     pub truncated_count: u64,
 }
@@ -24,12 +31,44 @@ pub struct Framing {
 impl Framing {
     /// Messages that are longer than `bytes_max` are truncated.
     pub fn new(bytes_max: usize) -> Self {
-        Self { bytes_max: bytes_max.max(1), excess: Excess::None, raw_delimiter: None, truncated_count: 0 }
+        Self {
+            bytes_max: bytes_max.max(1),
+            excess: Excess::None,
+            raw_delimiter: None,
+            ends_at_line_breaks: false,
+            is_waiting: false,
+            truncated_count: 0,
+        }
     }
 
     /// Frames messages of any content, which have a length in front or end with `delimiter`.
     pub fn raw(self, delimiter: u8) -> Self {
         Self { raw_delimiter: Some(delimiter), ..self }
+    }
+
+    /// Whether a complete line is held back, because a zero byte may follow. Call [`Framing::stop_waiting`] if nothing arrives.
+    pub fn is_waiting(&self) -> bool {
+        self.is_waiting
+    }
+
+    /// Lets line breaks end the messages that have arrived.
+    pub fn stop_waiting(&mut self) {
+        self.ends_at_line_breaks |= std::mem::take(&mut self.is_waiting);
+    }
+
+    /// The end of the message at the front of `rest`, whose first line ends at `line_end`. `None` if more must arrive first.
+    fn end_of_lines(&self, rest: &[u8], line_end: usize) -> Option<usize> {
+        if self.ends_at_line_breaks || self.raw_delimiter.is_some() || !has_priority(rest) {
+            return Some(line_end);
+        }
+        let window = &rest[..rest.len().min(self.bytes_max.saturating_add(1))];
+        let zero = memchr::memchr(0, window);
+        let text = &window[..zero.unwrap_or(window.len())];
+        if memchr::memchr_iter(b'\n', text).any(|at| has_priority(without_length(&text[at + 1..]))) {
+            return Some(line_end);
+        }
+        // A longer text is divided at its line breaks, because truncating it would lose the end of a traceback.
+        zero.or((window.len() > self.bytes_max).then_some(line_end))
     }
 
     fn message_end(&self, text: &[u8]) -> Option<usize> {
@@ -39,6 +78,7 @@ impl Framing {
     /// Takes the complete messages from the front of `buffer`.
     pub fn take_messages(&mut self, buffer: &mut Vec<u8>) -> Vec<String> {
         let (mut messages, mut start) = (Vec::new(), 0);
+        self.is_waiting = false;
         while start < buffer.len() {
             let Some((text, used)) = self.step(&buffer[start..]) else { break };
             let text = String::from_utf8_lossy(text);
@@ -56,7 +96,9 @@ impl Framing {
             Excess::Bytes(count) if count > rest.len() => (rest.len(), Excess::Bytes(count - rest.len())),
             Excess::Bytes(count) => (count, Excess::None),
             Excess::RestOfLine => {
-                self.message_end(rest).map_or((rest.len(), Excess::RestOfLine), |end| (end + 1, Excess::None))
+                let end = self.message_end(rest);
+                self.ends_at_line_breaks = end.is_some_and(|end| rest[end] == b'\n');
+                end.map_or((rest.len(), Excess::RestOfLine), |end| (end + 1, Excess::None))
             }
         };
         self.excess = excess;
@@ -77,7 +119,11 @@ impl Framing {
                 Some((text, digits + 1 + text.len()))
             }
             _ => {
-                if let Some(end) = self.message_end(rest) {
+                if let Some(line_end) = self.message_end(rest) {
+                    let end = self.end_of_lines(rest, line_end);
+                    self.is_waiting = end.is_none();
+                    let end = end?;
+                    self.ends_at_line_breaks = rest[end] == b'\n';
                     self.truncated_count += u64::from(end > self.bytes_max);
                     return Some((&rest[..end.min(self.bytes_max)], end + 1));
                 }
@@ -88,6 +134,19 @@ impl Framing {
             }
         }
     }
+}
+
+/// Whether `text` begins with a priority such as `<14>`.
+fn has_priority(text: &[u8]) -> bool {
+    let Some(rest) = text.strip_prefix(b"<") else { return false };
+    let digits = rest.iter().take(3).take_while(|byte| byte.is_ascii_digit()).count();
+    digits > 0 && rest.get(digits) == Some(&b'>')
+}
+
+/// `text` without the length that may stand before a message.
+fn without_length(text: &[u8]) -> &[u8] {
+    let digits = text.iter().take(DIGITS_MAX).take_while(|byte| byte.is_ascii_digit()).count();
+    text[digits..].strip_prefix(b" ").filter(|_| digits > 0).unwrap_or(text)
 }
 
 fn line_end(bytes: &[u8]) -> Option<usize> {
@@ -112,9 +171,34 @@ mod tests {
         assert_eq!(framing.truncated_count, 1);
     }
 
+    #[test]
+    fn a_line_waits_only_until_the_end_of_messages_is_known() {
+        let (mut framing, mut buffer) = (Framing::new(100), b"<3>first\n".to_vec());
+        assert!(framing.take_messages(&mut buffer).is_empty() && framing.is_waiting());
+        framing.stop_waiting();
+        assert_eq!(framing.take_messages(&mut buffer), ["<3>first"]);
+        assert_eq!(framing.take_messages(&mut b"<3>second\n".to_vec()), ["<3>second"]);
+        let mut long = format!("<3>a\n{}\0<3>b\nc\0", "x".repeat(99)).into_bytes();
+        assert_eq!(Framing::new(100).take_messages(&mut long), ["<3>a", &"x".repeat(99), "<3>b\nc"]);
+    }
+
     proptest::proptest! {
         #[test]
-        fn the_division_of_the_stream_does_not_matter(stream in "([0-9]{1,2} <|[a1 ]{1,20}|\n){0,30}", size in 1..30usize) {
+        fn messages_that_end_with_a_zero_byte_keep_their_lines(
+            sent in proptest::collection::vec("<11>[a1 ]{0,9}(\n[a1 ]{0,9}){0,5}a", 0..9),
+            size in 1..30usize,
+        ) {
+            let (mut framing, mut buffer, mut messages) = (Framing::new(100), Vec::new(), Vec::new());
+            let stream: Vec<u8> = sent.iter().flat_map(|message| message.bytes().chain([0])).collect();
+            for piece in stream.chunks(size) {
+                buffer.extend_from_slice(piece);
+                messages.extend(framing.take_messages(&mut buffer));
+            }
+            assert_eq!(messages, sent);
+        }
+
+        #[test]
+        fn the_division_of_the_stream_does_not_matter(stream in "([0-9]{1,2} <|[a1 ]{1,20}|<1>|\n|\\x00){0,30}", size in 1..30usize) {
             let (mut framing, mut buffer, mut messages) = (Framing::new(16), Vec::new(), Vec::new());
             for piece in stream.as_bytes().chunks(size) {
                 buffer.extend_from_slice(piece);

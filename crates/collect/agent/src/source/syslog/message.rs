@@ -7,6 +7,9 @@ use operators::syslog::{Element, Priority, split_structured_data};
 /// Names of severities.
 const SEVERITIES: [&str; 8] =
     ["emergency", "alert", "critical", "error", "warning", "notice", "informational", "debug"];
+/// Levels as loggers write them behind the time. Names of hosts and programs are not spelled so.
+const LEVELS: [&str; 9] =
+    ["TRACE", "DEBUG", "INFO", "NOTICE", "WARN", "WARNING", "ERROR", "CRITICAL", "FATAL"];
 /// The only facility whose label differs from the name that the Collector gives it.
 const SOLARIS_CRON: u8 = 15;
 
@@ -35,10 +38,8 @@ pub struct Message<'m> {
 pub fn parse(text: &str) -> Message<'_> {
     let (priority, rest) = Priority::split(text).unwrap_or((Priority::USER_NOTICE, text));
     let mut message = with_priority(priority);
-    match rest.strip_prefix("1 ") {
-        Some(rest) => new_format(rest, &mut message),
-        None => cisco_format(rest, &mut message).unwrap_or_else(|| old_format(rest, &mut message)),
-    }
+    let known = rest.strip_prefix("1 ").and_then(|rest| new_format(rest, &mut message));
+    known.or_else(|| cisco_format(rest, &mut message)).unwrap_or_else(|| old_format(rest, &mut message));
     message
 }
 
@@ -82,24 +83,26 @@ fn cisco_format<'m>(rest: &'m str, message: &mut Message<'m>) -> Option<()> {
     Some(())
 }
 
-/// RFC 5424 behind the version: `TIME HOST APP PROCID MSGID DATA TEXT`. A dash stands for a missing value.
-fn new_format<'m>(rest: &'m str, message: &mut Message<'m>) {
-    let mut rest = rest;
-    let mut word = || {
-        let (word, tail) = rest.split_once(' ').unwrap_or((rest, ""));
-        rest = tail;
-        if word == "-" { "" } else { word }
-    };
-    (message.time, message.hostname, message.app_name) = (word(), word(), word());
-    (message.proc_id, message.msg_id) = (word(), word());
-    let behind = match rest.strip_prefix('-') {
-        Some(behind) => behind,
-        None => structured_data(rest, &mut message.data),
-    };
+/// RFC 5424 behind the version: `TIME HOST APP PROCID MSGID DATA TEXT`. A dash stands for a missing value. `None` for a text that
+/// only begins with a 1.
+fn new_format<'m>(rest: &'m str, message: &mut Message<'m>) -> Option<()> {
+    let mut words = rest.splitn(6, ' ');
+    let mut field = || words.next().map(|word| if word == "-" { "" } else { word });
+    let header = [field()?, field()?, field()?, field()?, field()?];
+    let (time, rest) = (header[0], words.next().filter(|rest| !rest.is_empty())?);
+    let without_data = rest.strip_prefix('-').filter(|behind| behind.is_empty() || behind.starts_with(' '));
+    // Some senders leave the structured data out, and some write Unix seconds. A header needs either its time or its data.
+    let has_time = time.len() >= 10 && time.bytes().take(4).all(|byte| byte.is_ascii_digit());
+    if !(has_time || (time.is_empty() && (without_data.is_some() || rest.starts_with('[')))) {
+        return None;
+    }
+    [message.time, message.hostname, message.app_name, message.proc_id, message.msg_id] = header;
+    let behind = without_data.unwrap_or_else(|| structured_data(rest, &mut message.data));
     let text = behind.strip_prefix(' ').unwrap_or(behind);
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     // Some firewalls put the whole message into the structured data, which is then used as the text.
     message.text = if text.is_empty() && rest.starts_with('[') { rest } else { text };
+    Some(())
 }
 
 /// Reads elements such as `[example@99999 test="yes"]`. Returns the text behind them. Those of another form belong to the text.
@@ -126,6 +129,9 @@ fn old_format<'m>(rest: &'m str, message: &mut Message<'m>) {
     let (time, behind) = message.text.split_at(length.min(message.text.len()));
     let behind = behind.trim_start();
     message.time = time;
+    if !begins_header(time, behind) {
+        return;
+    }
     message.text = behind;
     let Some((hostname, tail)) = behind.split_once(' ') else { return };
     // Without a name of the host, the name of the program follows.
@@ -140,6 +146,17 @@ fn old_format<'m>(rest: &'m str, message: &mut Message<'m>) {
         // The word stays in the text, which it may as well begin.
         message.app_name = word;
     }
+}
+
+/// Whether the text `behind` the `time` continues a header. Some loggers send no header, and their lines begin with a time, too.
+fn begins_header(time: &str, behind: &str) -> bool {
+    let mut words = behind.split(' ');
+    let (first, second) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
+    let is_level = |word: &str| LEVELS.contains(&word.split(':').next().unwrap_or_default());
+    let is_name = first.starts_with(|c: char| c.is_alphanumeric() || matches!(c, ':' | '/' | '(' | '_'));
+    let has_tag = [first, second].iter().any(|word| word.ends_with(':') && !is_level(word));
+    // Loggers write a comma before the milliseconds, and syslog daemons do not.
+    is_name && !is_level(first) && (has_tag || !time.contains(','))
 }
 
 /// Whether `word` looks like the name of a program that fills a whole tag. Hexadecimal ids have the same length.
@@ -212,7 +229,51 @@ mod tests {
         assert_eq!(old.text, "'su root' failed");
         assert_eq!(parse("no header at all").text, "no header at all");
         assert_eq!(parse("<13>").text, "");
-        assert_eq!(parse("<34>1 x").time, "x");
+    }
+
+    #[test]
+    fn senders_may_bend_the_new_format() {
+        let without_data = parse("<40>1 2012-11-30T06:45:29+00:00 host app web.3 - -5 degrees");
+        assert_eq!((without_data.proc_id, without_data.text), ("web.3", "-5 degrees"));
+        assert_eq!(parse("<134>1 1380664994.337961231 gate flows a b c").hostname, "gate");
+    }
+
+    #[test]
+    fn the_line_of_a_logger_has_no_header() {
+        for text in [
+            "2025-03-03 13:55:36,123 WARNING disk is full",
+            "2025-03-03 13:55:36 WARNING shop: disk is full",
+            "2025-03-03 13:55:36,123 shop WARNING: disk is full",
+            "2025-03-03 13:55:36,123 - shop - WARNING - disk is full",
+            "2025-03-03 13:55:36,123 disk is full",
+            "Mar  3 13:55:36 [WARNING] disk is full",
+            "Mar  3 13:55:36 WARNING:root:disk is full",
+            "Mar  3 13:55:36",
+        ] {
+            let line = format!("<12>{text}");
+            let message = parse(&line);
+            assert_eq!((message.hostname, message.app_name, message.text), ("", "", text));
+            assert!(message.time.contains("13:55:36"), "{text}");
+        }
+        assert_eq!(parse("<12>2025-03-03 13:55:36,123 web-1 shop: disk is full").hostname, "web-1");
+        assert_eq!(parse("<12>2025-03-03 13:55:36 error-pages disk is full").hostname, "error-pages");
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn a_text_without_a_header_is_kept_whole(text in "(1 )?((1|2|of|=|x:|-5|\\[a\\]) ){0,9}(done|-|1)") {
+            let line = format!("<14>{text}");
+            assert_eq!(parse(&line).text, text);
+        }
+
+        /// The only exception is a complete header of RFC 5424 without a text, which the status counts as left out.
+        #[test]
+        fn no_message_vanishes(
+            text in "(1 )?((-|1|a|a:|ERROR|\\[a\\]|Mar  3 13:55:36|2025-03-03T13:55:36Z|2025-03-03 13:55:36,123) ){0,9}end",
+        ) {
+            let line = format!("<14>{text}");
+            assert!(parse(&line).text.ends_with("end"), "{:?}", parse(&line));
+        }
     }
 
     #[test]

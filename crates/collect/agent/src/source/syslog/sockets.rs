@@ -20,6 +20,8 @@ use tokio::time::timeout;
 const CONNECTIONS_MAX: usize = 4096;
 /// Text that is read at once.
 const READ_BYTES: usize = 64 << 10;
+/// Silence after which the line breaks that have arrived count as ends of messages. Senders write a whole message at once.
+const MESSAGE_GAP: Duration = Duration::from_millis(500);
 /// Time after a stop in which a sender can finish its writes and close its connection.
 const CLOSE_TIME: Duration = Duration::from_millis(200);
 /// After [`CLOSE_TIME`], a connection is read until it has no data for this long.
@@ -47,7 +49,7 @@ fn accept_waiting(listener: &TcpListener) -> io::Result<(TcpStream, Option<Socke
 impl Receiver {
     pub(super) async fn receive_datagrams(&self, stop: &mut Stop) -> io::Result<()> {
         let address = &self.config.listen_address;
-        let socket = self.job.note_port(address, connect::listen::udp(address).await)?;
+        let socket = self.note_port(connect::listen::udp(address).await)?;
         watch_buffer(&self.job, address, &socket, self.read_datagrams(&socket, stop)).await
     }
 
@@ -76,7 +78,7 @@ impl Receiver {
     pub(super) async fn accept_connections(self: Arc<Self>, stop: &mut Stop) -> io::Result<()> {
         let tls = tls(&self.config).map_err(io::Error::other)?;
         let address = &self.config.listen_address;
-        let mut listener = self.job.note_port(address, connect::listen::tcp(address).await)?;
+        let mut listener = self.note_port(connect::listen::tcp(address).await)?;
         let wanted = self.input.as_ref().and_then(|input| input.connections_max);
         let room = Arc::new(Semaphore::new(wanted.unwrap_or(CONNECTIONS_MAX).min(CONNECTIONS_MAX)));
         let mut connections = task::Group::new();
@@ -149,6 +151,7 @@ impl Receiver {
                 _ = timeout(CLOSE_TIME, stream.shutdown()).await;
             }
             let wait = match stopped.map(|at| at.elapsed()) {
+                None if framing.is_waiting() => MESSAGE_GAP,
                 None => idle_timeout,
                 Some(elapsed) if elapsed >= DRAIN_TIME => break End::Deadline,
                 Some(elapsed) => CLOSE_TIME.saturating_sub(elapsed).max(DRAIN_GAP),
@@ -159,6 +162,10 @@ impl Receiver {
                 () = stop.wait(), if stopped.is_none() => continue,
             };
             match read {
+                Err(_) if framing.is_waiting() => {
+                    framing.stop_waiting();
+                    self.deliver(self.take_messages(&mut framing, &mut buffer, false), source, ends).await;
+                }
                 Err(_) if is_writing => break End::Interruption,
                 Ok(Ok(0)) | Err(_) => break End::Sender(Ok(())),
                 Ok(Ok(_)) => {

@@ -162,3 +162,30 @@ async fn a_stop_tells_the_sender_and_stores_no_message_that_it_cuts() {
     let (rows, ()) = tokio::join!(port.stop(), sender);
     assert_eq!(rows.into_iter().map(|(_, text)| text).collect::<Vec<_>>(), ["complete"]);
 }
+
+#[tokio::test]
+async fn a_traceback_of_python_is_one_entry() {
+    let port = Port::open(json!({}), json!([])).await;
+    let traceback = "failed\nTraceback (most recent call last):\n  File \"shop.py\", line 1\nKeyError: 1";
+    let _open = port.connect_and_send(&format!("<11>{traceback}\0<14>1 order placed\0"));
+    port.wait_for_lines(2).await;
+    let texts: Vec<_> = port.stop().await.into_iter().map(|(_, text)| text).collect();
+    assert_eq!(texts, [traceback, "1 order placed"]);
+}
+
+#[tokio::test]
+async fn a_single_line_is_sent_while_its_connection_stays_open() {
+    let port = Port::open(json!({}), json!([])).await;
+    let _open = port.connect_and_send(&message("-", "text"));
+    port.wait_for_lines(1).await;
+    assert_eq!(port.stop().await.len(), 1);
+}
+
+#[tokio::test]
+async fn a_message_without_a_text_is_counted() {
+    let port = Port::open(json!({"listen_protocol": "udp"}), json!([])).await;
+    port.send_datagram("<14>1 - host app - - -");
+    port.wait_for_lines(1).await;
+    assert_eq!(port.context.sources.all()[0].left_out_lines, 1);
+    assert!(port.stop().await.is_empty());
+}

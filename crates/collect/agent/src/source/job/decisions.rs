@@ -1,0 +1,49 @@
+//! Notes for the status what became of the lines of a source.
+
+use super::Job;
+use crate::stage::{Decisions, Pipeline};
+use parking_lot::MutexGuard;
+
+impl Job {
+    /// The stages, which count the lines that they get now for the source `name` when they drop them.
+    pub fn stages_for(&self, name: &str) -> MutexGuard<'_, Pipeline> {
+        let mut pipeline = self.pipeline.lock();
+        self.sources.update(&self.name, name, |source| pipeline.count_in(source.counts.clone()));
+        pipeline
+    }
+
+    /// Notes what the stages have decided about the last lines of the source `name`.
+    pub fn note_decisions(&self, name: &str, decisions: Decisions) {
+        self.sources.update(&self.name, name, |source| {
+            source.joined_lines += decisions.joined_lines;
+            if decisions.time_format.is_some() {
+                source.time_format = decisions.time_format;
+            }
+        });
+    }
+
+    /// Notes where the source `name` takes the times of its lines from, unless stages have chosen other times.
+    pub fn note_time_format(&self, name: &str, format: &str) {
+        self.sources.update(&self.name, name, |source| {
+            source.time_format.get_or_insert_with(|| format.to_owned());
+        });
+    }
+
+    /// Notes lines of the source `name` that were read, but dropped before the stages.
+    pub fn note_left_out(&self, name: &str, lines: usize) {
+        if lines > 0 {
+            self.sources.update(&self.name, name, |source| {
+                source.lines += lines as u64;
+                source.left_out_lines += lines as u64;
+                source.last_ns = self.clock.now_ns();
+            });
+        }
+    }
+
+    /// Notes lines of the source `name` that became several because of their length.
+    pub fn note_split(&self, name: &str, lines: u64) {
+        if lines > 0 {
+            self.sources.update(&self.name, name, |source| source.split_lines += lines);
+        }
+    }
+}
