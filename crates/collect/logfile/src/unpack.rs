@@ -4,7 +4,7 @@ use crate::content::{self, Content};
 use crate::read_error::read_error;
 use base::Result;
 use std::fs::File;
-use std::io::{BufReader, Read, Seek as _, SeekFrom};
+use std::io::{self, BufReader, Read, Seek as _, SeekFrom};
 use std::path::Path;
 
 /// Memory for decompressing xz, in KiB. `xz -9` needs 64 MiB.
@@ -29,7 +29,8 @@ pub fn unpack<'r>(content: Content, name: &str, input: Box<dyn Read + 'r>) -> Re
     })
 }
 
-/// Reads the text of the compressed `file`, which was at `path`, from its start. `None` if it is not compressed, or an archive.
+/// Reads the text of the compressed `file`, which was at `path`, from its start. `None` if it is not compressed, or an archive
+/// of several files.
 ///
 /// # Errors
 /// [`base::ErrorKind::Invalid`] for a file that cannot be read.
@@ -40,9 +41,33 @@ pub fn open_compressed(path: &Path, mut file: File) -> Result<Option<Box<dyn Rea
     file.seek(SeekFrom::Start(0)).map_err(read_error)?;
     file.by_ref().take(START_BYTES).read_to_end(&mut start).map_err(read_error)?;
     let content = content::detect(&start);
-    if matches!(content, Content::Text | Content::Zip | Content::Tar | Content::Binary(_)) {
-        return Ok(None);
+    match content {
+        Content::Text | Content::Tar | Content::Binary(_) => return Ok(None),
+        Content::Zip => return only_member(file).map_err(read_error),
+        _ => {}
     }
     file.seek(SeekFrom::Start(0)).map_err(read_error)?;
     unpack(content, &name, Box::new(BufReader::new(file))).map(Some)
+}
+
+/// Reads the member of a zip archive that has only one, as loggers make them. The library's reader would borrow the archive.
+fn only_member(file: File) -> io::Result<Option<Box<dyn Read>>> {
+    let mut zip = zip::ZipArchive::new(BufReader::new(file))?;
+    if zip.len() != 1 {
+        return Ok(None);
+    }
+    let member = zip.by_index_raw(0)?;
+    let start = member.data_start().filter(|_| !member.encrypted());
+    let (method, bytes) = (member.compression(), member.compressed_size());
+    drop(member);
+    let Some(start) = start else { return Ok(None) };
+    let mut file = zip.into_inner();
+    file.seek(SeekFrom::Start(start))?;
+    Ok(match method {
+        zip::CompressionMethod::Stored => Some(Box::new(file.take(bytes))),
+        zip::CompressionMethod::Deflated => {
+            Some(Box::new(flate2::bufread::DeflateDecoder::new(file.take(bytes))))
+        }
+        _ => None,
+    })
 }

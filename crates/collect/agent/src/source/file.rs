@@ -3,6 +3,7 @@
 //! [`schedule`] decides when a log is looked at. Of a rotated log the old file is read before the new one, so lines
 //! stay in order. Positions are stored together with the lines; after a restart, text that was rotated away meanwhile is found again.
 
+mod batch;
 mod configuration;
 mod containers;
 mod decoder;
@@ -10,8 +11,10 @@ mod descriptors;
 mod folders;
 mod history;
 mod known;
+mod lines;
 mod links;
 mod listings;
+mod live;
 mod missing;
 mod names;
 mod old;
@@ -24,8 +27,10 @@ mod schedule;
 mod search;
 mod spacing;
 mod start;
+mod survey;
 mod take_over;
 mod targets;
+mod unread;
 mod unseen;
 
 pub use configuration::is_configuration;
@@ -39,10 +44,12 @@ pub use targets::Targets;
 use super::job::Job;
 use crate::entry::{Entry, SourceId};
 use crate::outbox::Delivery;
-use crate::stage::Flush;
+use crate::stage::{Flush, LineAge};
 use agent_config::LogSourceConfig;
 use base::Result;
+use batch::LineCounts;
 use known::KnownPositions;
+use lines::{FileLines, LineRules};
 use listings::Listings;
 use logfile::Encoding;
 use logfile::content::{Content, detect};
@@ -70,6 +77,8 @@ const START_BYTES: usize = 512;
 const TURN_CHUNKS: usize = 16;
 /// Text before the position from which stages learn after a restart.
 const LEARNED_BYTES: u64 = 256 << 10;
+/// The text of a file that appears while the job runs is old if the file has not changed for this long.
+const OLD_AGE: Duration = Duration::from_secs(60);
 
 /// Distance between the source numbers of the copies of one file. Stages must not join lines of different copies.
 const COPY_STEP: SourceId = 1 << 40;
@@ -87,7 +96,15 @@ pub struct FileFollower {
     encoding: Option<Encoding>,
     /// Files that were created until then are read from their end if they are there at the first search, Unix nanoseconds.
     skipped_until_ns: Option<i64>,
+    line_rules: LineRules,
+    /// Whether the logs of the first search have not had their first turn yet.
+    is_first_round: bool,
+    /// Time at which the last search began, by the clock of files, Unix nanoseconds.
+    searched_ns: i64,
     logs: BTreeMap<PathBuf, Log>,
+    /// The files of the last search that become logs if they prove to be [`live`].
+    numbered: targets::FoundFiles,
+    left_out: unread::LeftOutFiles,
     /// Spacers of the logs whose files were opened.
     spacers: HashMap<PathBuf, LogSpacer>,
     /// The log that last opened each file. Closed files stay until the next search.
@@ -116,14 +133,39 @@ struct Log {
     damaged: Vec<FileId>,
     /// Reason why the file at the path cannot be read, which is logged once.
     failure: String,
-    /// The hash of its rotated files, if the last search found no file at the path and these have to be checked.
+    /// The hash of the files beside it, if the last search has found that they have to be checked.
     unchecked: Option<u64>,
+    /// That hash when they were last checked beside a current file.
+    checked: Option<u64>,
+    /// Files beside it with new text that the job does not name.
+    unnamed: Vec<PathBuf>,
+    /// Whether the file at the path is not opened because it may be the copy of another log.
+    is_copy: bool,
+    /// Whether the first search has found it, and it has not had its turn yet.
+    is_initial: bool,
     /// Whether its last file was open when it left the path, so that none of its lines can be missing.
     is_followed: bool,
     turn: schedule::Turn,
 }
 
 impl Log {
+    fn new(labels: FileLabels, is_initial: bool) -> Self {
+        Self {
+            labels,
+            current: None,
+            rotated: Vec::new(),
+            damaged: Vec::new(),
+            failure: String::new(),
+            unchecked: None,
+            checked: None,
+            unnamed: Vec::new(),
+            is_copy: false,
+            is_initial,
+            is_followed: false,
+            turn: schedule::Turn::default(),
+        }
+    }
+
     fn files(&self) -> impl Iterator<Item = &OpenFile> {
         self.current.iter().chain(&self.rotated)
     }
@@ -133,6 +175,7 @@ impl Log {
         let has_incomplete_line = |file: &OpenFile| file.lag_bytes.is_some_and(|bytes| bytes > 0);
         self.current.as_ref().is_some_and(has_incomplete_line)
             || !self.rotated.is_empty()
+            || self.unchecked.is_some()
             || self.labels.are_pending
             || !self.failure.is_empty()
     }
@@ -157,6 +200,9 @@ struct OpenFile {
     searched_ns: Option<i64>,
     /// The highest number of additional targets that have received copies of its lines.
     copies: u64,
+    /// Lines that begin before this offset were not written while the job watched.
+    old_bytes: u64,
+    lines: Option<FileLines>,
     records: Option<FileRecords>,
 }
 
@@ -165,13 +211,6 @@ impl OpenFile {
     fn sources(&self) -> impl Iterator<Item = SourceId> {
         (0..=self.copies).map(|copy| self.source + copy * COPY_STEP)
     }
-}
-
-/// The result of passing a piece of a file through the stages.
-struct ProcessedLines {
-    entries: Vec<Entry>,
-    lines_read: u64,
-    bytes_read: u64,
 }
 
 impl FileFollower {
@@ -207,8 +246,13 @@ impl FileFollower {
             since_ns: job.clock.now_ns(),
             earlier_patterns: Vec::new(),
             descriptors: descriptors::DescriptorLimit::of_process(),
+            line_rules: LineRules::new(job.context.limits.line_bytes_max()),
             job,
             encoding,
+            is_first_round: true,
+            searched_ns: 0,
+            numbered: BTreeMap::new(),
+            left_out: unread::LeftOutFiles::default(),
             skipped_until_ns: skips_old_text.then_some(i64::MAX),
             logs: BTreeMap::new(),
             spacers: HashMap::new(),
@@ -238,11 +282,12 @@ impl FileFollower {
         // A log that is removed after the first search is open, and is read to its end.
         if is_first {
             missing::warn_of_removed(&self.job.name, &removed);
-            self.note_unseen().await;
-            // Only the logs that were found tell which archives are their predecessors.
-            if self.missing_logs().keys().any(|log| !self.logs.contains_key(log)) {
-                self.search();
-            }
+        }
+        // Only the logs that were found tell which archives are their predecessors.
+        if (self.note_unseen().await || is_first)
+            && self.changed_logs().missing.keys().any(|log| !self.logs.contains_key(log))
+        {
+            self.search();
         }
     }
 
@@ -250,7 +295,8 @@ impl FileFollower {
     fn end_round(&mut self) {
         self.listings = Listings::default();
         // Files that appear later are new.
-        self.skipped_until_ns = None;
+        (self.skipped_until_ns, self.is_first_round) = (None, false);
+        self.list_unread();
     }
 
     /// Looks at a log, which is not in `self.logs` meanwhile, and reports a failure. Returns whether there may be more lines.
@@ -261,6 +307,7 @@ impl FileFollower {
             log.failure.clear();
         }
         self.close_if_needed(log);
+        log.is_initial = false;
         looked.unwrap_or_else(|error| {
             let failure = error.to_string();
             if log.failure != failure {
@@ -305,20 +352,22 @@ impl FileFollower {
         }
         // The text of the current file has been read above, so all older lines are in the rotated files by now. They are sent
         // first.
-        if self.read_rotated(log).await? {
+        if self.read_rotated(log).await {
             return Ok(true);
         }
         // The log may have been rotated again between the search for older files and the first look at this one. An empty
         // file may have been written, copied and cut between two looks.
         let has_changed = |file: &OpenFile| file.reader.file().map(position::modified_ns) != file.searched_ns;
-        if is_new(log)
-            && (!text.is_empty() || log.current.as_ref().is_some_and(has_changed))
-            && self.open_unread(path, log).await.has_unread
+        let may_be_rotated =
+            is_new(log) && (!text.is_empty() || log.current.as_ref().is_some_and(has_changed));
+        if log.current.is_some()
+            && (may_be_rotated || log.unchecked.is_some())
+            && self.check_beside(path, log).await
         {
             return Ok(true);
         }
         let Some(current) = &mut log.current else { return Ok(false) };
-        if self.process(&log.labels, current, &text, false).await? {
+        if self.process(&log.labels, current, &text, false).await {
             log.damaged.clear();
             return Ok(true);
         }
@@ -341,11 +390,11 @@ impl FileFollower {
     }
 
     /// Reads the rotated files of a log to their end. Returns whether there is more than fits one turn.
-    async fn read_rotated(&mut self, log: &mut Log) -> io::Result<bool> {
+    async fn read_rotated(&mut self, log: &mut Log) -> bool {
         let mut chunks = 0;
         while let Some(file) = log.rotated.first_mut() {
             if chunks == TURN_CHUNKS {
-                return Ok(true);
+                return true;
             }
             chunks += 1;
             let (text, has_failed) = match file.reader.read(&mut self.buffer) {
@@ -358,7 +407,7 @@ impl FileFollower {
                     (Vec::new(), true)
                 }
             };
-            if !text.is_empty() && self.process(&log.labels, file, &text, false).await? {
+            if !text.is_empty() && self.process(&log.labels, file, &text, false).await {
                 continue;
             }
             let is_last = log.rotated.len() == 1;
@@ -374,17 +423,18 @@ impl FileFollower {
                 && !file.reader.is_compressed()
                 && (is_awaited || file.changed.elapsed() < ROTATED_WAIT);
             if may_grow {
-                return Ok(false);
+                return false;
             }
-            self.process(&log.labels, file, &text, true).await?;
+            self.process(&log.labels, file, &text, true).await;
             self.finish(file).await;
             log.rotated.remove(0);
         }
-        Ok(false)
+        false
     }
 
     /// Opens the file at `path`, and rotated files that were not read to their end.
     async fn open_log(&mut self, path: &Path, log: &mut Log) -> io::Result<()> {
+        let was_copy = std::mem::take(&mut log.is_copy);
         let file = match File::open(path) {
             Ok(file) => file,
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
@@ -396,7 +446,8 @@ impl FileFollower {
         log.unchecked = None;
         let id = FileId::of(&file.metadata()?);
         if self.is_open(id) || log.rotated.iter().any(|rotated| rotated.id == id) {
-            // It was renamed, and is read under its old name.
+            // It is read under its former name, or through a link.
+            self.note_shared(path, id).await;
             return Ok(());
         }
         if names::is_packed(path) {
@@ -405,7 +456,7 @@ impl FileFollower {
                 None => self.start_of_compressed(path, &file, &log.labels)?,
             };
             let reader = FileReader::compressed(path, file, offset, self.encoding)?;
-            let mut file = self.open_file(path, id, reader);
+            let mut file = self.open_file(path, log, id, reader);
             if offset > 0
                 && let Some(position) = self.new_position(&mut file)
             {
@@ -415,13 +466,17 @@ impl FileFollower {
             return Ok(());
         }
         let imported = self.take_over(path, id, &file, &log.labels).await;
-        let Some(offset) = self.start_of(path, id, &file, imported) else { return Ok(()) };
+        let start = self.start_of(path, id, &file, imported);
+        log.is_copy = start.is_none();
+        self.left_out.is_stale |= log.is_copy || was_copy;
+        let Some(offset) = start else { return Ok(()) };
         let reader = FileReader::plain(file, offset, self.encoding)?;
-        let file = self.open_file(path, id, reader);
+        let file = self.open_file(path, log, id, reader);
+        self.keep_former_position(&file).await;
         if offset > 0 && self.targets.filelog().is_none() {
             let lines = file.reader.lines_before(LEARNED_BYTES);
             let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
-            self.job.pipeline.lock().learn(file.source, &lines, crate::stage::LineAge::Processed);
+            self.job.pipeline.lock().learn(file.source, &lines, LineAge::Processed);
         }
         (log.current, log.is_followed) = (Some(file), false);
         let lacks_known_text = self.open_unread(path, log).await.lacks_known_text;
@@ -445,13 +500,13 @@ impl FileFollower {
         self.finish(current).await;
         self.begin_spacing(path);
         current.reader.restart();
-        current.records = None;
+        (current.lines, current.records, current.old_bytes) = (None, None, 0);
         (current.source, current.stored_offset, current.is_new) = (self.next_source, u64::MAX, true);
         self.next_source += 1;
         self.open_unread(path, log).await;
     }
 
-    fn open_file(&mut self, path: &Path, id: FileId, reader: FileReader) -> OpenFile {
+    fn open_file(&mut self, path: &Path, log: &Log, id: FileId, reader: FileReader) -> OpenFile {
         self.opened_by.insert(id, path.to_owned());
         self.begin_spacing(path);
         let source = self.next_source;
@@ -460,9 +515,15 @@ impl FileFollower {
         let known_offset = self.known.get(id, path).map(|known| known.offset);
         let stored_offset = known_offset.filter(|offset| *offset == reader.offset()).unwrap_or(u64::MAX);
         let lag_bytes = reader.lag_bytes();
-        self.job
-            .sources
-            .update(&self.job.name, &path.to_string_lossy(), |status| status.lag_bytes = lag_bytes);
+        self.job.sources.update(&self.job.name, &path.to_string_lossy(), |status| {
+            status.lag_bytes = lag_bytes;
+            status.display_name.clone_from(&log.labels.display_name);
+        });
+        let old_bytes = match lag_bytes {
+            Some(bytes) if log.is_initial || reader.age() >= OLD_AGE => reader.offset() + bytes,
+            Some(_) => 0,
+            None => u64::MAX,
+        };
         let (path, changed, is_new) = (path.to_owned(), Instant::now(), reader.offset() == 0);
         OpenFile {
             target: links::target_of(&path, id),
@@ -476,6 +537,8 @@ impl FileFollower {
             is_new,
             searched_ns: None,
             copies: 0,
+            old_bytes,
+            lines: None,
             records: None,
         }
     }
@@ -496,98 +559,15 @@ impl FileFollower {
         }
     }
 
-    /// Whether a log has the file open, apart from the one whose turn it is.
-    fn is_open(&self, id: FileId) -> bool {
-        let log = self.opened_by.get(&id).and_then(|path| self.logs.get(path));
+    /// The file `id`, if a log has it open, apart from the one whose turn it is.
+    fn open_elsewhere(&self, id: FileId) -> Option<&OpenFile> {
+        let log = self.logs.get(self.opened_by.get(&id)?)?;
         // The inode of a closed file is free for another one as soon as it is removed.
-        let is_held = |file: &OpenFile| !file.reader.is_closed() || is_at_path(id, &file.path);
-        log.is_some_and(|log| log.files().any(|file| file.id == id && is_held(file)))
+        log.files().find(|file| file.id == id && (!file.reader.is_closed() || is_at_path(id, &file.path)))
     }
 
-    /// Passes the complete lines of `text` through the stages and to the outbox. Returns whether there were any.
-    async fn process(
-        &mut self,
-        labels: &FileLabels,
-        file: &mut OpenFile,
-        text: &[u8],
-        is_final: bool,
-    ) -> io::Result<bool> {
-        let now_ns = self.job.clock.now_ns();
-        let processed = match self.targets.filelog() {
-            Some(_) => self.process_records(labels, file, text, is_final, now_ns),
-            None => self.process_lines(labels, file, text, is_final, now_ns),
-        };
-        let Some(ProcessedLines { mut entries, lines_read, bytes_read }) = processed else {
-            return Ok(false);
-        };
-        self.space(&file.path, &mut entries);
-        let pause = self.job.pipeline.lock().take_pause();
-        (file.changed, file.is_new) = (Instant::now(), false);
-        file.lag_bytes = file.reader.lag_bytes();
-        self.job.note_lines(&file.path.to_string_lossy(), lines_read, bytes_read, now_ns, file.lag_bytes);
-        let positions = self.new_position(file).into_iter().collect();
-        self.job.deliver(Delivery { entries, positions, ..Delivery::default() }).await;
-        if !pause.is_zero() {
-            tokio::time::sleep(pause).await;
-        }
-        Ok(true)
-    }
-
-    fn process_lines(
-        &mut self,
-        labels: &FileLabels,
-        file: &mut OpenFile,
-        text: &[u8],
-        is_final: bool,
-        now_ns: i64,
-    ) -> Option<ProcessedLines> {
-        let lines = Some(file.reader.take_lines(text, is_final)).filter(|lines| !lines.is_empty())?;
-        let (lines_read, bytes_read) =
-            (lines.len() as u64, lines.iter().map(|(_, line)| line.len() as u64).sum());
-        file.copies = file.copies.max(labels.copies().count() as u64);
-        let mut pipeline = self.job.pipeline.lock();
-        let texts: Vec<&str> = lines.iter().map(|(_, line)| line.as_str()).collect();
-        file.sources().for_each(|source| pipeline.learn(source, &texts, crate::stage::LineAge::Old));
-        let mut entries = Vec::with_capacity(lines.len());
-        for (offset, line) in lines {
-            self.last_ns = now_ns.max(self.last_ns.saturating_add(1));
-            for (labels, source) in labels.copies().zip(file.sources().skip(1)) {
-                pipeline.process(
-                    Entry { source, offset, ..Entry::new(self.last_ns, line.clone(), labels) },
-                    &mut entries,
-                );
-            }
-            let Some(labels) = labels.of(&line) else { continue };
-            let mut entry = Entry::new(self.last_ns, line, labels);
-            (entry.source, entry.offset) = (file.source, offset);
-            pipeline.process(entry, &mut entries);
-        }
-        Some(ProcessedLines { entries, lines_read, bytes_read })
-    }
-
-    fn process_records(
-        &mut self,
-        labels: &FileLabels,
-        file: &mut OpenFile,
-        text: &[u8],
-        is_final: bool,
-        now_ns: i64,
-    ) -> Option<ProcessedLines> {
-        let filelog = self.targets.filelog()?;
-        let state =
-            file.records.get_or_insert_with(|| FileRecords::new(filelog, &file.path, &file.reader, now_ns));
-        let start = file.reader.offset();
-        let records = state.take(filelog, &mut file.reader, text, is_final, now_ns)?;
-        let (lines_read, bytes_read) = (records.len() as u64, file.reader.offset() - start);
-        let (mut pipeline, labels) = (self.job.pipeline.lock(), labels.of("").cloned().unwrap_or_default());
-        let mut entries = Vec::with_capacity(records.len());
-        for (offset, record) in records {
-            self.last_ns = now_ns.max(self.last_ns.saturating_add(1));
-            let mut entry = Entry::new(self.last_ns, String::new(), &labels);
-            (entry.source, entry.offset, entry.record) = (file.source, offset, Some(record));
-            pipeline.process(entry, &mut entries);
-        }
-        Some(ProcessedLines { entries, lines_read, bytes_read })
+    fn is_open(&self, id: FileId) -> bool {
+        self.open_elsewhere(id).is_some()
     }
 
     /// The position of `file` in the outbox, if it has changed: behind all lines that no stage keeps.
@@ -623,6 +603,9 @@ impl FileFollower {
         let mut entries = Vec::new();
         file.sources().for_each(|source| self.job.pipeline.lock().flush(Flush::Source(source), &mut entries));
         self.space(&file.path, &mut entries);
+        if !entries.is_empty() {
+            self.note_decisions(&file.path, &entries, LineCounts::default());
+        }
         if file.reader.has_ended() {
             // The stored position does not say yet that the file is complete, so this forces a new one.
             file.stored_offset = u64::MAX;
@@ -645,9 +628,16 @@ impl FileFollower {
         let mut logs = std::mem::take(&mut self.logs);
         let released = logs.values().flat_map(Log::files).filter(|file| sources.contains(&file.source));
         let paths: HashMap<SourceId, &Path> = released.map(|file| (file.source, &*file.path)).collect();
-        for entry in &mut entries {
-            if let Some(path) = paths.get(&(entry.source % COPY_STEP)) {
-                self.space(path, std::slice::from_mut(entry));
+        let is_same_file = |a: &Entry, b: &Entry| a.source % COPY_STEP == b.source % COPY_STEP;
+        for of_file in entries.chunk_by_mut(is_same_file) {
+            if let Some(path) = paths.get(&(of_file[0].source % COPY_STEP)) {
+                self.space(path, of_file);
+            }
+        }
+        // Stages report the time format of the last entry.
+        for of_file in entries.chunk_by(is_same_file).rev() {
+            if let Some(path) = paths.get(&(of_file[0].source % COPY_STEP)) {
+                self.note_decisions(path, of_file, LineCounts::default());
             }
         }
         let files = logs.values_mut().flat_map(|log| log.current.iter_mut().chain(&mut log.rotated));

@@ -36,9 +36,31 @@ impl LineLimits {
         Ok(Self { config: config.clone(), metrics: context.metrics.clone(), rate })
     }
 
+    /// The setting `max_line_size`, where 0 is no limit.
+    pub fn line_bytes_max(&self) -> usize {
+        usize::try_from(self.config.max_line_size.0).unwrap_or(usize::MAX)
+    }
+
+    /// Whether longer lines are cut. Otherwise they are dropped.
+    pub fn truncates(&self) -> bool {
+        self.config.max_line_size_truncate
+    }
+
+    /// The number of lines that [`Self::apply`] cuts or drops because of their length.
+    pub fn count_too_long(&self, entries: &[Entry]) -> u64 {
+        let length = |entry: &Entry| match entry.record.as_ref().map(|record| &record.body) {
+            Some(operators::Value::String(body)) => body.len(),
+            _ => entry.line.len(),
+        };
+        match self.line_bytes_max() {
+            0 => 0,
+            bytes_max => entries.iter().filter(|entry| length(entry) > bytes_max).count() as u64,
+        }
+    }
+
     /// Cuts or drops long lines and those above the rate. Returns the time for which the source must pause.
     pub fn apply(&self, entries: &mut Vec<Entry>) -> Duration {
-        let bytes_max = usize::try_from(self.config.max_line_size.0).unwrap_or(usize::MAX);
+        let bytes_max = self.line_bytes_max();
         if bytes_max > 0 {
             entries.retain_mut(|entry| {
                 let body = entry.record.as_mut().and_then(|record| match &mut record.body {

@@ -319,6 +319,8 @@ pub struct FileLabels {
     by_stream: Vec<(Option<&'static str>, Labels)>,
     /// The API server has not named the pod yet. The file is held open, so that its lines outlast the pod, but it is not read.
     pub(super) are_pending: bool,
+    /// The name of the container that writes the file, as the status shows it.
+    pub(super) display_name: Option<String>,
 }
 
 impl FileLabels {

@@ -103,7 +103,7 @@ impl<'l> CriLine<'l> {
 }
 
 /// Number of bytes at the end of `text` that begin a character of UTF-8 and do not complete it.
-fn incomplete_end_bytes(text: &[u8]) -> usize {
+pub fn incomplete_end_bytes(text: &[u8]) -> usize {
     let end = text.utf8_chunks().last().map(|chunk| chunk.invalid()).unwrap_or_default();
     let is_incomplete = std::str::from_utf8(end).is_err_and(|error| error.error_len().is_none());
     if is_incomplete { end.len() } else { 0 }

@@ -56,7 +56,10 @@ impl FileFollower {
     /// Opens the closed file of a log again, or ends it if it has left its path. Returns `false` if there is nothing to read.
     pub(super) async fn reopen_if_changed(&mut self, path: &Path, log: &mut Log) -> bool {
         let Some(closed) = log.current.as_mut().filter(|file| file.reader.is_closed()) else { return true };
-        if log.rotated.is_empty() && fs::metadata(path).is_ok_and(|now| closed.reader.is_unchanged(&now)) {
+        if log.rotated.is_empty()
+            && log.unchecked.is_none()
+            && fs::metadata(path).is_ok_and(|now| closed.reader.is_unchanged(&now))
+        {
             return false;
         }
         if !File::open(path).is_ok_and(|file| closed.reader.resume(file)) {

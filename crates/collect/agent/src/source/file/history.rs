@@ -1,9 +1,13 @@
 //! Stores since when a job and each of its logs are followed, and opens the rotated files that have been written since.
 
-use super::position::{FilePosition, modified_ns};
-use super::rotation::{Horizon, LogState};
+use super::links::real_path;
+use super::live::Role;
+use super::names::is_rotated_path;
+use super::position::{FileId, FilePosition, modified_ns};
+use super::rotation::{Horizon, LogState, RotatedFiles, UnreadFile};
+use super::survey::Reason;
 use super::targets::PathPattern;
-use super::{FileFollower, Job, Log};
+use super::{FileFollower, Job, Log, OpenFile, is_at_path};
 use crate::outbox::Delivery;
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -25,6 +29,8 @@ pub(super) struct RotationSummary {
     pub has_unread: bool,
     /// Whether the log was read before, and no rotated file has that text.
     pub lacks_known_text: bool,
+    /// Whether the files need no further search until they change.
+    pub is_final: bool,
 }
 
 pub(super) fn stored_horizons(job: &Job) -> HashMap<PathBuf, Horizon> {
@@ -90,61 +96,125 @@ impl FileFollower {
         self.job.clock.confirmed_ns().saturating_sub(POSITION_NS_MAX)
     }
 
-    /// Opens rotated files of a log with text that was not read.
+    /// Opens the files beside a log that have text that was not read.
     pub(super) async fn open_unread(&mut self, path: &Path, log: &mut Log) -> RotationSummary {
         if let Some(current) = &mut log.current {
             current.searched_ns = current.reader.file().map(modified_ns);
         }
-        let current = log.current.as_ref().and_then(|current| Some((current.id, current.reader.file()?)));
-        if current.is_none() && log.current.is_some() {
-            return RotationSummary::default();
+        let last = self.known.last_of_log(path).filter(|(_, last)| last.offset > 0).map(|(id, _)| id);
+        if let Some(before) = self.log_before(path) {
+            let is_lost = last.is_some_and(|id| !self.listings.is_rotated(&before, id));
+            let lacks_known_text = is_lost && log.rotated.is_empty();
+            return RotationSummary { has_unread: false, lacks_known_text, is_final: true };
         }
-        let is_new = log.current.as_ref().is_none_or(|current| current.is_new);
-        let own = log.rotated.iter().map(|file| (file.id, file.reader.file()));
-        let damaged = log.damaged.iter().map(|id| (*id, None));
-        let mut known: Vec<_> = self.known.of_log(path).chain(self.known.of_rotations(path)).collect();
-        known.sort_by_key(|(_, position)| (position.order, position.read_ns));
-        let was_read = self.known.last_of_log(path).is_some_and(|(_, last)| last.offset > 0);
-        let horizon = self.horizon_of(path, is_new);
-        let was_checked = horizon.checked.is_some();
         let origin = self.listings.origin(path);
-        let state = LogState {
-            path: &origin,
-            current,
-            open: own.chain(damaged).collect(),
-            is_open_elsewhere: &|id| self.is_open(id),
-            listings: &self.listings,
-            known,
-            horizon,
-            encoding: self.encoding,
+        let real = real_path(&origin);
+        let Some(found) = self.rotated_files(path, &origin, &real, log) else {
+            return RotationSummary::default();
         };
-        let mut found = state.rotated_files();
-        // One of several writers may have gone on in a rotated file.
-        found.unread.retain(|file| is_new || file.reader.offset() > 0 && !file.reader.is_compressed());
-        let current = current.map(|(id, _)| id);
-        let mut positions =
-            Vec::from_iter(found.horizon.and_then(|horizon| self.note_horizon(path, horizon)));
+        let was_checked = self.horizons.get(path).is_some_and(|horizon| horizon.checked.is_some());
+        let target = real.to_str().filter(|_| real != path).map(str::to_owned);
+        let current = log.current.as_ref().map(|current| current.id);
+        let mut positions = Vec::from_iter(self.note_horizon(path, found.horizon));
         // Old positions are removed first, because a new file can reuse the inode of a removed one.
         for from in found.moved.iter().map(|moved| moved.from).filter(|from| Some(*from) != current) {
             positions.extend(self.forget_position(from, path));
         }
         for moved in found.moved {
-            positions.extend(
-                self.note_position(moved.to, FilePosition { path: path.to_owned(), ..moved.position }),
-            );
+            let position = FilePosition { path: path.to_owned(), target: target.clone(), ..moved.position };
+            positions.extend(self.note_position(moved.to, position));
+        }
+        let is_own =
+            |id: &FileId| self.known.get(*id, path).is_some() || log.files().any(|file| file.id == *id);
+        let is_renamed = found.known_plain.iter().any(is_own);
+        let mut summary = RotationSummary { is_final: !found.awaits_original, ..RotationSummary::default() };
+        let reported = std::mem::take(&mut log.unnamed);
+        for file in found.unread {
+            match self.role_of(log, &file, is_renamed) {
+                Role::Rotated => {
+                    tracing::info!(file = %file.path.display(), offset = file.reader.offset(), "reading the rest of a rotated log file");
+                    // The position is stored under the path of the log, so that a restart resumes in this file.
+                    let file = self.open_file(path, log, file.id, file.reader);
+                    log.rotated.push(OpenFile { target: target.clone(), ..file });
+                    summary.has_unread = true;
+                }
+                Role::Live => positions.extend(self.follow_live(&file)),
+                Role::Unsearched => summary.is_final = false,
+                Role::Unnamed => log.unnamed.extend(self.report_unnamed(file, &reported)),
+            }
         }
         if !positions.is_empty() {
             // These positions must be stored before a position in the new content of the current file replaces the previous one.
             self.job.deliver(Delivery { positions, ..Delivery::default() }).await;
         }
-        let has_unread = !found.unread.is_empty();
-        for unread in found.unread {
-            tracing::info!(file = %unread.path.display(), offset = unread.reader.offset(), "reading the rest of a rotated log file");
-            // The position is stored under the path of the log, so that a restart resumes in this file.
-            log.rotated.push(self.open_file(path, unread.id, unread.reader));
+        self.left_out.is_stale = true;
+        summary.lacks_known_text =
+            last.is_some() && !was_checked && !found.has_known_text && log.rotated.is_empty();
+        summary
+    }
+
+    /// Looks at the files beside `origin`, which is `path` or the target of that link, and is `real` without links. `None` if the
+    /// current file cannot be compared with them.
+    fn rotated_files(&self, path: &Path, origin: &Path, real: &Path, log: &Log) -> Option<RotatedFiles> {
+        let current = match &log.current {
+            Some(current) => Some((current.id, current.reader.file()?)),
+            None => None,
+        };
+        let begun = log.current.as_ref().filter(|current| !current.is_new);
+        let own = log.rotated.iter().map(|file| (file.id, file.reader.file()));
+        let is_related = |file: &&OpenFile| {
+            let name = file.target.as_deref().map_or(file.path.as_path(), Path::new);
+            name == real || is_rotated_path(real, name)
+        };
+        let related_files = || {
+            let files = self.logs.values().flat_map(Log::files).filter(is_related);
+            files.filter_map(|file| file.reader.file()).collect()
+        };
+        let state = LogState {
+            path: origin,
+            current,
+            open: own.chain(log.damaged.iter().map(|id| (*id, None))).collect(),
+            reader_elsewhere: &|id| self.open_elsewhere(id).map(|file| &file.reader),
+            related_files: &related_files,
+            listings: &self.listings,
+            known: self.known.of_family(&[path, origin, real]),
+            positions: &self.known,
+            horizon: self.horizon_of(path, begun.is_none()),
+            encoding: self.encoding,
+        };
+        let found = state.rotated_files();
+        // After a rotation that the log has not noticed yet, its reader and a rotated file would both have the last lines.
+        begun.is_none_or(|file| is_at_path(file.id, path) && !file.reader.is_truncated()).then_some(found)
+    }
+
+    /// Warns of a plain file with new text that the job does not name, unless it is `reported`. Returns its path for the status, unless
+    /// the search has a reason of its own.
+    fn report_unnamed(&self, file: UnreadFile, reported: &[PathBuf]) -> Option<PathBuf> {
+        let seen = self.left_out.files.get(&file.path);
+        if file.reader.is_compressed() || seen.is_some_and(|seen| seen.reason != Reason::Rotated) {
+            return None;
         }
-        let lacks_known_text = was_read && !was_checked && !found.has_known_text && log.rotated.is_empty();
-        RotationSummary { has_unread, lacks_known_text }
+        if !reported.contains(&file.path) {
+            tracing::warn!(
+                job = %self.job.name, file = %file.path.display(),
+                "a file beside a log has new text, but is not read, because no pattern of the job names it; name its folder, or end the \
+                 pattern with `*`"
+            );
+        }
+        Some(file.path)
+    }
+
+    /// Stores a horizon for the log at `path`, whose file `id` another log reads through a link. The log is then checked after a
+    /// restart, even if its file is gone, and knows the same files as old.
+    pub(super) async fn note_shared(&mut self, path: &Path, id: FileId) {
+        if self.horizons.contains_key(path) {
+            return;
+        }
+        let Some(other) = self.opened_by.get(&id).filter(|other| is_at_path(id, other)) else { return };
+        let skipped = self.horizons.get(other).map(|horizon| horizon.skipped.clone()).unwrap_or_default();
+        let horizon = Horizon { skipped, ..self.horizon_of(path, true) };
+        let positions = Vec::from_iter(self.note_horizon(path, horizon));
+        self.job.deliver(Delivery { positions, ..Delivery::default() }).await;
     }
 
     /// Stores since when the job has each of its patterns, because an edit of labels or of other patterns resets `since_ns`.

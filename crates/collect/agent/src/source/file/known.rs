@@ -5,34 +5,47 @@ use super::position::{FileId, FilePosition};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
-/// A position belongs to a file and its log, because the inodes of removed files are given to files of other logs.
+/// A position holds for its file under any name. It is stored with the log that has read it, because the inodes of removed files are given
+/// to files of other logs, and because only names tell where to look for text that was copied or compressed.
 #[derive(Default)]
 pub struct KnownPositions {
     by_log: HashMap<PathBuf, BTreeMap<FileId, FilePosition>>,
     /// The logs that have a position for each file.
     logs_of_file: BTreeSet<(FileId, PathBuf)>,
-    /// Pairs of a log, and another one with positions whose name could be that of its rotation.
-    rotations: BTreeSet<(PathBuf, PathBuf)>,
+    /// For each log, the keys of the positions of other logs whose files it may have too.
+    related: BTreeSet<(PathBuf, FileId, PathBuf)>,
+}
+
+/// The other logs that may have the file of `position`: the target of its link, and those whose rotations are named like it.
+fn related_logs(position: &FilePosition) -> Vec<PathBuf> {
+    let mut logs = logs_around(&position.path);
+    if let Some(target) = &position.target {
+        logs.extend(logs_around(Path::new(target)));
+        logs.push(target.into());
+    }
+    logs
 }
 
 impl KnownPositions {
     pub fn insert(&mut self, id: FileId, position: FilePosition) {
         let path = position.path.clone();
-        if self.by_log.entry(path.clone()).or_default().insert(id, position).is_none() {
-            self.rotations.extend(logs_around(&path).into_iter().map(|log| (log, path.clone())));
-            self.logs_of_file.insert((id, path));
+        if self.get(id, &path).is_none_or(|known| known.target != position.target) {
+            self.remove(id, &path);
+            self.related.extend(related_logs(&position).into_iter().map(|log| (log, id, path.clone())));
+            self.logs_of_file.insert((id, path.clone()));
         }
+        self.by_log.entry(path).or_default().insert(id, position);
     }
 
     /// Returns whether there was such a position.
     pub fn remove(&mut self, id: FileId, path: &Path) -> bool {
         let Some(files) = self.by_log.get_mut(path) else { return false };
-        files.remove(&id);
+        let Some(position) = files.remove(&id) else { return false };
         if files.is_empty() {
             self.by_log.remove(path);
-            for log in logs_around(path) {
-                self.rotations.remove(&(log, path.to_owned()));
-            }
+        }
+        for log in related_logs(&position) {
+            self.related.remove(&(log, id, path.to_owned()));
         }
         self.logs_of_file.remove(&(id, path.to_owned()))
     }
@@ -63,9 +76,18 @@ impl KnownPositions {
         logs.filter_map(|(id, path)| self.get(*id, path))
     }
 
-    /// The positions of rotated files of a log that were read under their own names, as with the pattern `*.log*`.
-    pub fn of_rotations(&self, path: &Path) -> impl Iterator<Item = (FileId, &FilePosition)> {
-        let pairs = self.rotations.range((path.to_owned(), PathBuf::new())..);
-        pairs.take_while(move |(log, _)| log == path).flat_map(|(_, rotated)| self.of_log(rotated))
+    /// The positions in all files that a log with these `names` may have, oldest first. They include files that were read through a link,
+    /// and rotated files that were read under their own names.
+    pub fn of_family(&self, names: &[&Path]) -> Vec<(FileId, &FilePosition)> {
+        let mut positions = BTreeMap::new();
+        for name in names {
+            let first = (name.to_path_buf(), FileId { device: 0, inode: 0 }, PathBuf::new());
+            let related = self.related.range(first..).take_while(|(log, ..)| log == name);
+            let related = related.filter_map(|(_, id, path)| Some((*id, self.get(*id, path)?)));
+            for (id, position) in self.of_log(name).chain(related) {
+                positions.insert((position.order, position.read_ns, id, &position.path), (id, position));
+            }
+        }
+        positions.into_values().collect()
     }
 }

@@ -1,10 +1,10 @@
-//! Finds the logs whose last lines are only in rotated files, because no new file has got their path.
+//! Finds the logs that may have unread text in the files beside them, because these have changed.
 
 use super::history::warn_of_lost_file;
 use super::names::{is_packed, logs_around, logs_before};
 use super::position::{hash, unix_ns};
 use super::rotation::Horizon;
-use super::{FileFollower, Log};
+use super::{FileFollower, Log, is_at_path};
 use crate::outbox::Delivery;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fs;
@@ -13,9 +13,16 @@ use std::path::{Path, PathBuf};
 /// Logs without a file, each with the hash of its rotated files.
 pub type MissingLogs = BTreeMap<PathBuf, u64>;
 
+/// Logs with the hash of the files that are named like their rotations and are not followed.
+pub struct ChangedLogs {
+    /// The logs without a file whose hash has changed since they were last checked.
+    pub missing: MissingLogs,
+    /// The open logs that have such files.
+    pub open: HashMap<PathBuf, u64>,
+}
+
 impl FileFollower {
-    /// The logs without a file whose rotated files have changed since they were last checked.
-    pub(super) fn missing_logs(&self) -> MissingLogs {
+    pub(super) fn changed_logs(&self) -> ChangedLogs {
         let followed: HashSet<&PathBuf> =
             self.known.logs().chain(self.horizons.keys()).chain(self.logs.keys()).collect();
         let is_open = |log: &Path| self.logs.get(log).is_some_and(|log| log.current.is_some());
@@ -27,6 +34,7 @@ impl FileFollower {
         let series = std::cell::LazyCell::new(|| {
             followed.iter().map(|log| without_digits(log)).collect::<HashSet<_>>()
         });
+        let mut beside_open = HashMap::<PathBuf, Vec<PathBuf>>::new();
         for file in folders.into_iter().flat_map(fs::read_dir).flatten().flatten().map(|entry| entry.path()) {
             if is_open(&file) {
                 continue;
@@ -37,7 +45,11 @@ impl FileFollower {
                 rotated.entry(original).or_default();
             }
             for log in logs_before(&file) {
-                rotated.entry(log).and_modify(|files| files.push(file.clone()));
+                if is_open(&log) {
+                    beside_open.entry(log).or_default().push(file.clone());
+                } else {
+                    rotated.entry(log).and_modify(|files| files.push(file.clone()));
+                }
             }
         }
         // With the pattern `a.log*`, the text of a missing `a.log.1` is found among the rotated files of `a.log`.
@@ -52,18 +64,36 @@ impl FileFollower {
         let is_log = |file: &PathBuf| reads_archives && is_packed(file) && self.targets.has_pattern_for(file);
         rotated.retain(|log, files| !is_rotation(log, files) && !files.iter().any(is_log));
         let checked = |log: &Path| self.horizons.get(log).and_then(|horizon| horizon.checked);
+        // Other logs may have been reading these files at the last check, and the earlier process may not have finished them.
+        let is_due = |log: &Path, hash: u64| {
+            checked(log) != Some(hash) || (self.is_first_round && hash != hash_of(&[]))
+        };
         let hashes = rotated.into_iter().map(|(log, files)| (log, hash_of(&files)));
-        hashes.filter(|(log, hash)| checked(log) != Some(*hash)).collect()
+        ChangedLogs {
+            missing: hashes.filter(|(log, hash)| is_due(log, *hash)).collect(),
+            open: beside_open.into_iter().map(|(log, files)| (log, hash_of(&files))).collect(),
+        }
+    }
+
+    /// Opens the unread files beside the current file of a log. Returns whether there are rotated ones.
+    pub(super) async fn check_beside(&mut self, path: &Path, log: &mut Log) -> bool {
+        let summary = self.open_unread(path, log).await;
+        // If the file has left its path, the check is repeated without it.
+        if log.current.as_ref().is_some_and(|current| is_at_path(current.id, path)) {
+            log.checked = log.unchecked.take().filter(|_| summary.is_final).or(log.checked);
+        }
+        summary.has_unread
     }
 
     /// Opens the unread files of a log that the last search has found missing, or stores that there are none.
     pub(super) async fn check_missing(&mut self, path: &Path, log: &mut Log) {
         let Some(hash) = log.unchecked.take() else { return };
-        let lacks_known_text = self.open_unread(path, log).await.lacks_known_text;
-        if !self.open_former_target(path, log) && lacks_known_text && !log.is_followed {
+        let summary = self.open_unread(path, log).await;
+        if !self.open_former_target(path, log) && summary.lacks_known_text && !log.is_followed {
             warn_of_lost_file(path);
         }
-        if log.rotated.is_empty()
+        if summary.is_final
+            && log.rotated.is_empty()
             && let Some(horizon) = self.horizons.get(path)
         {
             let positions =

@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 
 /// Extensions of compressed files.
-const PACKED: &[&str] = &[".gz", ".xz", ".zst", ".bz2", ".lz4"];
+const PACKED: &[&str] = &[".gz", ".xz", ".zst", ".bz2", ".lz4", ".zip"];
 /// Characters between the name of a log and the number or date of a rotation.
 const SEPARATORS: [char; 3] = ['.', '-', '_'];
 /// Minimum number of digits of a date. Shorter numbers count rotations.
@@ -14,6 +14,11 @@ const DATE_DIGITS_MIN: usize = 6;
 pub fn is_packed(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     PACKED.iter().any(|extension| name.ends_with(extension))
+}
+
+/// Whether the file at `path` has an archive beside it.
+pub fn has_archive(path: &str) -> bool {
+    PACKED.iter().any(|extension| Path::new(&format!("{path}{extension}")).is_file())
 }
 
 /// Sorts the rotated files of the log at `path` as most loggers name them, the oldest first: dates and the counters behind them rise,
@@ -112,7 +117,7 @@ pub fn doubtful_scheme(path: &Path, other: &Path) -> Option<PathBuf> {
     (!is_clear || path.parent() != other.parent()).then(scheme)
 }
 
-/// Whether a file that was found in a folder is a rotated one by its ending. A date or an IP address is the ending of a live log,
+/// Whether a file that was found in a folder may be a rotated one by its ending. A date or an IP address is the ending of a live log,
 /// unless there is a file with the name before it.
 pub fn has_rotated_ending(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();

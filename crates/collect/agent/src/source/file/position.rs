@@ -49,7 +49,7 @@ pub struct FilePosition {
     /// Mark from which equal lines with one timestamp are moved apart after a restart.
     #[serde(default, skip_serializing_if = "Option::is_none", with = "super::spacing::stored_mark")]
     pub spacing: Option<SpacingMark>,
-    /// The file that `path` led to, if `path` or one of its folders is a symbolic link.
+    /// The real path of the log when the file was read, if `path` or one of its folders is a symbolic link.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<String>,
 }
@@ -109,6 +109,11 @@ impl FilePosition {
             spacing: None,
             target: None,
         }
+    }
+
+    /// The name that the file had when it was live, without links.
+    pub fn real_path(&self) -> &Path {
+        self.target.as_deref().map_or(self.path.as_path(), Path::new)
     }
 
     /// Whether `file` has the text that was before this position.
@@ -180,6 +185,14 @@ impl FilePosition {
             && self.head_bytes as u64 <= self.offset
             && self.tail_bytes as u64 <= self.offset
     }
+}
+
+/// Whether the file at `original` begins with all that `copy` has, as far as their marks tell.
+pub fn is_start_of(copy: &File, original: &Path) -> bool {
+    let (Ok(copied), Ok(file)) = (copy.metadata(), File::open(original)) else { return false };
+    let is_other = |other: Metadata| other.len() > 0 && FileId::of(&other) != FileId::of(&copied);
+    let end = FilePosition::in_file(original, copy, copied.len());
+    file.metadata().is_ok_and(is_other) && end.is_ok_and(|end| end.offset == 0 || end.matches(&file))
 }
 
 /// Time of the last change of `file`, Unix nanoseconds; the largest number if it is unknown. A copy can have the time of its original,

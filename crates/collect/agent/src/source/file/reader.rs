@@ -8,13 +8,12 @@ use std::fs::{File, Metadata};
 use std::io::{self, Read};
 use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
 
 /// Bytes that are read at once.
 pub const READ_BYTES: usize = 256 << 10;
-/// Maximum number of bytes that are read at once in search of the end of a log record.
+/// Maximum number of bytes that are read at once in search of the end of a line or a log record.
 const WINDOW_BYTES_MAX: usize = 64 << 20;
-/// Longer lines are split. Servers reject longer ones.
-const LINE_BYTES_MAX: usize = 192 << 10;
 
 /// Buffer that the readers of all files share.
 #[derive(Debug)]
@@ -64,9 +63,6 @@ pub enum Chunk {
     Truncated,
 }
 
-/// A line with the position at which it begins.
-pub type LineAt = (u64, String);
-
 impl FileReader {
     /// Reads `file` from `offset` on. `encoding` replaces detection.
     ///
@@ -101,12 +97,17 @@ impl FileReader {
         let mut text = text.ok_or(io::ErrorKind::InvalidData)?;
         let mut head = Vec::new();
         text.by_ref().take(offset.min(HEAD_BYTES as u64)).read_to_end(&mut head)?;
-        io::copy(&mut text.by_ref().take(offset - head.len() as u64), &mut io::sink())?;
+        let behind_head = offset - head.len() as u64;
+        let tail_bytes = behind_head.min(TAIL_BYTES as u64);
+        io::copy(&mut text.by_ref().take(behind_head - tail_bytes), &mut io::sink())?;
+        let mut tail = head.clone();
+        text.by_ref().take(tail_bytes).read_to_end(&mut tail)?;
+        tail.drain(..tail.len().saturating_sub(TAIL_BYTES));
         let input = Input::Compressed { path: path.to_owned(), text, rest: Vec::new(), is_at_end: false };
         Ok(Self {
             input,
             offset,
-            tail: Vec::new(),
+            tail,
             head,
             decoder: LineDecoder::new(encoding),
             modified_ns,
@@ -119,7 +120,28 @@ impl FileReader {
         self.offset
     }
 
-    /// Bytes behind that position; `None` for compressed files.
+    /// The last bytes before [`Self::offset`].
+    pub fn tail(&self) -> &[u8] {
+        &self.tail
+    }
+
+    /// Whether the text that was read begins like the one before `position`.
+    pub fn has_head_of(&self, position: &FilePosition) -> bool {
+        position.has_head(&self.head)
+    }
+
+    /// Whether the file is open, and no longer has the text that was read.
+    pub fn is_truncated(&self) -> bool {
+        self.file().is_some() && !self.text_before(self.offset).is_ok_and(|text| text.ends_with(&self.tail))
+    }
+
+    /// Time since the last change that was read.
+    pub fn age(&self) -> Duration {
+        let age_ns = unix_ns(SystemTime::now()).saturating_sub(self.modified_ns);
+        Duration::from_nanos(u64::try_from(age_ns).unwrap_or(0))
+    }
+
+    /// Bytes behind [`Self::offset`]; `None` for compressed files.
     pub fn lag_bytes(&self) -> Option<u64> {
         match &self.input {
             Input::Plain(file) => Some(file.metadata().ok()?.len().saturating_sub(self.offset)),
@@ -255,48 +277,9 @@ impl FileReader {
         }
     }
 
-    /// Takes the complete lines of `text`, which [`FileReader::read`] has returned. With `is_final`, also a last one without line
-    /// break.
-    pub fn take_lines(&mut self, text: &[u8], is_final: bool) -> Vec<LineAt> {
-        let (mut lines, mut start) = (Vec::new(), 0);
-        while start < text.len() {
-            let rest = &text[start..];
-            let (length, next) = match self.line_end(rest) {
-                Some((length, next)) if length <= LINE_BYTES_MAX => (length, next),
-                end if end.is_some() || rest.len() > LINE_BYTES_MAX => {
-                    let length = self.end_of_part(rest);
-                    (length, length)
-                }
-                _ if is_final => (rest.len(), rest.len()),
-                _ => break,
-            };
-            let line = self.decoder.decode(&rest[..length], start == 0 && self.offset == 0, rest);
-            lines.push((self.offset + start as u64, line));
-            start += next;
-        }
-        self.advance(&text[..start]);
-        lines
-    }
-
-    /// Length of the first part of a line that is too long. No character is cut.
-    fn end_of_part(&self, text: &[u8]) -> usize {
-        let is_continuation = |at: &usize| self.encoding().is_none() && text[*at] & 0xc0 == 0x80;
-        (LINE_BYTES_MAX - 3..=LINE_BYTES_MAX).rev().find(|at| !is_continuation(at)).unwrap_or(LINE_BYTES_MAX)
-    }
-
-    /// Length of the first line in `text`, and with its line break.
-    fn line_end(&self, text: &[u8]) -> Option<(usize, usize)> {
-        let wide_break = match self.encoding().map(Encoding::name) {
-            Some("UTF-16LE") => b"\n\0",
-            Some("UTF-16BE") => b"\0\n",
-            _ => {
-                let end = memchr::memchr(b'\n', text)?;
-                let has_return = end > 0 && text[end - 1] == b'\r';
-                return Some((end - usize::from(has_return), end + 1));
-            }
-        };
-        let end = 2 * text.chunks_exact(2).position(|unit| unit == wide_break)?;
-        Some((end, end + 2))
+    /// Decodes the next `line`. `evidence` is the line with the text behind it, from which an encoding is guessed.
+    pub fn decode(&mut self, line: &[u8], is_first: bool, evidence: &[u8]) -> String {
+        self.decoder.decode(line, is_first, evidence)
     }
 
     /// Moves behind `taken`, the start of the text that was just read.

@@ -1,12 +1,13 @@
 //! Finds rotated files that were not read to their end: renamed, copied or compressed ones.
 
+use super::known::KnownPositions;
 use super::listings::Listings;
 use super::names::{customary_order, doubtful_scheme, is_original_of, is_packed, is_rotated_name_of};
 use super::position::{FileId, FilePosition, HEAD_BYTES, TAIL_BYTES, created_ns, modified_ns, unix_ns};
 use super::reader::FileReader;
 use logfile::Encoding;
 use serde::{Deserialize, Serialize};
-use std::cell::OnceCell;
+use std::cell::{LazyCell, OnceCell};
 use std::collections::HashSet;
 use std::fs::{self, File, Metadata};
 use std::io::Read;
@@ -39,11 +40,15 @@ pub struct LogState<'a> {
     pub current: Option<(FileId, &'a File)>,
     /// Rotated files that are read now. Compressed ones have no file here.
     pub open: Vec<(FileId, Option<&'a File>)>,
-    /// Whether another log reads a file now.
-    pub is_open_elsewhere: &'a dyn Fn(FileId) -> bool,
+    /// The reader of a file that another log reads now.
+    pub reader_elsewhere: &'a dyn Fn(FileId) -> Option<&'a FileReader>,
+    /// The files that other logs have opened through a link to this log, or under the names of its rotations.
+    pub related_files: &'a dyn Fn() -> Vec<&'a File>,
     pub listings: &'a Listings,
-    /// Positions in files of the log, oldest first.
+    /// Positions whose text may have moved to a rotated file, oldest first.
     pub known: Vec<(FileId, &'a FilePosition)>,
+    /// All positions of the job.
+    pub positions: &'a KnownPositions,
     pub horizon: Horizon,
     /// The configured encoding; `None` to detect it.
     pub encoding: Option<Encoding>,
@@ -58,8 +63,12 @@ pub struct RotatedFiles {
     pub moved: Vec<MovedPosition>,
     /// Whether any of the files has text that was read.
     pub has_known_text: bool,
-    /// The horizon for the next search; `None` if the position in the current file will be enough.
-    pub horizon: Option<Horizon>,
+    /// The plain files among them.
+    pub known_plain: Vec<FileId>,
+    /// Whether an archive gets its position only when its original has been read to the end.
+    pub awaits_original: bool,
+    /// The horizon for the next search.
+    pub horizon: Horizon,
 }
 
 /// A rotated file with text that was not read.
@@ -130,10 +139,10 @@ impl LogState<'_> {
             found.moved.extend(moved.map(|(to, position)| MovedPosition { from: id, to, position }));
         }
         found.has_known_text = siblings.iter().any(|sibling| sibling.read.is_some());
-        let is_needed = !siblings.is_empty()
-            || !others.is_empty()
-            || self.horizon.checked.is_some()
-            || metadata.is_none_or(|file| file.len() == 0);
+        let plain = siblings.iter().filter(|sibling| sibling.read.is_some() && !is_packed(&sibling.path));
+        found.known_plain = plain.map(|sibling| sibling.id).collect();
+        found.awaits_original =
+            siblings.iter().any(|sibling| sibling.read == Some(ReadPart::Open) && !self.is_open(sibling.id));
         // Doubtful files may be proven later.
         let mut horizon = self.skip_old(siblings.iter_mut().chain(&mut others).collect());
         for sibling in siblings {
@@ -153,7 +162,7 @@ impl LogState<'_> {
             }
         }
         horizon.since_ns = horizon.since_ns.max(pending_ns);
-        RotatedFiles { horizon: is_needed.then_some(horizon), ..found }
+        RotatedFiles { horizon, ..found }
     }
 
     fn is_old(&self, sibling: &Sibling) -> bool {
@@ -199,7 +208,7 @@ impl LogState<'_> {
     /// last written just before the current file was created. The other files are returned second.
     fn own_siblings(&self) -> (Vec<Sibling>, Vec<Sibling>) {
         let is_own = |(id, position): &&(FileId, &FilePosition)| {
-            !is_rotated_name_of(self.path, &position.path) && !self.is_unmoved(*id, position)
+            !is_rotated_name_of(self.path, position.real_path()) && !self.is_unmoved(*id, position)
         };
         let own: Vec<_> = self.known.iter().filter(is_own).collect();
         let has_own_text = |sibling: &Sibling| {
@@ -234,7 +243,7 @@ impl LogState<'_> {
     }
 
     fn is_open(&self, id: FileId) -> bool {
-        self.open.iter().any(|(open, _)| *open == id) || (self.is_open_elsewhere)(id)
+        self.open.iter().any(|(open, _)| *open == id) || (self.reader_elsewhere)(id).is_some()
     }
 
     /// Whether `sibling` lies beside the log, is not followed under its own name, and was last written between the last read and the
@@ -260,15 +269,28 @@ impl LogState<'_> {
                 None => elsewhere.push((*id, *position)),
             }
         }
-        for sibling in siblings.iter_mut().filter(|sibling| sibling.read.is_none()) {
-            if self.open.iter().any(|(_, file)| file.is_some_and(|file| sibling.is_compressed_from(file))) {
+        // A position holds for its file, whichever log has read it.
+        for sibling in siblings.iter_mut().filter(|sibling| sibling.read != Some(ReadPart::Whole)) {
+            for position in self.positions.of_file(sibling.id) {
+                if sibling.has_read(position) && position.has_head(sibling.head()) {
+                    sibling.note_read(position);
+                }
+            }
+        }
+        let related = LazyCell::new(self.related_files);
+        for sibling in
+            siblings.iter_mut().filter(|sibling| sibling.read.is_none() && is_packed(&sibling.path))
+        {
+            if self.open.iter().any(|(_, file)| file.is_some_and(|file| sibling.is_compressed_from(file)))
+                || (!self.is_old(sibling) && related.iter().any(|file| sibling.is_compressed_from(file)))
+            {
                 sibling.read = Some(ReadPart::Open);
             }
         }
-        // The inode of a removed file may by now belong to an open file of an unrelated log.
+        // The inode of a removed file may by now belong to another open file.
         let is_read_now = |id: FileId, position: &FilePosition| {
             self.open.iter().any(|(open, _)| *open == id)
-                || (is_rotated_name_of(self.path, &position.path) && self.is_open(id))
+                || (self.reader_elsewhere)(id).is_some_and(|reader| reader.has_head_of(position))
         };
         elsewhere.retain(|(id, position)| !is_read_now(*id, position) && !self.is_unmoved(*id, position));
         elsewhere
@@ -505,12 +527,15 @@ mod tests {
         let (path, reused) = (dir.path().join("a.log"), FileId { device: 0, inode: 0 });
         let (file, position) = (File::create(&path).unwrap(), FilePosition::new(&path, 2, b"1\n", b"1\n", 0));
         fs::write(dir.path().join("a.log.1.zst"), zstd::encode_all(&b"1\n2\n"[..], 1).unwrap()).unwrap();
+        let other = FileReader::plain(tempfile::tempfile().unwrap(), 0, None).unwrap();
         let state = LogState {
             path: &path,
             current: Some((FileId::of(&file.metadata().unwrap()), &file)),
             open: Vec::new(),
             known: vec![(reused, &position)],
-            is_open_elsewhere: &|id| id == reused,
+            positions: &KnownPositions::default(),
+            reader_elsewhere: &|id| (id == reused).then_some(&other),
+            related_files: &Vec::new,
             listings: &Listings::default(),
             horizon: Horizon::default(),
             encoding: None,
@@ -533,7 +558,9 @@ mod tests {
                 current,
                 open,
                 known,
-                is_open_elsewhere: &|_| false,
+                positions: &KnownPositions::default(),
+                reader_elsewhere: &|_| None,
+                related_files: &Vec::new,
                 listings: &Listings::default(),
                 horizon: Horizon::default(),
                 encoding: None,

@@ -1,14 +1,14 @@
 //! Keeps the logs of a follower in step with the files that its targets name.
 
-use super::missing::MissingLogs;
-use super::position::FileId;
-use super::schedule::Turn;
-use super::targets::{RemovedFile, Targets};
+use super::missing::{ChangedLogs, MissingLogs};
+use super::position::{FileId, unix_ns};
+use super::targets::{RemovedFile, Survey, Targets};
+use super::unread::{LeftOutFiles, SeenFile};
 use super::{FileFollower, Log};
 use std::collections::HashSet;
 use std::io;
-use std::path::Path;
-use std::time::Duration;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
 
 /// Time after its opening for which a removed file waits for the labels of its pod. Then it is read with the labels in its path.
 const REMOVED_LABELS_WAIT: Duration = Duration::from_secs(5);
@@ -17,22 +17,23 @@ impl FileFollower {
     /// Adds logs that are new, and forgets logs whose files are gone. Returns the missing logs that no target names any more.
     pub(super) fn search(&mut self) -> MissingLogs {
         self.schedule.note_search();
-        let mut missing = self.missing_logs();
-        let (found, unmatched) = self.targets.search(&missing);
+        self.searched_ns = unix_ns(SystemTime::now());
+        let ChangedLogs { mut missing, open } = self.changed_logs();
+        let Survey { mut found, numbered, left_out, unmatched } = self.targets.search(&missing);
         self.targets.warn_of_unmatched(&self.job.sources.set_unmatched(&self.job.name, unmatched));
+        let seen = |(path, reason): (PathBuf, _)| SeenFile::at(&path, reason).map(|file| (path, file));
+        let mut files = left_out.into_iter().filter_map(seen).collect();
+        self.numbered = numbered;
+        self.sort_numbered(&mut found, &mut files);
+        self.left_out = LeftOutFiles { files, is_stale: true };
         self.watch_found(&found);
         for (path, labels) in &found {
-            let log = self.logs.entry(path.clone()).or_insert_with(|| Log {
-                labels: labels.clone(),
-                current: None,
-                rotated: Vec::new(),
-                damaged: Vec::new(),
-                failure: String::new(),
-                unchecked: None,
-                is_followed: false,
-                turn: Turn::default(),
-            });
-            log.unchecked = missing.get(path).copied();
+            let log = self
+                .logs
+                .entry(path.clone())
+                .or_insert_with(|| Log::new(labels.clone(), self.is_first_round));
+            let changed = open.get(path).filter(|hash| log.checked != Some(**hash));
+            log.unchecked = missing.get(path).or(changed).copied();
             if !labels.are_pending {
                 log.labels = labels.clone();
             }

@@ -4,11 +4,11 @@ use super::position::{self, FileId, FilePosition};
 use super::{FileFollower, FileLabels, names};
 use std::fs::File;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 impl FileFollower {
-    /// Finds out where reading `file` begins, which is at `path` now. `None` if it must wait: it is the copy of a log that is about to
-    /// be cut. `imported` is the offset of another collector.
+    /// Finds out where reading `file` begins, which is at `path` now. `None` if it must wait: it may be the copy of a log that is about
+    /// to be cut. `imported` is the offset of another collector.
     pub(super) fn start_of(
         &self,
         path: &Path,
@@ -31,34 +31,37 @@ impl FileFollower {
         {
             return Some(position.offset);
         }
-        // A copy of a log that is about to be truncated is not a new log. For a path that was followed before, only its newest
-        // position is compared.
-        let is_newest = |position: &FilePosition| {
-            self.known.last_of_log(&position.path).is_some_and(|(_, newest)| newest == position)
-        };
-        let length = file.metadata().map_or(0, |metadata| metadata.len());
-        // Two live logs can begin with the same header, but a copy is never longer than an original that is not cut yet.
-        let fits_into = |position: &FilePosition| {
-            let uncut = File::open(&position.path).ok().filter(|original| position.matches(original));
-            uncut
-                .and_then(|original| original.metadata().ok())
-                .is_none_or(|original| length <= original.len())
-        };
-        let is_copy = |position: &&FilePosition| {
-            position.matches(file) && (last.is_none() || (is_newest(position) && fits_into(position)))
-        };
         // A folder with a log of its own has no rotations of the folder above.
         let has_own_log = |log: &Path| {
             log.parent() != path.parent()
                 && log.file_name().is_some_and(|name| self.logs.contains_key(&path.with_file_name(name)))
         };
-        let originals = names::logs_around(path)
-            .into_iter()
-            .filter(|log| !has_own_log(log))
-            .flat_map(|log| self.known.of_log(&log));
-        match originals.map(|(_, position)| position).find(is_copy) {
-            Some(position) if self.logs.get(&position.path).is_some_and(|log| log.current.is_some()) => None,
-            Some(position) => Some(position.offset),
+        let mut originals = names::logs_around(path);
+        originals.retain(|log| !has_own_log(log));
+        // Two live logs can begin with the same text, but a copy has nothing that its original lacks, until that is cut.
+        let is_read = |log: &PathBuf| {
+            let state = self.logs.get(log);
+            state.is_some_and(|state| state.current.is_some() || self.known.last_of_log(log).is_some())
+        };
+        if originals.iter().any(|log| is_read(log) && position::is_start_of(file, log)) {
+            return None;
+        }
+        let is_copy = |(_, position): &(FileId, &FilePosition)| {
+            let is_newest =
+                || self.known.last_of_log(&position.path).is_some_and(|(_, last)| last == *position);
+            let is_uncut = || File::open(&position.path).is_ok_and(|original| position.matches(&original));
+            position.matches(file)
+                && (is_newest() || (last.is_none() && position.is_unique()))
+                && (!is_uncut() || position::is_start_of(file, &position.path))
+        };
+        // The log reads the copy when it notices that it was cut.
+        let is_current = |id: FileId, log: &Path| {
+            self.logs.get(log).and_then(|log| log.current.as_ref()).is_some_and(|current| current.id == id)
+        };
+        let length = file.metadata().map_or(0, |metadata| metadata.len());
+        match originals.iter().flat_map(|log| self.known.of_log(log)).find(is_copy) {
+            Some((id, position)) if is_current(id, &position.path) => None,
+            Some((_, position)) => Some(position.offset),
             None if last.is_some() => Some(0),
             None => {
                 let is_skipped = || self.skipped_until_ns.is_some_and(|ns| position::created_ns(file) <= ns);

@@ -3,20 +3,18 @@
 use super::containers::{Containers, FileLabels, ID, streams_of};
 use super::folders::folder_of;
 use super::missing::MissingLogs;
-use super::names::{has_rotated_ending, is_packed};
 use super::pods::Pods;
 use super::position;
+use super::survey::{ENTRIES_MAX, Reason, Verdict, survey_folder, verdict_by_content};
 use crate::stage::log_receiver::{Filelog, Input};
 use agent_config::{LogSourceConfig, StaticLogsConfig};
 use base::{Error, Result};
 use config::yaml;
 use discovery::relabel::Relabeling;
-use logfile::content::{Content, detect};
 use model::{Labels, LabelsBuilder};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, File};
-use std::io::{self, Read as _};
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Once;
 use std::time::Duration;
@@ -33,8 +31,6 @@ pub(super) const DEPTH_MAX: usize = 8;
 pub(super) const FILES_MAX: usize = 100_000;
 /// Maximum number of pairs of braces in a pattern.
 const BRACES_MAX: usize = 64;
-/// Files in log folders that are no text logs. They may be empty, so their content does not tell.
-const IGNORED_FILES: &[&str] = &["README", "btmp", "wtmp", "faillog", "lastlog"];
 
 /// Finds the files of a job.
 pub struct Targets {
@@ -55,6 +51,18 @@ type ListedGroups = BTreeMap<PathBuf, (Vec<StaticLogsConfig>, String)>;
 
 /// Files with their labels.
 pub type FoundFiles = BTreeMap<PathBuf, FileLabels>;
+
+/// All files in the places of a job.
+#[derive(Default)]
+pub struct Survey {
+    /// The logs.
+    pub found: FoundFiles,
+    /// See [`Verdict::Numbered`].
+    pub numbered: FoundFiles,
+    pub left_out: BTreeMap<PathBuf, Reason>,
+    /// The patterns of `static_configs` and `file_sd_configs` that match no file.
+    pub unmatched: BTreeSet<String>,
+}
 
 /// The fate of a pod's file that was removed while it waited for labels.
 pub enum RemovedFile {
@@ -211,25 +219,30 @@ impl Targets {
 
     /// The files that are there now.
     pub fn find(&self) -> FoundFiles {
-        self.search(&MissingLogs::new()).0
+        self.search(&MissingLogs::new()).found
     }
 
-    /// Returns the files with the matching logs among `missing`, and the patterns of `static_configs` and `file_sd_configs` that match none.
-    pub(super) fn search(&self, missing: &MissingLogs) -> (FoundFiles, BTreeSet<String>) {
-        let mut unmatched = BTreeSet::new();
-        let mut found = self.matching_files(missing, &mut unmatched);
+    /// Returns the files that are there now, with the matching logs among `missing`.
+    pub(super) fn search(&self, missing: &MissingLogs) -> Survey {
+        let mut survey = self.matching_files(missing);
+        let Survey { found, numbered, left_out, .. } = &mut survey;
         if let Some(ordering) = self.filelog().and_then(|filelog| filelog.ordering.as_ref()) {
             let selected = ordering.select(found.keys().filter(|path| !missing.contains_key(*path)));
-            found.retain(|path, _| selected.contains(path) || missing.contains_key(path));
+            let others =
+                found.extract_if(.., |path, _| !selected.contains(path) && !missing.contains_key(path));
+            left_out.extend(others.map(|(path, _)| (path, Reason::Excluded)));
         }
-        (found, unmatched)
+        // Another target may read what one leaves out.
+        numbered.retain(|path, _| !found.contains_key(path));
+        left_out.retain(|path, _| !found.contains_key(path) && !numbered.contains_key(path));
+        survey
     }
 
     /// Like [`Self::find`] for a single search, which warns of each pattern without a match.
     pub(crate) fn find_and_warn(&self) -> FoundFiles {
-        let (found, unmatched) = self.search(&MissingLogs::new());
-        self.warn_of_unmatched(&unmatched);
-        found
+        let survey = self.search(&MissingLogs::new());
+        self.warn_of_unmatched(&survey.unmatched);
+        survey.found
     }
 
     pub(super) fn warn_of_unmatched(&self, patterns: &BTreeSet<String>) {
@@ -238,12 +251,12 @@ impl Targets {
         }
     }
 
-    fn matching_files(&self, missing: &MissingLogs, unmatched: &mut BTreeSet<String>) -> FoundFiles {
-        let mut found = FoundFiles::new();
+    fn matching_files(&self, missing: &MissingLogs) -> Survey {
+        let mut survey = Survey::default();
         // Containers without a log file are usual.
         let expects_files = self.pods.is_empty() && self.containers.is_empty();
         for (stream, mut labels) in self.groups().into_iter().flat_map(streams_of) {
-            let are_pending = labels.get(LABELS_PENDING).is_some();
+            let (are_pending, display_name) = (labels.get(LABELS_PENDING).is_some(), display_name(&labels));
             if !Relabeling::apply_to(&self.relabelings, &mut labels) {
                 continue;
             }
@@ -255,42 +268,74 @@ impl Targets {
                     continue;
                 }
             };
-            let paths = self.files_of(&pattern);
+            let files = self.files_of(&pattern);
             let own = (!missing.is_empty()).then(|| PathPattern::new(&pattern).select(missing));
-            unmatched.extend((expects_files && paths.is_empty()).then_some(pattern));
-            for path in paths.into_iter().chain(own.unwrap_or_default()) {
-                if found.len() >= FILES_MAX {
+            let is_unmatched = files.iter().all(|(_, verdict)| matches!(verdict, Verdict::LeftOut(_)));
+            survey.unmatched.extend((expects_files && is_unmatched).then_some(pattern));
+            for (path, verdict) in
+                files.into_iter().chain(own.into_iter().flatten().map(|path| (path, Verdict::Log)))
+            {
+                if survey.found.len() >= FILES_MAX {
                     tracing::warn!(job = %self.config.job_name, "there are more than {FILES_MAX} files; the others are left out");
-                    return found;
+                    return survey;
                 }
-                if exclude.iter().any(|pattern| pattern.matches_path(&path)) || self.is_left_out(&path) {
-                    continue;
-                }
-                let Some((path, labels)) = self.relabel_file(path, labels.clone()) else { continue };
-                let known = found.entry(path).or_default();
-                known.are_pending |= are_pending;
-                match stream {
-                    None if self.config.keep_all_targets => known.add_target(labels),
-                    None if known.of("").is_some_and(|other| *other != labels) => {
-                        self.overlap_warning.call_once(|| tracing::warn!(
-                            job = %self.config.job_name, %labels,
-                            "several targets match one file, and only the last gets its lines; set keep_all_targets: true to send them for each, as Promtail does"
-                        ));
-                        known.add(stream, labels);
+                let (path, labels) = match self.admit(&path, verdict, &exclude, &labels) {
+                    Ok(admitted) => admitted,
+                    Err(reason) => {
+                        survey
+                            .left_out
+                            .extend((survey.left_out.len() < ENTRIES_MAX).then_some((path, reason)));
+                        continue;
                     }
-                    _ => known.add(stream, labels),
-                }
+                };
+                let files =
+                    if verdict == Verdict::Numbered { &mut survey.numbered } else { &mut survey.found };
+                let known = files.entry(path).or_default();
+                known.are_pending |= are_pending;
+                known.display_name.clone_from(&display_name);
+                self.add_labels(known, stream, labels);
             }
         }
-        found
+        survey
     }
 
-    fn is_left_out(&self, path: &Path) -> bool {
-        let age_max = self.config.ignore_older_than.duration();
+    fn add_labels(&self, known: &mut FileLabels, stream: Option<&'static str>, labels: Labels) {
+        match stream {
+            None if self.config.keep_all_targets => known.add_target(labels),
+            None if known.of("").is_some_and(|other| *other != labels) => {
+                self.overlap_warning.call_once(|| tracing::warn!(
+                    job = %self.config.job_name, %labels,
+                    "several targets match one file, and only the last gets its lines; set keep_all_targets: true to send them for each, as Promtail does"
+                ));
+                known.add(stream, labels);
+            }
+            _ => known.add(stream, labels),
+        }
+    }
+
+    /// Returns the path and the labels with which a file of a target is read, or why it is not.
+    fn admit(
+        &self,
+        path: &Path,
+        verdict: Verdict,
+        exclude: &[glob::Pattern],
+        labels: &LabelsBuilder,
+    ) -> std::result::Result<(PathBuf, Labels), Reason> {
         let options = glob::MatchOptions { require_literal_separator: true, ..glob::MatchOptions::new() };
-        let plain = path.strip_prefix(".").unwrap_or(path);
-        self.exclude.iter().any(|pattern| pattern.matches_path_with(plain, options))
-            || (!age_max.is_zero() && rests_for(path, age_max))
+        let relabel = |path: &Path| {
+            let plain = path.strip_prefix(".").unwrap_or(path);
+            let is_excluded = exclude.iter().any(|pattern| pattern.matches_path(path))
+                || self.exclude.iter().any(|pattern| pattern.matches_path_with(plain, options));
+            (!is_excluded).then(|| self.relabel_file(path.to_owned(), labels.clone()))?
+        };
+        let age_max = self.config.ignore_older_than.duration();
+        match verdict {
+            Verdict::LeftOut(reason) => Err(reason),
+            // The rotated files of an excluded log have its text.
+            Verdict::Numbered if relabel(&path.with_extension("")).is_none() => Err(Reason::Excluded),
+            _ if !age_max.is_zero() && rests_for(path, age_max) => Err(Reason::TooOld),
+            _ => relabel(path).ok_or(Reason::Excluded),
+        }
     }
 
     /// Applies the rules for single files, which can also change the path. `None` if they drop the file.
@@ -358,35 +403,28 @@ impl Targets {
         listed.values().flat_map(|(groups, _)| groups.iter().cloned()).collect()
     }
 
-    /// Files that `pattern` names: itself, all logs below a folder, or those that match.
-    fn files_of(&self, pattern: &str) -> Vec<PathBuf> {
+    /// Files that `pattern` names: itself, all files below a folder, or those that match.
+    fn files_of(&self, pattern: &str) -> Vec<(PathBuf, Verdict)> {
         let mut files = Vec::new();
         let path = Path::new(pattern);
         if path.is_dir() {
-            search(path, 0, &mut files);
+            survey_folder(path, 0, &mut files);
             return files;
         }
-        // A dangling link counts, so that the user is warned, unless it could displace a file in an ordering.
         let has_ordering = self.filelog().is_some_and(|filelog| filelog.ordering.is_some());
-        let is_dangling = |path: &Path| !has_ordering && path.is_symlink() && !path.exists();
-        for pattern in alternatives(pattern) {
-            let matches = glob::glob(&pattern).into_iter().flatten().flatten();
-            files
-                .extend(matches.filter(|path| (path.is_file() && self.has_lines(path)) || is_dangling(path)));
+        let decompression = &self.config.decompression;
+        for path in alternatives(pattern).iter().flat_map(|pattern| glob::glob(pattern)).flatten().flatten() {
+            let unpacks =
+                || decompression.enabled && rests_for(&path, decompression.initial_delay.duration());
+            let verdict = if path.is_file() {
+                verdict_by_content(&path, unpacks)
+            } else {
+                // A dangling link counts, so that the user is warned, unless it could displace a file in an ordering.
+                (!has_ordering && path.is_symlink() && !path.exists()).then_some(Verdict::Log)
+            };
+            files.extend(verdict.map(|verdict| (path, verdict)));
         }
         files
-    }
-
-    /// Whether a file that a pattern names has lines. Compressed files are read only if the job says so: most are rotated logs that
-    /// were followed before. A file that the agent cannot read counts, so that the user is warned.
-    fn has_lines(&self, path: &Path) -> bool {
-        let decompression = &self.config.decompression;
-        match content_of(path) {
-            Ok(Content::Text) => !is_new_archive(path),
-            Ok(Content::Binary(_) | Content::Zip | Content::Tar) => false,
-            Ok(_) => decompression.enabled && rests_for(path, decompression.initial_delay.duration()),
-            Err(error) => error.kind() != io::ErrorKind::NotFound,
-        }
     }
 }
 
@@ -434,6 +472,17 @@ fn labels_of_group(group: StaticLogsConfig) -> LabelsBuilder {
     }
     labels.set(discovery::ADDRESS, group.targets.first().map_or("localhost", String::as_str));
     labels
+}
+
+/// The name by which people know the container with these labels, before relabelling.
+fn display_name(labels: &LabelsBuilder) -> Option<String> {
+    if let Some(name) = labels.get("__meta_docker_container_name") {
+        return Some(name.trim_start_matches('/').to_owned());
+    }
+    let [namespace, pod, container] =
+        ["__meta_kubernetes_namespace", "__meta_kubernetes_pod_name", "__meta_kubernetes_pod_container_name"]
+            .map(|name| labels.get(name));
+    Some(format!("{}/{}/{}", namespace?, pod?, container?))
 }
 
 /// Sets the labels that people look for, where no rule makes any.
@@ -533,59 +582,10 @@ fn as_glob(pattern: &str) -> String {
     parts.join("/")
 }
 
-/// Adds the text logs in use below a folder. Rotated ones are found when they have text that was not read.
-fn search(folder: &Path, depth: usize, found: &mut Vec<PathBuf>) {
-    // A file or folder that the agent may not read counts as a log, so that the user is warned.
-    let is_denied = |error: &io::Error| error.kind() == io::ErrorKind::PermissionDenied;
-    let entries = fs::read_dir(folder);
-    if entries.as_ref().is_err_and(is_denied) {
-        found.push(folder.to_owned());
-    }
-    let mut entries: Vec<PathBuf> =
-        entries.into_iter().flatten().flatten().map(|entry| entry.path()).collect();
-    entries.sort_unstable();
-    for path in entries {
-        let name = path.file_name().unwrap_or_default().to_string_lossy();
-        if found.len() >= FILES_MAX || name.starts_with('.') {
-            continue;
-        }
-        if path.is_dir() {
-            if depth < DEPTH_MAX {
-                search(&path, depth + 1, found);
-            }
-        } else if path.is_file()
-            && !IGNORED_FILES.contains(&&*name)
-            && !has_rotated_ending(&path)
-            && content_of(&path).map_or_else(
-                |error| is_denied(&error) && !is_archive_name(&name),
-                |content| content == Content::Text,
-            )
-            && !is_new_archive(&path)
-        {
-            found.push(path);
-        }
-    }
-}
-
-fn is_archive_name(name: &str) -> bool {
-    name.rsplit_once('.').is_some_and(|(_, extension)| ["gz", "xz", "zst", "bz2", "zip"].contains(&extension))
-}
-
-/// Whether a program has just created the archive at `path`, and not written its first bytes. It would pass for an empty log.
-fn is_new_archive(path: &Path) -> bool {
-    is_packed(path) && fs::metadata(path).is_ok_and(|metadata| metadata.len() == 0)
-}
-
 /// Whether the file at `path` has not changed for this long.
 fn rests_for(path: &Path, time: Duration) -> bool {
     let modified = fs::metadata(path).and_then(|metadata| metadata.modified());
     time.is_zero() || modified.is_ok_and(|modified| modified.elapsed().is_ok_and(|age| age >= time))
-}
-
-pub(super) fn content_of(path: &Path) -> io::Result<Content> {
-    let mut start = Vec::new();
-    File::open(path)?.take(512).read_to_end(&mut start)?;
-    Ok(detect(&start))
 }
 
 #[cfg(test)]

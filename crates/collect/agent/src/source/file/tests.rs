@@ -1,4 +1,7 @@
+mod accounts;
 mod history;
+mod lines;
+mod loggers;
 mod rotation;
 mod schemes;
 mod take_over;
@@ -23,9 +26,14 @@ struct Logs {
     starts_at_end: bool,
     /// Whether the job behaves as at the limit of open files.
     closes_files: bool,
+    /// Time after which a last line without a line break is sent; `None` for never.
+    rest: Option<Duration>,
+    search: Duration,
     running: Option<(watch::Sender<bool>, std::thread::JoinHandle<()>)>,
 }
 
+/// Longest wait for something that must happen.
+const WAIT: Duration = Duration::from_secs(15);
 const TIMES: FileTimes = FileTimes {
     poll_min: Duration::from_millis(1),
     poll_max: Duration::from_millis(2),
@@ -46,6 +54,8 @@ impl Logs {
             stages: "[]".to_owned(),
             starts_at_end: false,
             closes_files: false,
+            rest: None,
+            search: TIMES.search,
             running: None,
         }
     }
@@ -75,9 +85,12 @@ impl Logs {
         let (stopping, stop) = Stop::new();
         let runtime = tokio::runtime::Handle::current();
         let number_max = if self.closes_files { 0 } else { u64::MAX };
+        let rest = self.rest.unwrap_or(Duration::MAX);
+        let times = FileTimes { search: self.search, ..TIMES };
         let follow = move || {
-            let mut follower = FileFollower::new(&config, TIMES, job).unwrap();
+            let mut follower = FileFollower::new(&config, times, job).unwrap();
             follower.descriptors.number_max = number_max;
+            follower.line_rules.rest = rest;
             runtime.block_on(follower.run(stop));
         };
         self.running = Some((stopping, std::thread::spawn(follow)));
@@ -98,26 +111,37 @@ impl Logs {
     /// Waits for `count` further lines and returns them with the names of their files and their times.
     async fn rows(&mut self, count: usize) -> Vec<(String, i64, String)> {
         let mut lines = Vec::new();
-        let deadline = Instant::now() + Duration::from_secs(90);
+        let deadline = Instant::now() + WAIT;
         while lines.len() < count {
             assert!(Instant::now() < deadline, "only {lines:?}");
-            match self.reader.next_record().unwrap() {
-                Some(record) => {
-                    for part in record.parts {
-                        let Content::Lines(batch) = part.content else { continue };
-                        for stream in batch.streams() {
-                            let labels = stream.labels.to_string();
-                            let name = labels.rsplit('/').next().unwrap().split('"').next().unwrap();
-                            lines.extend(stream.rows().map(|row| {
-                                (name.to_owned(), row.ts_ns, String::from_utf8(row.body.to_vec()).unwrap())
-                            }));
-                        }
-                    }
-                }
+            match self.next_rows() {
+                Some(rows) => lines.extend(rows),
                 None => tokio::time::sleep(Duration::from_millis(5)).await,
             }
         }
         lines
+    }
+
+    /// The further lines that the outbox has now.
+    fn rows_so_far(&mut self) -> Vec<(String, i64, String)> {
+        std::iter::from_fn(|| self.next_rows()).flatten().collect()
+    }
+
+    fn next_rows(&mut self) -> Option<Vec<(String, i64, String)>> {
+        let mut lines = Vec::new();
+        for part in self.reader.next_record().unwrap()?.parts {
+            let Content::Lines(batch) = part.content else { continue };
+            for stream in batch.streams() {
+                let labels = stream.labels.to_string();
+                let name = labels.rsplit('/').next().unwrap().split('"').next().unwrap();
+                lines.extend(
+                    stream.rows().map(|row| {
+                        (name.to_owned(), row.ts_ns, String::from_utf8(row.body.to_vec()).unwrap())
+                    }),
+                );
+            }
+        }
+        Some(lines)
     }
 
     /// Asserts that no further line comes.
@@ -410,7 +434,7 @@ async fn encodings_and_long_lines_are_read() {
     let long = "ü".repeat(300_000);
     logs.append("c.log", format!("{long}\nshort\n"));
     logs.start("c.log");
-    let lines = logs.lines(5).await;
+    let lines = logs.lines(4).await;
     assert_eq!((lines[..lines.len() - 1].concat(), lines.last().unwrap().as_str()), (long, "short"));
     logs.stop().await;
 }
@@ -420,11 +444,13 @@ fn decoded(lines: &[&[u8]], encoding: Option<Encoding>) -> Vec<String> {
     let mut file = tempfile::tempfile().unwrap();
     let mut reader = FileReader::plain(file.try_clone().unwrap(), 0, encoding).unwrap();
     let (mut buffer, mut found) = (ReadBuffer::default(), Vec::new());
+    let mut state = FileLines::new(LineRules::new(0), &reader);
     for line in lines {
         file.write_all(line).unwrap();
         file.write_all(b"\n").unwrap();
         let Chunk::Text(text) = reader.read(&mut buffer).unwrap() else { panic!("the file only grows") };
-        found.extend(reader.take_lines(&text, false).into_iter().map(|(_, line)| line));
+        let taken = state.take(Path::new("a.log"), &mut reader, &text, false).unwrap();
+        found.extend(taken.lines.into_iter().map(|(_, line)| line));
     }
     found
 }
@@ -563,7 +589,7 @@ async fn rules_see_the_labels_of_deleted_pods_whose_files_are_removed() {
 
 /// Waits for a source whose lag and error pass `test`.
 async fn wait_for_source(logs: &Logs, test: impl Fn(Option<u64>, &str) -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(90);
+    let deadline = Instant::now() + WAIT;
     while !logs
         .context
         .sources

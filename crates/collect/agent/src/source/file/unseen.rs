@@ -1,9 +1,10 @@
-//! Finds the logs that were created and rotated while the job was not running, and that have no file at their path.
+//! Finds the logs that were never seen and have no file at their path, by the files that are named like their rotations.
 
 use super::FileFollower;
 use super::names::{doubtful_scheme, has_rotated_ending, is_packed, logs_around, logs_before};
 use super::position::unix_ns;
-use super::targets::{DEPTH_MAX, FILES_MAX, PathPattern, alternatives, content_of};
+use super::survey::content_of;
+use super::targets::{DEPTH_MAX, FILES_MAX, PathPattern, alternatives};
 use crate::outbox::Delivery;
 use logfile::content::Content;
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -11,19 +12,32 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 impl FileFollower {
-    /// Stores a horizon for each such log, so that the next search treats it like any other log without a file.
-    pub(super) async fn note_unseen(&mut self) {
+    /// Stores a horizon for each such log, so that the next search treats it like any other log without a file. Returns whether there
+    /// are any.
+    pub(super) async fn note_unseen(&mut self) -> bool {
+        let rotations: Vec<_> = if self.is_first_round {
+            self.targets.file_patterns().iter().flat_map(|pattern| rotations_of(pattern)).collect()
+        } else {
+            let with_log =
+                |file: &PathBuf| Some((log_of(file, |log| !has_rotated_ending(log))?, file.clone()));
+            self.numbered.keys().filter(|file| self.log_before(file).is_none()).filter_map(with_log).collect()
+        };
+        if rotations.is_empty() {
+            return false;
+        }
         let mut positions = Vec::new();
-        for log in self.unseen_logs() {
+        for log in self.unseen_logs(rotations) {
             let horizon = self.horizon_of(&log, true);
             positions.extend(self.note_horizon(&log, horizon));
         }
-        if !positions.is_empty() {
+        let has_unseen = !positions.is_empty();
+        if has_unseen {
             self.job.deliver(Delivery { positions, ..Delivery::default() }).await;
         }
+        has_unseen
     }
 
-    fn unseen_logs(&self) -> BTreeSet<PathBuf> {
+    fn unseen_logs(&self, rotations: Vec<(PathBuf, PathBuf)>) -> BTreeSet<PathBuf> {
         let followed: HashSet<&PathBuf> =
             self.known.logs().chain(self.horizons.keys()).chain(self.logs.keys()).collect();
         let mut read_ns_by_name = HashMap::new();
@@ -33,11 +47,16 @@ impl FileFollower {
             *last_ns = read_ns.max(*last_ns);
         }
         let mut unseen = BTreeSet::new();
-        for (log, file) in self.targets.file_patterns().iter().flat_map(|pattern| rotations_of(pattern)) {
+        for (log, file) in rotations {
             let modified_ns = fs::metadata(&file).and_then(|file| file.modified()).map_or(0, unix_ns);
-            if modified_ns < self.horizon_of(&log, true).since_ns
-                || followed.contains(&file)
-                || logs_around(&file).iter().any(|other| followed.contains(other) || other.is_file())
+            let is_numbered = |file: &PathBuf| self.numbered.contains_key(file);
+            let is_log =
+                |other: &PathBuf| !is_numbered(other) && (followed.contains(other) || other.is_file());
+            // The horizon marks where an old file ends, in case it grows and the job skips old text.
+            let needs_mark = self.skipped_until_ns.is_some() && is_numbered(&file);
+            if (modified_ns < self.horizon_of(&log, true).since_ns && !needs_mark)
+                || (followed.contains(&file) && !is_numbered(&file))
+                || logs_around(&file).iter().any(is_log)
                 || !(is_packed(&file) || matches!(content_of(&file), Ok(Content::Text)))
             {
                 continue;
@@ -47,7 +66,7 @@ impl FileFollower {
             let folder_ns = folder.and_then(|folder| folder.created()).map_or(0, unix_ns);
             match read_ns_by_name.get(&log.file_name()).filter(|read_ns| folder_ns <= **read_ns) {
                 None => _ = unseen.insert(log),
-                Some(read_ns) if modified_ns > *read_ns => tracing::warn!(
+                Some(read_ns) if modified_ns > *read_ns && self.is_first_round => tracing::warn!(
                     file = %file.display(),
                     "a rotated log file is not read, because it may belong to a log of the same name in another folder; send it with \
                      `trefoil load` if its lines are missing"
@@ -59,14 +78,17 @@ impl FileFollower {
     }
 }
 
+/// The path that passes `is_log`, and of which `file` is clearly named like a rotation.
+fn log_of(file: &Path, is_log: impl Fn(&Path) -> bool) -> Option<PathBuf> {
+    logs_before(file).into_iter().find(|log| is_log(log) && doubtful_scheme(log, file).is_none())
+}
+
 /// Pairs of a path that `pattern` matches, and a file that is clearly named like its rotation.
 fn rotations_of(pattern: &str) -> Vec<(PathBuf, PathBuf)> {
     let (is_folder, paths) = (Path::new(pattern).is_dir(), PathPattern::new(pattern));
     let is_log = |path: &Path| paths.matches(path) && !(is_folder && has_rotated_ending(path));
     let with_log = |file: PathBuf| {
-        let log = logs_before(&file)
-            .into_iter()
-            .find(|log| is_log(log) && doubtful_scheme(log, &file).is_none())?;
+        let log = log_of(&file, is_log)?;
         // With `*.log`, `a-20260101.log` and its archive are a log of their own, which the job may exclude.
         let original = if is_packed(&file) { file.with_extension("") } else { file.clone() };
         (!is_log(&original) && file.is_file()).then_some((log, file))

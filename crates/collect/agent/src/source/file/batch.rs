@@ -1,0 +1,148 @@
+//! Passes a piece of a file through the stages and to the outbox, and counts it in the status.
+
+use super::lines::FileLines;
+use super::records::FileRecords;
+use super::{FileFollower, FileLabels, OpenFile};
+use crate::entry::Entry;
+use crate::outbox::Delivery;
+use crate::stage::LineAge;
+use std::path::Path;
+use std::time::Instant;
+
+/// The result of passing a piece of a file through the stages.
+#[derive(Default)]
+struct Batch {
+    entries: Vec<Entry>,
+    lines: u64,
+    bytes: u64,
+    counts: LineCounts,
+}
+
+/// Lines that were changed before the stages.
+#[derive(Clone, Copy, Default)]
+pub(super) struct LineCounts {
+    split: u64,
+    /// Lines whose rest was skipped.
+    cut: u64,
+    /// Lines of a container's stream that a rule drops.
+    dropped: u64,
+}
+
+impl FileFollower {
+    /// Passes the complete lines of `text` through the stages and to the outbox. Returns `false` if the file has to grow or rest first.
+    pub(super) async fn process(
+        &mut self,
+        labels: &FileLabels,
+        file: &mut OpenFile,
+        text: &[u8],
+        is_final: bool,
+    ) -> bool {
+        let (now_ns, start) = (self.job.clock.now_ns(), file.reader.offset());
+        let batch = match self.targets.filelog() {
+            Some(_) => self.process_records(labels, file, text, is_final, now_ns),
+            None => self.process_lines(labels, file, text, is_final, now_ns),
+        };
+        let Some(mut batch) = batch else { return false };
+        self.space(&file.path, &mut batch.entries);
+        let pause = self.job.pipeline.lock().take_pause();
+        file.changed = Instant::now();
+        file.is_new &= file.reader.offset() == start;
+        file.lag_bytes = file.reader.lag_bytes();
+        self.job.note_lines(&file.path.to_string_lossy(), batch.lines, batch.bytes, now_ns, file.lag_bytes);
+        self.note_decisions(&file.path, &batch.entries, batch.counts);
+        let positions = self.new_position(file).into_iter().collect();
+        self.job.deliver(Delivery { entries: batch.entries, positions, ..Delivery::default() }).await;
+        if !pause.is_zero() {
+            tokio::time::sleep(pause).await;
+        }
+        true
+    }
+
+    /// Notes for the status what was decided about the `entries` that the stages have just released for the log at `path`.
+    pub(super) fn note_decisions(&self, path: &Path, entries: &[Entry], counts: LineCounts) {
+        let decisions = self.job.pipeline.lock().take_decisions();
+        let limits = &self.job.context.limits;
+        let long_lines = counts.cut.max(limits.count_too_long(entries));
+        self.job.sources.update(&self.job.name, &path.to_string_lossy(), |status| {
+            if decisions.time_format.is_some() {
+                status.time_format = decisions.time_format;
+            }
+            status.joined_lines += decisions.joined_lines;
+            status.split_lines += counts.split;
+            status.left_out_lines += counts.dropped;
+            if limits.truncates() {
+                status.truncated_lines += long_lines;
+            } else {
+                status.left_out_lines += long_lines;
+            }
+        });
+    }
+
+    fn process_lines(
+        &mut self,
+        labels: &FileLabels,
+        file: &mut OpenFile,
+        text: &[u8],
+        is_final: bool,
+        now_ns: i64,
+    ) -> Option<Batch> {
+        let state = file.lines.get_or_insert_with(|| FileLines::new(self.line_rules, &file.reader));
+        let taken = state.take(&file.path, &mut file.reader, text, is_final)?;
+        let mut batch = Batch {
+            entries: Vec::with_capacity(taken.lines.len()),
+            lines: taken.lines.len() as u64,
+            bytes: taken.lines.iter().map(|(_, line)| line.len() as u64).sum(),
+            counts: LineCounts { split: taken.split, cut: taken.cut, dropped: 0 },
+        };
+        file.copies = file.copies.max(labels.copies().count() as u64);
+        let mut old = taken.lines;
+        let live = old.split_off(old.partition_point(|(offset, _)| *offset < file.old_bytes));
+        let mut pipeline = self.job.pipeline.lock();
+        for (lines, age) in [(old, LineAge::Old), (live, LineAge::Live)] {
+            let texts: Vec<&str> = lines.iter().map(|(_, line)| line.as_str()).collect();
+            if !texts.is_empty() {
+                file.sources().for_each(|source| pipeline.learn(source, &texts, age));
+            }
+            for (offset, line) in lines {
+                self.last_ns = now_ns.max(self.last_ns.saturating_add(1));
+                for (labels, source) in labels.copies().zip(file.sources().skip(1)) {
+                    let copy = Entry { source, offset, ..Entry::new(self.last_ns, line.clone(), labels) };
+                    pipeline.process(copy, &mut batch.entries);
+                }
+                let Some(labels) = labels.of(&line) else {
+                    batch.counts.dropped += 1;
+                    continue;
+                };
+                let mut entry = Entry::new(self.last_ns, line, labels);
+                (entry.source, entry.offset) = (file.source, offset);
+                pipeline.process(entry, &mut batch.entries);
+            }
+        }
+        Some(batch)
+    }
+
+    fn process_records(
+        &mut self,
+        labels: &FileLabels,
+        file: &mut OpenFile,
+        text: &[u8],
+        is_final: bool,
+        now_ns: i64,
+    ) -> Option<Batch> {
+        let filelog = self.targets.filelog()?;
+        let state =
+            file.records.get_or_insert_with(|| FileRecords::new(filelog, &file.path, &file.reader, now_ns));
+        let start = file.reader.offset();
+        let records = state.take(filelog, &mut file.reader, text, is_final, now_ns)?;
+        let (lines, bytes) = (records.len() as u64, file.reader.offset() - start);
+        let (mut pipeline, labels) = (self.job.pipeline.lock(), labels.of("").cloned().unwrap_or_default());
+        let mut entries = Vec::with_capacity(records.len());
+        for (offset, record) in records {
+            self.last_ns = now_ns.max(self.last_ns.saturating_add(1));
+            let mut entry = Entry::new(self.last_ns, String::new(), &labels);
+            (entry.source, entry.offset, entry.record) = (file.source, offset, Some(record));
+            pipeline.process(entry, &mut entries);
+        }
+        Some(Batch { entries, lines, bytes, ..Batch::default() })
+    }
+}

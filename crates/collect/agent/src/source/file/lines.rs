@@ -1,0 +1,238 @@
+//! Divides the text of one file into lines, and decides when a last line without a line break is sent.
+//!
+//! A position always lies behind the bytes that were sent, also within a line. So nothing is sent twice if the line goes on later.
+
+use super::decoder::incomplete_end_bytes;
+use super::reader::FileReader;
+use logfile::Encoding;
+use serde::de::IgnoredAny;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+/// Without `max_line_size`, longer lines are split. It is the default limit of servers.
+const DEFAULT_BYTES: usize = 256 << 10;
+/// With `max_line_size`, at least this much of a line goes through the stages, which may shorten it.
+const STAGED_BYTES_MIN: usize = 4 << 20;
+/// Most bytes of one line that are held in memory.
+const HELD_BYTES_MAX: usize = 32 << 20;
+/// A last line without a line break is sent when its file has not grown for this long.
+const REST: Duration = Duration::from_secs(10);
+/// The same time for a line whose end is probably still in the buffer of its writer.
+const BUFFERED_REST: Duration = Duration::from_secs(600);
+/// Buffers of writers have a multiple of this size.
+const BLOCK_BYTES: u64 = 1024;
+
+/// How lines are read.
+#[derive(Clone, Copy, Debug)]
+pub struct LineRules {
+    /// Longest line that is passed on whole.
+    pub bytes_max: usize,
+    /// Whether the rest of a longer line becomes further lines. Otherwise it is skipped, because `max_line_size` cuts or drops the line.
+    pub splits: bool,
+    /// [`REST`], except in tests.
+    pub rest: Duration,
+    /// [`BUFFERED_REST`], except in tests.
+    pub buffered_rest: Duration,
+}
+
+impl LineRules {
+    /// The rules for the setting `max_line_size`, where 0 is the default.
+    pub fn new(max_line_size: usize) -> Self {
+        let bytes_max = match max_line_size {
+            0 => DEFAULT_BYTES,
+            size => size.saturating_mul(2).clamp(STAGED_BYTES_MIN, HELD_BYTES_MAX),
+        };
+        Self {
+            bytes_max,
+            splits: max_line_size == 0 || max_line_size >= bytes_max,
+            rest: REST,
+            buffered_rest: BUFFERED_REST,
+        }
+    }
+}
+
+/// Lines that were taken from a file.
+#[derive(Debug, Default)]
+pub struct TakenLines {
+    /// Each line with the offset at which it begins.
+    pub lines: Vec<(u64, String)>,
+    /// Lines that have got a second part.
+    pub split: u64,
+    /// Lines whose rest is skipped.
+    pub cut: u64,
+}
+
+/// Why a piece of text ends.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum End {
+    LineBreak,
+    Limit,
+    /// Nothing follows so far.
+    File,
+}
+
+/// The state of a file between two reads.
+pub struct FileLines {
+    rules: LineRules,
+    /// Parts that were taken of the line in which the reader stands.
+    parts: u64,
+    last_end: End,
+    /// The end of the text that was read last, and since when the file has ended there.
+    end: (u64, Instant),
+    /// Whether the file or its last write has the size of whole buffers.
+    ends_at_block: bool,
+    /// Whether a line has gone on after it was sent.
+    has_slow_writer: bool,
+    has_long_lines: bool,
+}
+
+impl FileLines {
+    /// Prepares to continue at the position of `reader`.
+    pub fn new(rules: LineRules, reader: &FileReader) -> Self {
+        let is_within_line = !reader.tail().is_empty() && !reader.tail().ends_with(line_break(reader));
+        Self {
+            rules,
+            parts: is_within_line.into(),
+            last_end: if is_within_line { End::File } else { End::LineBreak },
+            end: (reader.offset(), Instant::now()),
+            ends_at_block: false,
+            has_slow_writer: false,
+            has_long_lines: false,
+        }
+    }
+
+    /// Takes the lines of `text`, which `reader` has just read from `path`. With `is_final`, nothing will follow `text`. `None` if the
+    /// file has to grow or to rest first.
+    pub fn take(
+        &mut self,
+        path: &Path,
+        reader: &mut FileReader,
+        text: &[u8],
+        is_final: bool,
+    ) -> Option<TakenLines> {
+        let (offset, has_more, line_break) = (reader.offset(), reader.has_more(text), line_break(reader));
+        self.note_end(offset + text.len() as u64);
+        let bytes_max = HELD_BYTES_MAX.min(self.rules.bytes_max * line_break.len());
+        let (mut taken, mut start) = (TakenLines::default(), 0);
+        while start < text.len() {
+            let rest = &text[start..];
+            let (length, next, end) = match line_end(rest, line_break) {
+                Some((length, next)) if length <= bytes_max => (length, next, End::LineBreak),
+                end if end.is_some() || rest.len() > bytes_max => {
+                    let length = end_of_part(rest, bytes_max, reader.encoding());
+                    (length, length, End::Limit)
+                }
+                _ if is_final || (!has_more && self.is_last(reader, rest)) => {
+                    let has_return = line_break.len() == 1 && rest.ends_with(b"\r");
+                    (rest.len() - usize::from(has_return), rest.len(), End::File)
+                }
+                _ => break,
+            };
+            let is_skipped = self.last_end == End::Limit && !self.rules.splits;
+            if !is_skipped {
+                let line = reader.decode(&rest[..length], start == 0 && offset == 0, rest);
+                self.add(path, offset + start as u64, line, &mut taken);
+                taken.cut += u64::from(end == End::Limit && !self.rules.splits);
+            }
+            if end == End::LineBreak {
+                self.parts = 0;
+            }
+            if !is_skipped || end == End::LineBreak {
+                self.last_end = end;
+            }
+            start += next;
+        }
+        if start == 0 {
+            return (has_more && !text.is_empty() && reader.widen(text)).then_some(taken);
+        }
+        reader.advance(&text[..start]);
+        Some(taken)
+    }
+
+    /// Adds a line, or a further part of one.
+    fn add(&mut self, path: &Path, offset: u64, mut line: String, taken: &mut TakenLines) {
+        if self.parts > 0 && line.is_empty() {
+            return;
+        }
+        if self.last_end == End::File && !std::mem::replace(&mut self.has_slow_writer, true) {
+            tracing::warn!(
+                file = %path.display(),
+                "a log line went on after its beginning was sent or skipped, so its rest is an entry of its own; let the program write \
+                 whole lines, for example with `stdbuf -oL`"
+            );
+        }
+        let mut is_long = self.last_end == End::Limit;
+        loop {
+            // Decoding can make a line longer.
+            let rest = (self.rules.splits && line.len() > self.rules.bytes_max)
+                .then(|| line.split_off(line.floor_char_boundary(self.rules.bytes_max)));
+            self.parts += 1;
+            taken.split += u64::from(self.parts == 2);
+            taken.lines.push((offset, line));
+            let Some(rest) = rest else { break };
+            (line, is_long) = (rest, true);
+        }
+        if is_long && !std::mem::replace(&mut self.has_long_lines, true) {
+            tracing::warn!(
+                file = %path.display(), limit_bytes = self.rules.bytes_max,
+                "a log line is longer than the limit, and is sent as several entries; raise limits_config.max_line_size of the agent \
+                 and of the server, up to 32 MiB"
+            );
+        }
+    }
+
+    fn note_end(&mut self, end: u64) {
+        if end != self.end.0 {
+            self.ends_at_block =
+                [end, end.abs_diff(self.end.0)].iter().any(|bytes| bytes.is_multiple_of(BLOCK_BYTES));
+            self.end = (end, Instant::now());
+        }
+    }
+
+    /// Whether `text`, with which the file ends, is sent without waiting longer for its line break.
+    fn is_last(&self, reader: &FileReader, text: &[u8]) -> bool {
+        if reader.is_compressed() {
+            return true;
+        }
+        let rest = self.end.1.elapsed();
+        // Half a character of UTF-16 would shift all later ones.
+        if rest < self.rules.rest || !text.len().is_multiple_of(line_break(reader).len()) {
+            return false;
+        }
+        let is_buffered = self.has_slow_writer
+            || self.ends_at_block
+            || incomplete_end_bytes(text) > 0
+            || is_open_json(text);
+        !is_buffered || rest.max(reader.age()) >= self.rules.buffered_rest
+    }
+}
+
+/// Whether `text` is the beginning of a JSON object, such as a record of Docker.
+fn is_open_json(text: &[u8]) -> bool {
+    text.starts_with(b"{") && serde_json::from_slice::<IgnoredAny>(text).is_err_and(|error| error.is_eof())
+}
+
+fn line_break(reader: &FileReader) -> &'static [u8] {
+    match reader.encoding().map(Encoding::name) {
+        Some("UTF-16LE") => b"\n\0",
+        Some("UTF-16BE") => b"\0\n",
+        _ => b"\n",
+    }
+}
+
+/// Length of the first line in `text`, and with its line break.
+fn line_end(text: &[u8], line_break: &[u8]) -> Option<(usize, usize)> {
+    if line_break.len() == 1 {
+        let end = memchr::memchr(b'\n', text)?;
+        let has_return = end > 0 && text[end - 1] == b'\r';
+        return Some((end - usize::from(has_return), end + 1));
+    }
+    let end = 2 * text.chunks_exact(2).position(|unit| unit == line_break)?;
+    Some((end, end + 2))
+}
+
+/// Length of the first part of a line that is longer than `bytes_max`. No character of UTF-8 is cut.
+fn end_of_part(text: &[u8], bytes_max: usize, encoding: Option<Encoding>) -> usize {
+    let is_continuation = |at: &usize| encoding.is_none() && text[*at] & 0xc0 == 0x80;
+    (bytes_max - 3..=bytes_max).rev().find(|at| !is_continuation(at)).unwrap_or(bytes_max)
+}

@@ -1,0 +1,98 @@
+//! Tells the live files among those that are named like rotated ones.
+//!
+//! logrotate moves old text to `app.log.1`, while winston writes new text there, and `java.util.logging` has no `app.log` at all. So a name
+//! decides nothing: [`super::rotation`] finds the text that was not read, and this module chooses the log that reads it.
+
+use super::names::logs_before;
+use super::position::{FileId, FilePosition, created_ns, is_start_of, modified_ns};
+use super::rotation::UnreadFile;
+use super::survey::Reason;
+use super::targets::FoundFiles;
+use super::unread::SeenFile;
+use super::{FileFollower, Log};
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::path::{Path, PathBuf};
+
+/// What happens to a file with unread text beside a log.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Role {
+    /// It is read as an earlier file of the log.
+    Rotated,
+    /// It is followed as a log of its own.
+    Live,
+    /// It is newer than the last search, which has to find its labels first.
+    Unsearched,
+    /// It is live, but the job does not name it.
+    Unnamed,
+}
+
+impl FileFollower {
+    /// Chooses the role of a `file` beside `log`. With `is_renamed`, a plain file beside the log has text of it.
+    pub(super) fn role_of(&self, log: &Log, file: &UnreadFile, is_renamed: bool) -> Role {
+        // Only a log that begins a new file can have left unread files behind.
+        let is_rotating = log.current.as_ref().is_none_or(|current| current.is_new);
+        let Some(plain) = file.reader.file() else {
+            return if is_rotating { Role::Rotated } else { Role::Unnamed };
+        };
+        let current = log.current.as_ref().and_then(|current| current.reader.file());
+        let is_older = current.is_some_and(|current| modified_ns(plain) <= modified_ns(current));
+        if is_rotating && (is_renamed || is_older) {
+            Role::Rotated
+        } else if self.numbered.contains_key(&file.path) || self.logs.contains_key(&file.path) {
+            Role::Live
+        } else if created_ns(plain) >= self.searched_ns {
+            Role::Unsearched
+        } else if is_rotating || file.reader.offset() > 0 {
+            Role::Rotated
+        } else {
+            Role::Unnamed
+        }
+    }
+
+    /// Begins to follow a live file. Returns its first position if the job skips old text.
+    pub(super) fn follow_live(&mut self, file: &UnreadFile) -> Option<(String, String)> {
+        let labels = self.numbered.get(&file.path).filter(|_| !self.logs.contains_key(&file.path))?;
+        self.logs.insert(file.path.clone(), Log::new(labels.clone(), self.is_first_round));
+        let plain = file.reader.file().filter(|_| self.targets.config().start_at_end)?;
+        let is_skipped = self.skipped_until_ns.is_some_and(|ns| created_ns(plain) <= ns);
+        let offset = if is_skipped { plain.metadata().ok()?.len() } else { file.reader.offset() };
+        self.note_position(file.id, FilePosition::in_file(&file.path, plain, offset).ok()?)
+    }
+
+    /// The followed log that looks for unread text in the numbered file at `path`, and in the files beside it.
+    pub(super) fn log_before(&self, path: &Path) -> Option<PathBuf> {
+        let is_followed = |log: &PathBuf| {
+            !self.numbered.contains_key(log)
+                && (self.logs.contains_key(log) || (self.horizons.contains_key(log) && !log.exists()))
+        };
+        self.numbered.contains_key(path).then(|| logs_before(path).into_iter().find(is_followed))?
+    }
+
+    /// Moves the numbered files that are live to `found`, and the others to `left_out`.
+    pub(super) fn sort_numbered(&self, found: &mut FoundFiles, left_out: &mut BTreeMap<PathBuf, SeenFile>) {
+        for (path, labels) in &self.numbered {
+            let Some(file) = SeenFile::at(path, Reason::Rotated) else { continue };
+            let has_grown = |before: &SeenFile| before.id == file.id && before.bytes < file.bytes;
+            if self.logs.contains_key(path)
+                || self.known.get(file.id, path).is_some()
+                || (self.left_out.files.get(path).is_some_and(has_grown) && self.is_orphan(path, file.id))
+            {
+                found.insert(path.clone(), labels.clone());
+            } else {
+                left_out.insert(path.clone(), file);
+            }
+        }
+    }
+
+    /// Whether no log reads or looks at the file `id` at `path`, and none of a fitting name is being copied to it.
+    fn is_orphan(&self, path: &Path, id: FileId) -> bool {
+        if self.is_open(id) || self.log_before(path).is_some() {
+            return false;
+        }
+        let (names, file) = (logs_before(path), File::open(path));
+        let mut namesakes =
+            self.logs.keys().filter(|log| names.iter().any(|name| name.file_name() == log.file_name()));
+        !namesakes.any(|log| file.as_ref().is_ok_and(|file| is_start_of(file, log)))
+    }
+}
