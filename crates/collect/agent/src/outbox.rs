@@ -101,7 +101,9 @@ pub struct Intake {
 
 impl Intake {
     /// Hands over a delivery. Waits while the outbox is behind. Returns `false` when it has ended.
-    pub async fn submit(&self, delivery: Delivery) -> bool {
+    pub async fn submit(&self, mut delivery: Delivery) -> bool {
+        // No stage follows, and these copies of the text do not count against the limit.
+        delivery.entries.iter_mut().for_each(|entry| entry.extracted.clear());
         let bytes = delivery.text_bytes().clamp(1, INTAKE_BYTES_MAX);
         // `bytes` never exceeds the total number of permits, so this cannot wait forever.
         let Ok(permit) = self.room.clone().acquire_many_owned(bytes as u32).await else { return false };

@@ -37,7 +37,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::task::JoinHandle;
 
 /// Time in which sources can end. They would wait forever for a full disk, and for an outbox that no server
@@ -76,6 +76,8 @@ pub struct Agent {
     own_prober: probes::OwnProber,
     statsd_receivers: StatsdReceivers,
     push_memory: PushMemory,
+    /// Notified when a source ends, also for a reload.
+    source_end: Arc<Notify>,
     is_stopping: AtomicBool,
 }
 
@@ -165,6 +167,7 @@ impl Agent {
                 own_prober: probes::OwnProber::default(),
                 statsd_receivers: StatsdReceivers::default(),
                 push_memory: PushMemory::default(),
+                source_end: Arc::default(),
                 is_stopping: AtomicBool::new(false),
             });
             Sampling::report_abandoned(&agent.outbox, &config).await;
@@ -284,8 +287,11 @@ impl Agent {
     }
 
     fn write_positions(&self, file: &Path) {
+        if file.as_os_str().is_empty() {
+            return;
+        }
         let positions = self.outbox.positions(FILE_KIND);
-        if file.as_os_str().is_empty() || positions.is_empty() {
+        if positions.is_empty() {
             return;
         }
         if let Err(error) = import::write(file, positions.values().map(String::as_str)) {
@@ -375,6 +381,15 @@ impl Agent {
         RunningSource::stop_all(std::mem::take(&mut state.sources)).await;
         stop_task(state.graph_task.take()).await;
         self.intake.store(Delivery::default()).await;
+    }
+
+    /// Waits until [`Agent::has_ended`]. Only one task may wait at a time.
+    pub fn wait_until_ended(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            while !self.has_ended().await {
+                self.source_end.notified().await;
+            }
+        })
     }
 
     /// Whether all sources have ended by themselves, as standard input does.

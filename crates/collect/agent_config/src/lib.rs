@@ -190,7 +190,7 @@ settings! {
 settings! {
     /// Search for files.
     pub struct TargetConfig {
-        /// Interval between searches for new files.
+        /// Interval between checks for new files and lines that no notification has announced.
         sync_period: Period = Period::seconds(10),
     }
 }
@@ -206,9 +206,9 @@ settings! {
 settings! {
     /// Interval between looks at a file.
     pub struct FileWatchConfig {
-        /// Shortest polling interval, for growing files.
+        /// Shortest time between two reads of a growing file.
         min_poll_frequency: Period = Period(250_000_000),
-        /// Longest polling interval, for idle files.
+        /// Longest polling interval for idle files, where notifications of the file system are not used.
         max_poll_frequency: Period = Period::seconds(1),
     }
 }

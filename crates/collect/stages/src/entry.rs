@@ -1,7 +1,7 @@
 //! A log line with the state that the stages read and change.
 
 use crate::route::Route;
-use model::{Labels, LabelsBuilder, Tenant};
+use model::{Labels, LabelsRef, Tenant, varint};
 use operators::LogRecord;
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -103,36 +103,59 @@ impl Entry {
 #[derive(Clone, Debug)]
 pub struct EntryLabels {
     base: Labels,
-    changed: Option<LabelsBuilder>,
+    /// The changed set in canonical encoding. A builder would allocate every name and value, for each line of a container.
+    changed: Option<Vec<u8>>,
 }
 
 impl EntryLabels {
+    /// The labels as they are now.
+    pub fn current(&self) -> LabelsRef<'_> {
+        self.changed.as_deref().map_or(self.base.as_ref(), LabelsRef::from_canonical)
+    }
+
     /// Value of the label `name`.
     pub fn get(&self, name: &str) -> Option<&str> {
-        match &self.changed {
-            Some(changed) => changed.get(name),
-            None => self.base.get(name),
-        }
+        self.current().get(name)
     }
 
     /// Sets a label.
     pub fn set(&mut self, name: &str, value: &str) {
-        if self.get(name) != Some(value) {
-            self.change().set(name, value);
+        let (old, name, value) = (self.current().bytes(), name.as_bytes(), value.as_bytes());
+        let (mut rest, mut start, mut end) = (old, 0, 0);
+        while let (Some(own), Some(own_value)) =
+            (varint::take_bytes(&mut rest), varint::take_bytes(&mut rest))
+            && own <= name
+        {
+            end = old.len() - rest.len();
+            if own != name {
+                start = end;
+            } else if own_value == value {
+                return;
+            }
         }
+        // Most lengths take one or two bytes.
+        let mut new = Vec::with_capacity(old.len() + name.len() + value.len() + 4);
+        new.extend_from_slice(&old[..start]);
+        varint::put_bytes(&mut new, name);
+        varint::put_bytes(&mut new, value);
+        new.extend_from_slice(&old[end..]);
+        self.changed = Some(new);
     }
 
     /// Removes a label.
     pub fn remove(&mut self, name: &str) {
         if self.get(name).is_some() {
-            self.change().remove(name);
+            self.retain(|own| own != name);
         }
     }
 
     /// Removes all labels for whose name `keep` is false.
     pub fn retain(&mut self, keep: impl Fn(&str) -> bool) {
-        if self.build().iter().any(|(name, _)| !keep(name)) {
-            self.change().retain(keep);
+        let old = self.current();
+        if old.iter().any(|(name, _)| !keep(name)) {
+            let mut new = Vec::with_capacity(old.bytes().len());
+            old.write_filtered(|name, _| str::from_utf8(name).is_ok_and(&keep), &mut new);
+            self.changed = Some(new);
         }
     }
 
@@ -143,15 +166,10 @@ impl EntryLabels {
 
     /// The labels as a set.
     pub fn build(&mut self) -> Labels {
-        if let Some(changed) = &mut self.changed {
-            self.base = changed.build();
+        if let Some(changed) = self.changed.take() {
+            self.base = LabelsRef::from_canonical(&changed).to_owned();
         }
-        self.changed = None;
         self.base.clone()
-    }
-
-    fn change(&mut self) -> &mut LabelsBuilder {
-        self.changed.get_or_insert_with(|| LabelsBuilder::from(self.base.as_ref()))
     }
 }
 
@@ -186,6 +204,11 @@ impl ExtractedValues {
     /// Removes the value `name`.
     pub fn remove(&mut self, name: &Arc<str>) {
         self.put(name, None);
+    }
+
+    /// Frees the values that stages have found.
+    pub fn clear(&mut self) {
+        self.values = Vec::new();
     }
 
     fn put(&mut self, name: &Arc<str>, value: Option<Value>) {
@@ -260,4 +283,33 @@ fn text_number(text: &str) -> Option<f64> {
 /// The first `bytes` of `text`, or fewer, so that no character is cut.
 pub fn start_of(text: &str, bytes: usize) -> &str {
     &text[..text.floor_char_boundary(bytes)]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use model::LabelsBuilder;
+
+    #[test]
+    fn labels_change_as_in_a_builder() {
+        let (names, long) = (["a", "ab", "b", "ä"], "x".repeat(200));
+        let values = [None, Some(""), Some("1"), Some(long.as_str())];
+        // All sequences of three changes.
+        for number in 0..16_usize.pow(3) {
+            let base = Labels::from_pairs([("ab", "1"), ("c", "2")]);
+            let mut builder = LabelsBuilder::from(base.as_ref());
+            let mut labels = Entry::new(0, String::new(), &base).labels;
+            for change in [number % 16, number / 16 % 16, number / 256] {
+                let name = names[change % 4];
+                if let Some(value) = values[change / 4] {
+                    builder.set(name, value);
+                    labels.set(name, value);
+                } else {
+                    builder.remove(name);
+                    labels.remove(name);
+                }
+            }
+            assert_eq!(labels.build(), builder.build(), "{number}");
+        }
+    }
 }

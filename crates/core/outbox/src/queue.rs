@@ -539,13 +539,17 @@ async fn maintain(queue: Weak<Inner>) {
         let saving = queue.clone();
         let save = move || {
             let saved = saving.0.save_positions();
-            let disk = saving.0.disk.lock();
+            let mut disk = saving.0.disk.lock();
             if !disk.is_closed {
                 disk.reserve.fill();
             }
             (saved, disk.is_closed)
         };
-        let (saved, is_closed) = task::run_blocking(save).await;
+        // An idle queue does not wake a second thread every second.
+        let is_saved = queue.0.servers.lock().is_saved;
+        let is_idle = is_saved
+            && queue.0.disk.try_lock().is_some_and(|disk| !disk.is_closed && disk.reserve.is_filled());
+        let (saved, is_closed) = if is_idle { (Ok(()), false) } else { task::run_blocking(save).await };
         if is_closed {
             return;
         }

@@ -14,12 +14,14 @@ pub struct Reserve {
     path: PathBuf,
     /// Size that is enough for the files that were written.
     bytes: u64,
+    /// Whether the placeholder had that size after the last call.
+    is_filled: bool,
 }
 
 impl Reserve {
     /// The reserve at `path`.
     pub fn new(path: PathBuf) -> Self {
-        let reserve = Self { path, bytes: BYTES_MIN };
+        let mut reserve = Self { path, bytes: BYTES_MIN, is_filled: false };
         reserve.fill();
         reserve
     }
@@ -29,6 +31,7 @@ impl Reserve {
     /// # Errors
     /// Errors of [`base::replace_file`].
     pub fn replace_file(&mut self, path: &Path, content: &[u8]) -> Result<()> {
+        self.is_filled = false;
         self.bytes = self.bytes.max((2 * content.len() as u64).next_power_of_two());
         base::replace_file(path, content).or_else(|error| match fs::remove_file(&self.path) {
             Ok(()) => base::replace_file(path, content),
@@ -36,10 +39,16 @@ impl Reserve {
         })
     }
 
+    /// Whether [`Reserve::fill`] has nothing to do.
+    pub fn is_filled(&self) -> bool {
+        self.is_filled
+    }
+
     /// Creates the placeholder again, if the disk has room for it.
-    pub fn fill(&self) {
-        let is_full = fs::metadata(&self.path).is_ok_and(|file| file.len() >= self.bytes);
-        if !is_full && fs::write(&self.path, vec![0; self.bytes as usize]).is_err() {
+    pub fn fill(&mut self) {
+        self.is_filled = fs::metadata(&self.path).is_ok_and(|file| file.len() >= self.bytes)
+            || fs::write(&self.path, vec![0; self.bytes as usize]).is_ok();
+        if !self.is_filled {
             // A partial placeholder is useless, so leave the space to other files.
             let _ = fs::remove_file(&self.path);
         }

@@ -5,7 +5,6 @@ use crate::route::Servers;
 use base::{Error, Result};
 use bytes::Bytes;
 use model::{Batch, Signal, Tenant, varint};
-use std::io::Read as _;
 use std::sync::Arc;
 
 const MAGIC: &[u8; 3] = b"TFO";
@@ -17,6 +16,8 @@ const VERSION_WITH_SERVERS: u8 = 2;
 const CONTENT_BYTES_MAX: u64 = 256 << 20;
 /// Fast compression. Text shrinks to about a sixth.
 const ZSTD_LEVEL: i32 = 1;
+/// Room for what precedes the content of a usual part.
+const PART_HEADER_BYTES: usize = 64;
 
 const LINES: u8 = 0;
 const REQUEST: u8 = 1;
@@ -144,7 +145,8 @@ impl Record {
             varint::put_bytes(&mut out, key.as_bytes());
             varint::put_bytes(&mut out, position.as_bytes());
         }
-        let mut content = Vec::new();
+        let mut content =
+            Vec::with_capacity(self.content_bytes() as usize + PART_HEADER_BYTES * self.parts.len());
         for part in &self.parts {
             match &part.content {
                 Content::Lines(batch) => {
@@ -173,15 +175,14 @@ impl Record {
     /// [`base::ErrorKind::Corrupt`].
     pub fn decode(bytes: &[u8]) -> Result<Self> {
         let (positions, rest) = positions(bytes)?;
-        let mut content = Vec::new();
-        let decoder =
-            zstd::Decoder::with_buffer(rest).map_err(|error| corrupt("content").with_source(error))?;
-        let read = decoder.take(CONTENT_BYTES_MAX + 1).read_to_end(&mut content);
-        read.map_err(|error| corrupt("content").with_source(error))?;
-        if content.len() as u64 > CONTENT_BYTES_MAX {
+        // With the size in its header, a frame is decompressed in one pass, without a window and without copies.
+        let size = zstd::zstd_safe::get_frame_content_size(rest).map_err(|_| corrupt("content"))?;
+        let size = size.unwrap_or(CONTENT_BYTES_MAX);
+        if size > CONTENT_BYTES_MAX {
             return Err(corrupt("too much content"));
         }
-        let content = Bytes::from(content);
+        let content = zstd::bulk::decompress(rest, size as usize);
+        let content = Bytes::from(content.map_err(|error| corrupt("content").with_source(error))?);
         let (mut rest, mut parts) = (&content[..], Vec::new());
         while !rest.is_empty() {
             parts.push(part(&content, &mut rest)?);

@@ -135,6 +135,7 @@ impl Agent {
             push_memory: self.push_memory.clone(),
             own_prober: self.own_prober.clone(),
             statsd_receivers: self.statsd_receivers.clone(),
+            source_end: self.source_end.clone(),
         };
         let keeps_running = |plan: &SourcePlan| {
             let has_same_route = has_same_graph

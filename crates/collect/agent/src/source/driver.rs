@@ -8,6 +8,7 @@ use crate::outbox::Delivery;
 use crate::stage::{Flush, StageContext};
 use base::{Backoff, Result};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -37,6 +38,7 @@ struct Driver {
     plan: SourcePlan,
     context: JobContext,
     stages: StageContext,
+    has_ended: AtomicBool,
 }
 
 impl PreparedSource {
@@ -47,13 +49,24 @@ impl PreparedSource {
     pub fn new(mut plan: SourcePlan, context: &JobContext, stages: &StageContext) -> Result<Self> {
         let job = plan.new_job(context, stages)?;
         plan.source.prepare(&job)?;
-        Ok(Self { driver: Arc::new(Driver { plan, context: context.clone(), stages: stages.clone() }), job })
+        let (context, stages) = (context.clone(), stages.clone());
+        Ok(Self {
+            driver: Arc::new(Driver { plan, context, stages, has_ended: AtomicBool::new(false) }),
+            job,
+        })
     }
 
     pub fn start(self) -> RunningSource {
         let (Self { driver, job }, (stopping, stop)) = (self, Stop::new());
         let (own, mut job) = (driver.clone(), Some(job));
-        let mut run = move || own.clone().run(job.take(), stop.clone());
+        let mut run = move || {
+            let (own, job, stop) = (own.clone(), job.take(), stop.clone());
+            async move {
+                own.run(job, stop).await;
+                own.has_ended.store(true, Ordering::Release);
+                own.context.source_end.notify_one();
+            }
+        };
         let task = if driver.plan.source.can_restart() {
             task::spawn_restarting(driver.plan.kind, run)
         } else {
@@ -70,7 +83,7 @@ impl RunningSource {
 
     /// Whether the source has ended by itself, as standard input does.
     pub fn is_finished(&self) -> bool {
-        self.task.is_finished()
+        self.driver.has_ended.load(Ordering::Acquire)
     }
 
     /// Stops all `sources` at once, and waits until they have handed over their last data.
@@ -89,7 +102,7 @@ impl RunningSource {
 
 impl Driver {
     /// Runs the source to its end. After a panic there is no `job`.
-    async fn run(self: Arc<Self>, job: Option<Job>, mut stop: Stop) {
+    async fn run(&self, job: Option<Job>, mut stop: Stop) {
         let job = if job.is_some() { job } else { self.job_after_panic(stop.clone()).await };
         let Some(job) = job.map(Arc::new) else { return };
         tokio::select! {
@@ -160,7 +173,7 @@ mod tests {
     use crate::source::Source;
     use crate::source::plan::Emits;
     use model::BoxFuture;
-    use std::sync::atomic::{AtomicUsize, Ordering};
+    use std::sync::atomic::AtomicUsize;
 
     struct Unreliable(Arc<AtomicUsize>);
 

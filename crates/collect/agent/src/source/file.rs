@@ -8,6 +8,7 @@ mod configuration;
 mod containers;
 mod decoder;
 mod descriptors;
+mod folder_watch;
 mod folders;
 mod history;
 mod known;
@@ -32,6 +33,7 @@ mod take_over;
 mod targets;
 mod unread;
 mod unseen;
+mod watch;
 
 pub use configuration::is_configuration;
 pub use containers::FileLabels;

@@ -27,7 +27,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use tokio::sync::oneshot;
+use tokio::sync::{Notify, oneshot};
 
 /// Separates the parts of keys.
 const SEPARATOR: char = '|';
@@ -63,6 +63,8 @@ pub struct JobContext {
     pub own_prober: OwnProber,
     /// Sockets and series of StatsD, which outlive a reload.
     pub statsd_receivers: StatsdReceivers,
+    /// Notified when a source ends.
+    pub source_end: Arc<Notify>,
 }
 
 #[cfg(test)]
@@ -92,6 +94,7 @@ impl JobContext {
             push_memory: PushMemory::default(),
             own_prober: OwnProber::default(),
             statsd_receivers: StatsdReceivers::default(),
+            source_end: Arc::default(),
             job_names: Arc::new(vec!["test".to_owned()]),
             registry: base::metrics::Registry::default(),
         }

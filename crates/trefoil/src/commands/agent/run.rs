@@ -22,8 +22,6 @@ use tokio::sync::{mpsc, oneshot};
 const WATCH_INTERVAL: Duration = Duration::from_secs(10);
 /// Time in which servers may confirm the last lines when the agent stops.
 const LAST_LINES_TIMEOUT: Duration = Duration::from_secs(5);
-/// Time between two looks whether all sources have ended.
-const END_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Rejects arguments such as `validate agent.yaml`. They would send a configuration, with its secrets, as a log.
 pub fn reject_unknown_command(paths: &[String]) -> Result<()> {
@@ -100,7 +98,7 @@ pub async fn run(options: AgentRunOptions) -> Result<()> {
         () = server::stop_signal() => {}
         () = reload_on_request(&agent, &source, &outbox, remote.as_ref(), reloads, hangup) => {}
         () = agent.export_positions() => {}
-        () = until_sources_end(&agent) => {}
+        () = agent.wait_until_ended() => {}
     }
     tracing::info!("shutting down");
     agent.stop(LAST_LINES_TIMEOUT).await;
@@ -195,12 +193,6 @@ fn report(file: &AgentFile) {
         if let KeyEffect::Ignored(reason) | KeyEffect::Refused(reason) = effect {
             tracing::warn!(%key, %reason, "configuration key is not used");
         }
-    }
-}
-
-async fn until_sources_end(agent: &Agent) {
-    while !agent.has_ended().await {
-        tokio::time::sleep(END_INTERVAL).await;
     }
 }
 

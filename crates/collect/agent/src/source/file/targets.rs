@@ -24,7 +24,7 @@ pub const PATH: &str = "__path__";
 /// Marks a container whose pod the API server has not named yet.
 pub const LABELS_PENDING: &str = "__labels_pending__";
 /// Label with a pattern of files that are left out.
-const PATH_EXCLUDE: &str = "__path_exclude__";
+pub(super) const PATH_EXCLUDE: &str = "__path_exclude__";
 /// Files in deeper folders are not found.
 pub(super) const DEPTH_MAX: usize = 8;
 /// More files are a mistake, such as a whole disk.

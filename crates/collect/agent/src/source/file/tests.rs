@@ -2,6 +2,7 @@ mod accounts;
 mod history;
 mod lines;
 mod loggers;
+mod notifications;
 mod rotation;
 mod schemes;
 mod take_over;
