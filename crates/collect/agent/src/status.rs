@@ -1,6 +1,6 @@
 //! State of sources and servers, for `trefoil agent status` and metrics.
 
-use crate::entry::SourceCounts;
+use crate::stage::decisions::SourceDecisions;
 use crate::targets::Scrapers;
 use model::labels::GoQuoted;
 use parking_lot::Mutex;
@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use wire::targets::TargetList;
 
 /// State of the agent.
@@ -87,7 +86,7 @@ pub struct SourceStatus {
     /// Lines since the agent was started that became several entries because of their length.
     #[serde(default)]
     pub split_lines: u64,
-    /// Lines since the agent was started that stages or rules have dropped.
+    /// Lines since the agent was started that stages, rules or limits have dropped, and blank lines between entries.
     #[serde(default)]
     pub left_out_lines: u64,
     /// Bytes that are still to be read; `None` where that is unknown.
@@ -99,9 +98,9 @@ pub struct SourceStatus {
     /// Whether it is a port that could not be opened.
     #[serde(skip)]
     pub is_closed_port: bool,
-    /// The numbers that its lines carry through the stages. [`SourceRegistry::all`] adds them to those above.
+    /// The decisions that its lines carry through the stages. [`SourceRegistry::all`] copies them to the fields above.
     #[serde(skip)]
-    pub counts: Arc<SourceCounts>,
+    pub decisions: Arc<SourceDecisions>,
 }
 
 impl SourceStatus {
@@ -111,20 +110,16 @@ impl SourceStatus {
     }
 
     fn snapshot(&self) -> Self {
-        let SourceCounts { left_out, joined, truncated } = &*self.counts;
+        let decisions = &self.decisions;
         Self {
-            left_out_lines: self.left_out_lines + left_out.load(Ordering::Relaxed),
-            joined_lines: self.joined_lines + joined.load(Ordering::Relaxed),
-            truncated_lines: self.truncated_lines + truncated.load(Ordering::Relaxed),
+            left_out_lines: decisions.left_out.get(),
+            joined_lines: decisions.joined.get(),
+            truncated_lines: decisions.truncated.get(),
+            time_format: decisions.time_format().or_else(|| self.time_format.clone()),
             ..self.clone()
         }
     }
 }
-
-/// Time format of lines that get the time at which the agent reads them.
-pub const READING_TIME: &str = "time of reading";
-/// Time format of lines that keep the time of their container runtime.
-pub const RUNTIME_TIME: &str = "time of the runtime";
 
 /// State of a server that gets lines.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

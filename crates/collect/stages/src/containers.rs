@@ -1,6 +1,7 @@
 //! `cri` and `docker`: read the formats of container runtimes, and join lines that these have split.
 
 use super::{Flush, Stage, StageContext};
+use crate::decisions::RUNTIME_TIME;
 use crate::entry::{Entry, SourceId, Value, start_of};
 use crate::timestamp::rfc3339_ns;
 use agent_config::CriStageConfig;
@@ -68,7 +69,10 @@ impl Stage for ContainerLines {
             Format::Docker => read_docker(&mut entry),
         };
         match parsed {
-            Some(LinePart { stream, is_part }) => self.parts.join(entry, &stream, is_part),
+            Some(LinePart { stream, is_part }) => {
+                entry.note(|decisions| decisions.note_time(&RUNTIME_TIME, true));
+                self.parts.join(entry, &stream, is_part)
+            }
             // Other lines pass as they are.
             None => Some(entry),
         }

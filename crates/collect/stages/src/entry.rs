@@ -1,33 +1,17 @@
 //! A log line with the state that the stages read and change.
 
+use crate::decisions::SourceDecisions;
 use crate::route::Route;
 use model::{Labels, LabelsRef, Tenant, varint};
 use operators::LogRecord;
 use std::borrow::Cow;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Source of lines within a job, such as one file or one connection. Numbers are not reused.
 pub type SourceId = u64;
 
 /// Label with which a stage chooses the tenant of a line, as in Promtail and Alloy.
 pub(crate) const TENANT_LABEL: &str = "__tenant_id__";
-
-/// Numbers of the lines of one source that did not become entries of their own, or were cut. Each line carries them along, because a
-/// line that stages have held may be dropped while another source has its turn.
-#[derive(Debug, Default)]
-pub struct SourceCounts {
-    pub left_out: AtomicU64,
-    pub joined: AtomicU64,
-    pub truncated: AtomicU64,
-}
-
-impl SourceCounts {
-    /// Counts a line that is dropped.
-    pub fn count_left_out(&self) {
-        self.left_out.fetch_add(1, Ordering::Relaxed);
-    }
-}
 
 /// A line with everything that stages can read and change.
 #[derive(Clone, Debug)]
@@ -52,8 +36,8 @@ pub struct Entry {
     pub route: Option<Arc<Route>>,
     /// The log record, in a job with a `receiver`. It takes the place of the line and its metadata.
     pub record: Option<Box<LogRecord>>,
-    /// The numbers of its source in the status.
-    pub counts: Option<Arc<SourceCounts>>,
+    /// The decisions about its source, if the status shows that source.
+    pub decisions: Option<Arc<SourceDecisions>>,
 }
 
 impl Entry {
@@ -70,7 +54,14 @@ impl Entry {
             offset: 0,
             route: None,
             record: None,
-            counts: None,
+            decisions: None,
+        }
+    }
+
+    /// Notes a decision about the line for the status of its source.
+    pub fn note(&self, decide: impl FnOnce(&SourceDecisions)) {
+        if let Some(decisions) = &self.decisions {
+            decide(decisions);
         }
     }
 

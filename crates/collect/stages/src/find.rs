@@ -2,12 +2,11 @@
 
 mod times;
 
-use super::{Decisions, Flush, LineAge, Stage, StageContext};
+use super::{Flush, LineAge, Stage, StageContext};
 use crate::entry::{Entry, SourceId};
 use base::Clock;
 use base::unit::SECOND_NS;
 use logfile::joining::{Part, Relation};
-use logfile::time::TimeOrigin;
 use std::collections::HashMap;
 use times::SourceTimes;
 
@@ -46,9 +45,6 @@ pub struct FindTimes {
     held: HashMap<SourceId, Vec<HeldEntry>>,
     /// Entries that the next flush returns.
     released: Vec<Entry>,
-    joined_lines: u64,
-    origin: Option<TimeOrigin>,
-    has_seen_lines: bool,
 }
 
 struct HeldEntry {
@@ -104,9 +100,6 @@ impl FindTimes {
             times: HashMap::new(),
             held: HashMap::new(),
             released: Vec::new(),
-            joined_lines: 0,
-            origin: None,
-            has_seen_lines: false,
         }
     }
 }
@@ -125,7 +118,6 @@ impl Stage for FindTimes {
             // The job has a further source of another kind, such as a push port, whose entries are complete.
             return Some(entry);
         }
-        self.has_seen_lines = true;
         let (held, now_ns, stamp_ns) =
             (self.held.entry(entry.source).or_default(), self.clock.now_ns(), entry.ts_ns);
         let is_error_output =
@@ -133,19 +125,15 @@ impl Stage for FindTimes {
         let open = held.iter_mut().rfind(|open| open.is_error_output == is_error_output);
         if let Some(open) = open.filter(|open| open.is_continued_by(&entry)) {
             open.append(&entry, now_ns);
-            self.joined_lines += 1;
+            entry.note(|decisions| decisions.joined.add(1));
             return None;
         }
         if self.kind != LineKind::Message && entry.line.trim_ascii().is_empty() {
-            self.joined_lines += 1;
+            entry.note(|decisions| decisions.left_out.add(1));
             return None;
         }
         if let Some(times) = times {
-            let origin = times.set_time(&mut entry);
-            // In a log with both kinds of lines, the format of the timed ones says more.
-            if self.origin.is_none() || !matches!(origin, TimeOrigin::Reading | TimeOrigin::Inherited) {
-                self.origin = Some(origin);
-            }
+            times.set_time(&mut entry);
         }
         let other = held.iter().rfind(|other| other.is_error_output != is_error_output);
         if held.len() >= HELD_ENTRIES_MAX || !other.is_some_and(|other| other.is_interrupted_at(stamp_ns)) {
@@ -165,15 +153,6 @@ impl Stage for FindTimes {
             });
         }
         if self.released.len() == 1 { self.released.pop() } else { None }
-    }
-
-    fn take_decisions(&mut self, decisions: &mut Decisions) {
-        decisions.joined_lines += std::mem::take(&mut self.joined_lines);
-        if let Some(origin) = self.origin.take() {
-            decisions.time_format = Some(origin.to_string());
-        } else if std::mem::take(&mut self.has_seen_lines) && self.kind == LineKind::Container {
-            decisions.time_format = Some("time of the runtime".to_owned());
-        }
     }
 
     fn can_keep(&self) -> bool {

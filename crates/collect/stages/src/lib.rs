@@ -4,6 +4,7 @@
 //! know the source position of their lines, so that a crash loses no line.
 
 mod containers;
+pub mod decisions;
 mod drop;
 pub mod entry;
 mod extract;
@@ -34,7 +35,8 @@ pub use matching::{parse_selector, reject_filters};
 pub use metrics::{CustomMetrics, LineMetrics};
 pub use windows::label_name;
 
-use crate::entry::{Entry, SourceCounts, SourceId, TENANT_LABEL};
+use crate::decisions::SourceDecisions;
+use crate::entry::{Entry, SourceId, TENANT_LABEL};
 use crate::route::Route;
 use agent_config as settings;
 use base::{Clock, Error, Result};
@@ -73,15 +75,6 @@ pub enum LineAge {
     Live,
 }
 
-/// Decisions of stages about the lines that they were given, for the status of a source.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Decisions {
-    /// Origin of the time of the last entry; `None` if no stage has chosen a time.
-    pub time_format: Option<String>,
-    /// Lines that were appended to an earlier line.
-    pub joined_lines: u64,
-}
-
 /// A step of a pipeline.
 trait Stage: Send {
     /// Processes a line. `None` if the stage drops or keeps it.
@@ -89,9 +82,6 @@ trait Stage: Send {
 
     /// Learns from lines before it processes them.
     fn learn(&mut self, _source: SourceId, _lines: &[&str], _age: LineAge) {}
-
-    /// Adds its decisions since the last call to `decisions`.
-    fn take_decisions(&mut self, _decisions: &mut Decisions) {}
 
     /// Whether the stage can hold lines back. Such a stage must also implement `flush` and `kept_from`.
     fn can_keep(&self) -> bool {
@@ -153,8 +143,8 @@ impl Default for StageContext {
 pub struct Pipeline {
     stages: Vec<Box<dyn Stage>>,
     end: End,
-    /// Set by [`Pipeline::count_in`].
-    counts: Option<Arc<SourceCounts>>,
+    /// Set by [`Pipeline::decide_for`].
+    decisions: Option<Arc<SourceDecisions>>,
 }
 
 /// The way behind the last stage.
@@ -275,34 +265,22 @@ impl Pipeline {
         self.branches_mut().iter_mut().for_each(|branch| branch.learn(source, lines, age));
     }
 
-    /// Decisions since the last call. They belong to one source if it calls this after each batch, before another source has its turn.
-    pub fn take_decisions(&mut self) -> Decisions {
-        let mut decisions = Decisions::default();
-        self.add_decisions(&mut decisions);
-        decisions
-    }
-
-    fn add_decisions(&mut self, decisions: &mut Decisions) {
-        self.stages.iter_mut().for_each(|stage| stage.take_decisions(decisions));
-        self.branches_mut().iter_mut().for_each(|branch| branch.add_decisions(decisions));
-    }
-
     /// Processes a line. `None` if a stage drops or keeps it.
     pub fn apply(&mut self, entry: Entry) -> Option<Entry> {
         apply_all(&mut self.stages, entry)
     }
 
-    /// Counts the fate of the lines that [`Pipeline::process`] gets from now on in `counts`.
-    pub fn count_in(&mut self, counts: Arc<SourceCounts>) {
-        self.counts = Some(counts);
+    /// Notes in `decisions` what becomes of the lines that [`Pipeline::process`] gets from now on.
+    pub fn decide_for(&mut self, decisions: Arc<SourceDecisions>) {
+        self.decisions = Some(decisions);
     }
 
     /// Processes a line, and adds it to `out` once for each way behind the stages.
     pub fn process(&mut self, mut entry: Entry, out: &mut Vec<Entry>) {
         // Only stages may choose the tenant by this label. The sender of a line may not.
         entry.labels.remove(TENANT_LABEL);
-        if entry.counts.is_none() {
-            entry.counts.clone_from(&self.counts);
+        if entry.decisions.is_none() {
+            entry.decisions.clone_from(&self.decisions);
         }
         if let Some(entry) = self.apply(entry) {
             self.end.send(entry, out);
@@ -361,13 +339,13 @@ impl End {
 }
 
 fn apply_all(stages: &mut [Box<dyn Stage>], entry: Entry) -> Option<Entry> {
-    let counts = entry.counts.clone();
+    let decisions = entry.decisions.clone();
     stages.iter_mut().try_fold(entry, |entry, stage| {
         let next = stage.apply(entry);
         if next.is_none()
-            && let Some(counts) = counts.as_ref().filter(|_| stage.drops_missing_lines())
+            && let Some(decisions) = decisions.as_ref().filter(|_| stage.drops_missing_lines())
         {
-            counts.count_left_out();
+            decisions.left_out.add(1);
         }
         next
     })

@@ -163,12 +163,6 @@ impl Stage for Match {
         self.stages.as_ref().and_then(|stages| stages.kept_from(source))
     }
 
-    fn take_decisions(&mut self, decisions: &mut super::Decisions) {
-        if let Some(stages) = &mut self.stages {
-            stages.add_decisions(decisions);
-        }
-    }
-
     fn take_pause(&mut self) -> Duration {
         self.stages.as_mut().map_or(Duration::ZERO, Pipeline::take_pause)
     }

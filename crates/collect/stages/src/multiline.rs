@@ -1,6 +1,6 @@
 //! `multiline`: joins lines until one begins a new entry. Lines pass one by one until their stream has had a first line.
 
-use super::{Decisions, Flush, Stage, StageContext};
+use super::{Flush, Stage, StageContext};
 use crate::entry::{Entry, SourceId};
 use agent_config::MultilineStageConfig;
 use base::{Clock, Error, Result};
@@ -24,7 +24,6 @@ pub struct Multiline {
     open: BTreeMap<(SourceId, Labels), OpenEntry>,
     /// Fingerprints of the streams that have had a first line.
     started: HashSet<u64>,
-    joined_lines: u64,
 }
 
 struct OpenEntry {
@@ -57,7 +56,6 @@ impl Multiline {
             clock: context.clock.clone(),
             open: BTreeMap::new(),
             started: HashSet::new(),
-            joined_lines: 0,
         })
     }
 }
@@ -74,7 +72,7 @@ impl Stage for Multiline {
                 open.entry.line.push('\n');
                 open.entry.line.push_str(&entry.line);
                 open.lines += 1;
-                self.joined_lines += 1;
+                entry.note(|decisions| decisions.joined.add(1));
                 open.changed_ns = changed_ns;
                 return None;
             }
@@ -88,10 +86,6 @@ impl Stage for Multiline {
         }
         let new = OpenEntry { entry, lines: 1, changed_ns };
         self.open.insert(key, new).map(OpenEntry::finish)
-    }
-
-    fn take_decisions(&mut self, decisions: &mut Decisions) {
-        decisions.joined_lines += std::mem::take(&mut self.joined_lines);
     }
 
     fn can_keep(&self) -> bool {

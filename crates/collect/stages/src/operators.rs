@@ -9,7 +9,6 @@ use operators::{Attributes, LogRecord, Pipeline, RecordFate, Template, text};
 use processor::data::{attribute, set_attribute};
 use std::mem::take;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use wire::otlp::value::KeyValue;
 
 /// The `attributes`, `resource` and `operators` of a receiver.
@@ -77,9 +76,10 @@ impl Operators {
 }
 
 fn count(entry: &Entry, fate: RecordFate) {
-    let Some(counts) = &entry.counts else { return };
-    counts.joined.fetch_add(fate.joined as u64, Ordering::Relaxed);
-    counts.left_out.fetch_add(fate.is_dropped.into(), Ordering::Relaxed);
+    entry.note(|decisions| {
+        decisions.joined.add(fate.joined as u64);
+        decisions.left_out.add(fate.is_dropped.into());
+    });
 }
 
 impl Stage for Operators {

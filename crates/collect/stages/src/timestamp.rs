@@ -9,6 +9,7 @@ use jiff::tz::TimeZone;
 use jiff::{Timestamp as Instant, Zoned};
 use model::Labels;
 use std::collections::HashMap;
+use std::sync::Arc;
 
 /// Layouts that have a name.
 const LAYOUTS: &[(&str, &str)] = &[
@@ -34,10 +35,9 @@ pub struct Timestamp {
     /// Time of the last line of each stream; `None` unless lines whose time cannot be parsed get this time.
     last: Option<HashMap<Labels, i64>>,
     clock: Clock,
-    /// The format as the settings have it.
-    format_name: String,
-    /// Whether a line since the last decisions had a time in one of the formats; `None` if there was no line.
-    has_parsed: Option<bool>,
+    /// The time format in the status, for lines that match and for the others.
+    format_name: Arc<str>,
+    mismatch_name: Arc<str>,
 }
 
 #[derive(Clone, Debug)]
@@ -73,8 +73,8 @@ impl Timestamp {
             zone,
             last,
             clock: context.clock.clone(),
-            format_name: config.format.clone(),
-            has_parsed: None,
+            format_name: config.format.as_str().into(),
+            mismatch_name: format!("no match of {}", config.format).into(),
         })
     }
 }
@@ -86,7 +86,8 @@ impl Stage for Timestamp {
         let parse =
             |text: &str| self.formats.iter().find_map(|format| format.parse(text, &self.zone, now_ns));
         let found = text.and_then(|text| parse(&text));
-        self.has_parsed = Some(found.is_some() || self.has_parsed == Some(true));
+        let format = if found.is_some() { &self.format_name } else { &self.mismatch_name };
+        entry.note(|decisions| decisions.note_time(format, found.is_some()));
         let Some(last) = &mut self.last else {
             entry.ts_ns = found.unwrap_or(entry.ts_ns);
             return Some(entry);
@@ -102,14 +103,6 @@ impl Stage for Timestamp {
             entry.ts_ns = *ts_ns;
         }
         Some(entry)
-    }
-
-    fn take_decisions(&mut self, decisions: &mut super::Decisions) {
-        match self.has_parsed.take() {
-            Some(true) => decisions.time_format = Some(self.format_name.clone()),
-            Some(false) => decisions.time_format = Some(format!("no match of {}", self.format_name)),
-            None => {}
-        }
     }
 }
 

@@ -199,7 +199,7 @@ async fn read(
             last_ns = now_ns.max(last_ns + 1);
             entries.push(Entry { source, ..Entry::new(last_ns, text, &labels) });
         }
-        job.note_time_format(name, crate::status::READING_TIME);
+        job.note_time_format(name, crate::stage::decisions::READING_TIME);
         job.note_split(name, std::mem::take(&mut lines.split_lines));
         job.send(name, entries, None).await;
     }

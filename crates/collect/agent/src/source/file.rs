@@ -46,10 +46,10 @@ pub use targets::Targets;
 use super::job::Job;
 use crate::entry::{Entry, SourceId};
 use crate::outbox::Delivery;
+use crate::stage::decisions::READING_TIME;
 use crate::stage::{Flush, LineAge};
 use agent_config::LogSourceConfig;
 use base::Result;
-use batch::LineCounts;
 use known::KnownPositions;
 use lines::{FileLines, LineRules};
 use listings::Listings;
@@ -520,6 +520,8 @@ impl FileFollower {
         self.job.sources.update(&self.job.name, &path.to_string_lossy(), |status| {
             status.lag_bytes = lag_bytes;
             status.display_name.clone_from(&log.labels.display_name);
+            // The operators of a receiver do not tell where they find times.
+            status.time_format = self.targets.filelog().is_none().then(|| READING_TIME.to_owned());
         });
         let old_bytes = match lag_bytes {
             Some(bytes) if log.is_initial || reader.age() >= OLD_AGE => reader.offset() + bytes,
@@ -605,9 +607,6 @@ impl FileFollower {
         let mut entries = Vec::new();
         file.sources().for_each(|source| self.job.pipeline.lock().flush(Flush::Source(source), &mut entries));
         self.space(&file.path, &mut entries);
-        if !entries.is_empty() {
-            self.note_decisions(&file.path, &entries, LineCounts::default());
-        }
         if file.reader.has_ended() {
             // The stored position does not say yet that the file is complete, so this forces a new one.
             file.stored_offset = u64::MAX;
@@ -630,16 +629,9 @@ impl FileFollower {
         let mut logs = std::mem::take(&mut self.logs);
         let released = logs.values().flat_map(Log::files).filter(|file| sources.contains(&file.source));
         let paths: HashMap<SourceId, &Path> = released.map(|file| (file.source, &*file.path)).collect();
-        let is_same_file = |a: &Entry, b: &Entry| a.source % COPY_STEP == b.source % COPY_STEP;
-        for of_file in entries.chunk_by_mut(is_same_file) {
-            if let Some(path) = paths.get(&(of_file[0].source % COPY_STEP)) {
-                self.space(path, of_file);
-            }
-        }
-        // Stages report the time format of the last entry.
-        for of_file in entries.chunk_by(is_same_file).rev() {
-            if let Some(path) = paths.get(&(of_file[0].source % COPY_STEP)) {
-                self.note_decisions(path, of_file, LineCounts::default());
+        for entry in &mut entries {
+            if let Some(path) = paths.get(&(entry.source % COPY_STEP)) {
+                self.space(path, std::slice::from_mut(entry));
             }
         }
         let files = logs.values_mut().flat_map(|log| log.current.iter_mut().chain(&mut log.rotated));

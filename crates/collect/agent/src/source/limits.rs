@@ -41,23 +41,6 @@ impl LineLimits {
         usize::try_from(self.config.max_line_size.0).unwrap_or(usize::MAX)
     }
 
-    /// Whether longer lines are cut. Otherwise they are dropped.
-    pub fn truncates(&self) -> bool {
-        self.config.max_line_size_truncate
-    }
-
-    /// The number of lines that [`Self::apply`] cuts or drops because of their length.
-    pub fn count_too_long(&self, entries: &[Entry]) -> u64 {
-        let length = |entry: &Entry| match entry.record.as_ref().map(|record| &record.body) {
-            Some(operators::Value::String(body)) => body.len(),
-            _ => entry.line.len(),
-        };
-        match self.line_bytes_max() {
-            0 => 0,
-            bytes_max => entries.iter().filter(|entry| length(entry) > bytes_max).count() as u64,
-        }
-    }
-
     /// Cuts or drops long lines and those above the rate. Returns the time for which the source must pause.
     pub fn apply(&self, entries: &mut Vec<Entry>) -> Duration {
         let bytes_max = self.line_bytes_max();
@@ -76,9 +59,11 @@ impl LineLimits {
                             start_of(&String::from_utf8_lossy(body), bytes_max).as_bytes().to_vec().into();
                     }
                     entry.line.truncate(entry.line.floor_char_boundary(bytes_max));
+                    entry.note(|decisions| decisions.truncated.add(1));
                     return true;
                 }
                 self.metrics.count_dropped("line_too_long");
+                entry.note(|decisions| decisions.left_out.add(1));
                 false
             });
         }

@@ -222,7 +222,7 @@ impl<'a> Follower<'a> {
         let source = fingerprint(id.as_bytes());
         let name = format!("{}/{}/{}", container.namespace, container.pod, container.name);
         self.job.note_start(&name);
-        self.job.note_time_format(&name, crate::status::RUNTIME_TIME);
+        self.job.note_time_format(&name, &crate::stage::decisions::RUNTIME_TIME);
         let (sender, container) = watch::channel(container);
         let (pods, events, room) = (self.pods.clone(), self.sender.clone(), self.room.clone());
         let reader = Reader { pods, source, container, position, events, room, restarts: None };

@@ -9,8 +9,8 @@ use super::labels::MessageLabels;
 use super::stop::Stop;
 use super::{JobSource, Source};
 use crate::entry::{Entry, SourceId};
+use crate::stage::decisions::READING_TIME;
 use crate::stage::log_receiver::{Input, SyslogInput};
-use crate::status::READING_TIME;
 use agent_config::{AgentConfig, LogSourceConfig, SyslogConfig};
 use base::{Error, Result};
 use config::tls::TlsConfig;
@@ -166,13 +166,13 @@ impl Receiver {
 
     fn note_truncated(&self, count: u64) {
         self.job.sources.update(&self.job.name, &self.config.listen_address, |source| {
-            if source.truncated_lines == 0 {
+            if source.decisions.truncated.get() == 0 {
                 tracing::warn!(
                     job = %self.job.name, limit = %self.config.max_message_length,
                     "a syslog message is truncated; raise max_message_length, and see `trefoil agent status` for the count"
                 );
             }
-            source.truncated_lines += count;
+            source.decisions.truncated.add(count);
         });
     }
 

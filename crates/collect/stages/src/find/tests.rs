@@ -1,7 +1,8 @@
 //! Laws over generated logs, whose log calls are known, and examples of times.
 
+use crate::decisions::SourceDecisions;
 use crate::entry::Entry;
-use crate::{Decisions, Flush, LineAge, Pipeline, StageContext};
+use crate::{Flush, LineAge, Pipeline, StageContext};
 use base::Clock;
 use base::unit::{HOUR_NS, MINUTE_NS, SECOND_NS};
 use jiff::Timestamp;
@@ -9,6 +10,7 @@ use jiff::tz::TimeZone;
 use model::Labels;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
+use std::sync::Arc;
 
 /// 2026-12-20T10:00:00Z
 const START_NS: i64 = 1_797_760_800 * SECOND_NS;
@@ -261,18 +263,22 @@ fn a_trace_stays_with_an_error_line_but_not_with_an_ordinary_one() {
 
 #[test]
 fn blank_lines_are_no_entries() {
-    let mut reader = Reader::of_file();
+    let (mut reader, decisions) = (Reader::of_file(), Arc::<SourceDecisions>::default());
+    reader.pipeline.decide_for(decisions.clone());
     reader.read(START_NS, "\n{\"a\":1}\n\n{\"a\":2}\n \nINFO x\n\n", LineAge::Live);
-    assert_eq!(reader.pipeline.take_decisions().joined_lines, 4);
+    assert_eq!((decisions.left_out.get(), decisions.joined.get()), (3, 1));
     assert_eq!(texts(&reader.finish()), ["{\"a\":1}", "{\"a\":2}", "INFO x"]);
 }
 
-/// The age in minutes of each entry of `text`, and the decisions about them.
-fn ages(text: &str, age: LineAge) -> (Vec<i64>, Decisions) {
-    let mut reader = Reader::of_file();
+/// The age in minutes of each entry of `text`, and their time format.
+fn ages(text: &str, age: LineAge) -> (Vec<i64>, Option<String>) {
+    let (mut reader, decisions) = (Reader::of_file(), Arc::<SourceDecisions>::default());
+    reader.pipeline.decide_for(decisions.clone());
     reader.read(START_NS, text, age);
-    let decisions = reader.pipeline.take_decisions();
-    (reader.finish().iter().map(|(ts_ns, _)| (START_NS - ts_ns) / MINUTE_NS).collect(), decisions)
+    (
+        reader.finish().iter().map(|(ts_ns, _)| (START_NS - ts_ns) / MINUTE_NS).collect(),
+        decisions.time_format(),
+    )
 }
 
 #[test]
@@ -310,6 +316,6 @@ fn the_decisions_name_the_origin_of_times() {
         (zoneless(-HOUR_NS), "time of reading; the log is 1h ahead"),
         ("{\"time\":1797760800000}".to_owned(), "Unix time in JSON"),
     ] {
-        assert_eq!(ages(&text, LineAge::Live).1.time_format.as_deref(), Some(expected));
+        assert_eq!(ages(&text, LineAge::Live).1.as_deref(), Some(expected));
     }
 }

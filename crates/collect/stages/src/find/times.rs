@@ -1,10 +1,12 @@
 //! Gives the entries of a file or command their times, and warns if these do not fit the clock.
 
 use crate::LineAge;
+use crate::decisions::READING_TIME;
 use crate::entry::Entry;
 use base::unit::{MINUTE_NS, Period, SECOND_NS};
 use jiff::tz::TimeZone;
 use logfile::time::{LiveTimes, TimeOrigin};
+use std::sync::Arc;
 
 /// Lines that stay this far behind the clock probably come from a host whose clock is wrong.
 const LAG_NS_MAX: i64 = 25 * MINUTE_NS;
@@ -16,6 +18,8 @@ const FIX: &str = "if the log is written in another time zone, set TZ for the ag
 pub struct SourceTimes {
     times: LiveTimes,
     age: LineAge,
+    /// The origin of the last entry's time, with its text for the status.
+    origin: (TimeOrigin, Arc<str>),
     /// The time of reading and the lag of the line with which later lags are compared.
     watched_lag: Option<(i64, i64)>,
     has_warned_of_lag: bool,
@@ -27,6 +31,7 @@ impl SourceTimes {
         Self {
             times: LiveTimes::new(TimeZone::system(), now_ns),
             age: LineAge::Live,
+            origin: (TimeOrigin::Reading, Arc::from(READING_TIME)),
             watched_lag: None,
             has_warned_of_lag: false,
             has_warned_of_replacement: false,
@@ -45,13 +50,18 @@ impl SourceTimes {
     }
 
     /// Gives its time to `entry`, which has the time of reading.
-    pub fn set_time(&mut self, entry: &mut Entry) -> TimeOrigin {
+    pub fn set_time(&mut self, entry: &mut Entry) {
         let (line, now_ns) = (entry.line.as_bytes(), entry.ts_ns);
         let (ts_ns, origin) = match self.age {
             LineAge::Live => self.times.of_live_line(line, now_ns),
             LineAge::Old | LineAge::Processed => self.times.of_old_line(line, now_ns),
         };
         entry.ts_ns = ts_ns;
+        if origin != self.origin.0 {
+            self.origin = (origin, origin.to_string().into());
+        }
+        let is_timed = !matches!(origin, TimeOrigin::Reading | TimeOrigin::Inherited);
+        entry.note(|decisions| decisions.note_time(&self.origin.1, is_timed));
         if let TimeOrigin::Replaced { ahead_ns } = origin
             && !std::mem::replace(&mut self.has_warned_of_replacement, true)
         {
@@ -68,7 +78,6 @@ impl SourceTimes {
             let (file, lag) = (entry.labels.get("filename"), Period(lag_ns / MINUTE_NS * MINUTE_NS));
             tracing::warn!(file, %lag, "new lines of a log have old timestamps, so alerts may miss them; {FIX}");
         }
-        origin
     }
 
     fn is_lag_steady(&mut self, lag_ns: i64, now_ns: i64) -> bool {

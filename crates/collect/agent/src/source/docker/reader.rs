@@ -74,7 +74,7 @@ impl Reader {
     /// Reads until the container is no target any more, and returns its id and position.
     pub async fn run(mut self, mut stop: Stop) -> (String, Cursor) {
         self.job.note_start(self.name());
-        self.job.note_time_format(self.name(), crate::status::RUNTIME_TIME);
+        self.job.note_time_format(self.name(), &crate::stage::decisions::RUNTIME_TIME);
         let (mut completed, mut last_error) = (None, None);
         loop {
             // A container that has left the targets gets one more attempt, for the lines that it wrote before it stopped.

@@ -6,7 +6,6 @@ use super::{FileFollower, FileLabels, OpenFile};
 use crate::entry::Entry;
 use crate::outbox::Delivery;
 use crate::stage::LineAge;
-use std::path::Path;
 use std::time::Instant;
 
 /// The result of passing a piece of a file through the stages.
@@ -15,17 +14,9 @@ struct Batch {
     entries: Vec<Entry>,
     lines: u64,
     bytes: u64,
-    counts: LineCounts,
-}
-
-/// Lines that were changed before the stages.
-#[derive(Clone, Copy, Default)]
-pub(super) struct LineCounts {
-    split: u64,
-    /// Lines whose rest was skipped.
-    cut: u64,
-    /// Lines of a container's stream that a rule drops.
-    dropped: u64,
+    split_lines: u64,
+    /// Lines of a container's stream that a rule drops. They are not among `lines`.
+    dropped_lines: usize,
 }
 
 impl FileFollower {
@@ -48,34 +39,16 @@ impl FileFollower {
         file.changed = Instant::now();
         file.is_new &= file.reader.offset() == start;
         file.lag_bytes = file.reader.lag_bytes();
-        self.job.note_lines(&file.path.to_string_lossy(), batch.lines, batch.bytes, now_ns, file.lag_bytes);
-        self.note_decisions(&file.path, &batch.entries, batch.counts);
+        let name = file.path.to_string_lossy();
+        self.job.note_lines(&name, batch.lines, batch.bytes, now_ns, file.lag_bytes);
+        self.job.note_split(&name, batch.split_lines);
+        self.job.note_left_out(&name, batch.dropped_lines);
         let positions = self.new_position(file).into_iter().collect();
         self.job.deliver(Delivery { entries: batch.entries, positions, ..Delivery::default() }).await;
         if !pause.is_zero() {
             tokio::time::sleep(pause).await;
         }
         true
-    }
-
-    /// Notes for the status what was decided about the `entries` that the stages have just released for the log at `path`.
-    pub(super) fn note_decisions(&self, path: &Path, entries: &[Entry], counts: LineCounts) {
-        let decisions = self.job.pipeline.lock().take_decisions();
-        let limits = &self.job.context.limits;
-        let long_lines = counts.cut.max(limits.count_too_long(entries));
-        self.job.sources.update(&self.job.name, &path.to_string_lossy(), |status| {
-            if decisions.time_format.is_some() {
-                status.time_format = decisions.time_format;
-            }
-            status.joined_lines += decisions.joined_lines;
-            status.split_lines += counts.split;
-            status.left_out_lines += counts.dropped;
-            if limits.truncates() {
-                status.truncated_lines += long_lines;
-            } else {
-                status.left_out_lines += long_lines;
-            }
-        });
     }
 
     fn process_lines(
@@ -92,12 +65,13 @@ impl FileFollower {
             entries: Vec::with_capacity(taken.lines.len()),
             lines: taken.lines.len() as u64,
             bytes: taken.lines.iter().map(|(_, line)| line.len() as u64).sum(),
-            counts: LineCounts { split: taken.split, cut: taken.cut, dropped: 0 },
+            split_lines: taken.split,
+            dropped_lines: 0,
         };
         file.copies = file.copies.max(labels.copies().count() as u64);
         let mut old = taken.lines;
         let live = old.split_off(old.partition_point(|(offset, _)| *offset < file.old_bytes));
-        let mut pipeline = self.job.pipeline.lock();
+        let mut pipeline = self.job.stages_for(&file.path.to_string_lossy());
         for (lines, age) in [(old, LineAge::Old), (live, LineAge::Live)] {
             let texts: Vec<&str> = lines.iter().map(|(_, line)| line.as_str()).collect();
             if !texts.is_empty() {
@@ -110,7 +84,7 @@ impl FileFollower {
                     pipeline.process(copy, &mut batch.entries);
                 }
                 let Some(labels) = labels.of(&line) else {
-                    batch.counts.dropped += 1;
+                    (batch.lines, batch.dropped_lines) = (batch.lines - 1, batch.dropped_lines + 1);
                     continue;
                 };
                 let mut entry = Entry::new(self.last_ns, line, labels);
@@ -135,7 +109,8 @@ impl FileFollower {
         let start = file.reader.offset();
         let records = state.take(filelog, &mut file.reader, text, is_final, now_ns)?;
         let (lines, bytes) = (records.len() as u64, file.reader.offset() - start);
-        let (mut pipeline, labels) = (self.job.pipeline.lock(), labels.of("").cloned().unwrap_or_default());
+        let (mut pipeline, labels) =
+            (self.job.stages_for(&file.path.to_string_lossy()), labels.of("").cloned().unwrap_or_default());
         let mut entries = Vec::with_capacity(records.len());
         for (offset, record) in records {
             self.last_ns = now_ns.max(self.last_ns.saturating_add(1));

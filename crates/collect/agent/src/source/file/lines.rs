@@ -58,8 +58,6 @@ pub struct TakenLines {
     pub lines: Vec<(u64, String)>,
     /// Lines that have got a second part.
     pub split: u64,
-    /// Lines whose rest is skipped.
-    pub cut: u64,
 }
 
 /// Why a piece of text ends.
@@ -132,7 +130,11 @@ impl FileLines {
             if !is_skipped {
                 let line = reader.decode(&rest[..length], start == 0 && offset == 0, rest);
                 self.add(path, offset + start as u64, line, &mut taken);
-                taken.cut += u64::from(end == End::Limit && !self.rules.splits);
+            } else if !std::mem::replace(&mut self.has_long_lines, true) {
+                tracing::warn!(
+                    file = %path.display(), read_bytes = self.rules.bytes_max,
+                    "a log line is far longer than limits_config.max_line_size, so the stages get only its beginning"
+                );
             }
             if end == End::LineBreak {
                 self.parts = 0;

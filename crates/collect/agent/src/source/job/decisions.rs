@@ -1,25 +1,15 @@
 //! Notes for the status what became of the lines of a source.
 
 use super::Job;
-use crate::stage::{Decisions, Pipeline};
+use crate::stage::Pipeline;
 use parking_lot::MutexGuard;
 
 impl Job {
-    /// The stages, which count the lines that they get now for the source `name` when they drop them.
+    /// The stages, which note their decisions about the next lines for the source `name`.
     pub fn stages_for(&self, name: &str) -> MutexGuard<'_, Pipeline> {
         let mut pipeline = self.pipeline.lock();
-        self.sources.update(&self.name, name, |source| pipeline.count_in(source.counts.clone()));
+        self.sources.update(&self.name, name, |source| pipeline.decide_for(source.decisions.clone()));
         pipeline
-    }
-
-    /// Notes what the stages have decided about the last lines of the source `name`.
-    pub fn note_decisions(&self, name: &str, decisions: Decisions) {
-        self.sources.update(&self.name, name, |source| {
-            source.joined_lines += decisions.joined_lines;
-            if decisions.time_format.is_some() {
-                source.time_format = decisions.time_format;
-            }
-        });
     }
 
     /// Notes where the source `name` takes the times of its lines from, unless stages have chosen other times.
@@ -34,7 +24,7 @@ impl Job {
         if lines > 0 {
             self.sources.update(&self.name, name, |source| {
                 source.lines += lines as u64;
-                source.left_out_lines += lines as u64;
+                source.decisions.left_out.add(lines as u64);
                 source.last_ns = self.clock.now_ns();
             });
         }

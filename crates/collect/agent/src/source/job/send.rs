@@ -57,9 +57,6 @@ impl Job {
                 held.flush(&mut pipeline, Flush::All, &mut delivery);
                 delivery = Delivery { entries: delivery.entries, ..Delivery::default() };
             }
-            if has_lines {
-                self.note_decisions(name, pipeline.take_decisions());
-            }
             (delivery, pipeline.take_pause())
         };
         delivery.positions.extend(position);

@@ -7,7 +7,7 @@ use crate::source::job::Job;
 use crate::source::labels::MessageLabels;
 use crate::source::stop::Stop;
 use crate::source::{JobSource, Source};
-use crate::status::READING_TIME;
+use crate::stage::decisions::READING_TIME;
 use agent_config::{AgentConfig, LogSourceConfig, LokiPushConfig, TextMap};
 use axum::Router;
 use axum::body::Body;
