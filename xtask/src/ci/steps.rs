@@ -132,6 +132,7 @@ pub const STEPS: &[Step] = &[
             "tests/harness/",
             "tests/keycloak/",
             "tests/loki/",
+            "tests/programs/",
             "tests/shop/",
             "tests/tempo/",
         ],

@@ -60,6 +60,13 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// Share of the maximum size that is left when lines are dropped.
 const SHED_SHARE: f64 = 0.9;
 
+/// Whether `folder` is the outbox of any agent. A new one has only the reserve for the positions of its servers.
+pub fn is_disk_buffer(folder: &Path) -> bool {
+    let delivered = folder.join(DELIVERED_FILE);
+    folder.join(LOG_DIRECTORY).is_dir()
+        && (delivered.exists() || delivered.with_extension("reserve").exists())
+}
+
 /// Settings of an outbox.
 #[derive(Clone, Debug)]
 pub struct OutboxOptions {

@@ -58,7 +58,7 @@ settings! {
         decompression: DecompressionConfig,
         /// Encoding of files, such as `windows-1252`. Empty: detected.
         encoding: String = String::new(),
-        /// Detect the timestamp in each line, in any position and format, and join stack traces. Otherwise lines get the time at which they
+        /// Detect the timestamps of usual log formats, and join stack traces. Otherwise lines get the time at which they
         /// are read, unless a stage sets it. Lines of containers keep the time of their runtime.
         find_times: bool = false,
         /// Skip the existing content of files that the agent finds in its first search.

@@ -23,7 +23,12 @@ const TRACE_STARTS: &[&[u8]] = &[
     b"ORA-06512: ",
     b"note: run with `RUST_BACKTRACE",
     b"note: Some details are omitted",
+    // MySQL and MariaDB end their message that they are ready with this line.
+    b"Version: '",
 ];
+/// The lines that enclose the crash report of Redis.
+pub(crate) const REPORT_START: &[u8] = b"=== REDIS BUG REPORT START";
+pub(crate) const REPORT_END: &[u8] = b"=== REDIS BUG REPORT END";
 /// Starts of lines that belong to a trace if they follow one, and are ordinary messages elsewhere.
 const TRACE_ENDS: &[&[u8]] = &[
     b"at ",
@@ -32,7 +37,6 @@ const TRACE_ENDS: &[&[u8]] = &[
     b"exit status ",
     b"Node.js v",
     b"thrown in ",
-    b"Next ",
     b"Emitted '",
     b"> File \"",
     // The exceptions of PostgreSQL's drivers and of SQLAlchemy have these lines.
@@ -84,7 +88,9 @@ pub(crate) fn is_trace_line(line: &[u8]) -> bool {
 
 /// Whether `line` belongs to a trace that stands before it.
 pub(crate) fn ends_trace(line: &[u8]) -> bool {
+    // PHP puts a word before each further exception of a chain.
     TRACE_ENDS.iter().any(|start| line.starts_with(start))
+        || line.strip_prefix(b"Next ").is_some_and(|rest| exception_name(rest).is_some())
 }
 
 /// ``/srv/shop.rb:3:in `pay'``. The first line of a crash has a message behind that.
@@ -93,6 +99,12 @@ fn is_ruby_frame(line: &[u8]) -> bool {
     line.ends_with(b"'")
         && words.next().is_some_and(|place| place.ends_with(b":in"))
         && words.next().is_some_and(|method| memchr::memmem::find(method, b"': ").is_none())
+}
+
+/// ``/srv/shop.rb:3:in `pay': no card (KeyError)``, with which a crash of Ruby and each of its causes begin.
+pub(crate) fn is_ruby_exception(line: &[u8]) -> bool {
+    line.split(|byte| *byte == b' ').next().is_some_and(|place| place.ends_with(b":in"))
+        && memchr::memmem::find(line, b"': ").is_some()
 }
 
 /// Whether `line` names a function in a trace of Go: `main.(*Cart).add({0x1, 0x2})`, or `main.main` as zap writes it.
@@ -121,6 +133,45 @@ pub(crate) fn begins_crash(line: &[u8]) -> bool {
         || is_script_location(line)
 }
 
+/// Whether `line` begins the report of a fatal signal, as Go, the JVM, Redis, MySQL and MariaDB write it.
+pub(crate) fn begins_report(line: &[u8]) -> bool {
+    let go_signals = [&b"SIGSEGV: "[..], b"SIGABRT: ", b"SIGBUS: ", b"SIGILL: ", b"SIGFPE: ", b"SIGQUIT: "];
+    let is_of_server = |text: &[u8]| {
+        let text = &text[..text.iter().rposition(|byte| !byte.is_ascii_digit()).map_or(0, |at| at + 1)];
+        text.ends_with(b" got signal ")
+    };
+    line == b"#"
+        || line.starts_with(REPORT_START)
+        || go_signals.iter().any(|start| line.starts_with(start))
+        || line.strip_suffix(b" ;").is_some_and(is_of_server)
+}
+
+/// Whether `line` can be the top of a drawing. Rules between the steps of a script are not indented, and are events of their own.
+pub(crate) fn begins_banner(line: &[u8]) -> bool {
+    matches!(line, [b' ', ..])
+        && line.trim_ascii_start().first().is_some_and(u8::is_ascii_punctuation)
+        && has_stroke(line)
+}
+
+/// Whether `line` can be a further line of a drawing, or of the settings that are printed in it.
+pub(crate) fn is_drawing(line: &[u8]) -> bool {
+    match line {
+        [b' ', ..] => true,
+        [b'[', name @ .., b']'] => name.iter().all(u8::is_ascii_lowercase),
+        [first, ..] => first.is_ascii_punctuation() && !matches!(first, b'[' | b'{') && has_stroke(line),
+        [] => false,
+    }
+}
+
+fn has_stroke(line: &[u8]) -> bool {
+    line.windows(3).any(|three| matches!(three, b"___" | b"---" | b"===" | b"***"))
+}
+
+/// Whether `line` begins with a tag of HTML or XML.
+pub(crate) fn begins_with_tag(line: &[u8]) -> bool {
+    matches!(line, [b'<', b'/' | b'!' | b'a'..=b'z' | b'A'..=b'Z', ..])
+}
+
 /// `/srv/shop.js:12` or `node:events:495`
 pub(crate) fn is_script_location(line: &[u8]) -> bool {
     let is_builtin = line.starts_with(b"node:");
@@ -139,9 +190,10 @@ pub(crate) fn begins_traceback(line: &[u8]) -> bool {
         || line.starts_with(b"  + Exception Group Traceback")
 }
 
-/// Whether `line` is the sentence between two tracebacks of one chain.
+/// Whether `line` stands between two tracebacks of one chain. Quotes enclose the traceback of another process.
 pub(crate) fn links_tracebacks(line: &[u8]) -> bool {
-    line.starts_with(b"During handling of the above exception")
+    line == b"\"\"\""
+        || line.starts_with(b"During handling of the above exception")
         || line.starts_with(b"The above exception was the direct cause")
 }
 

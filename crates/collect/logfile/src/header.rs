@@ -11,7 +11,7 @@ const PROBLEM_LEVELS: &[&str] =
     &["warn", "warning", "wrn", "error", "err", "fail", "severe", "crit", "critical", "fatal", "panic"];
 const METHODS: &[&[u8]] = &[b"GET /", b"POST /", b"PUT /", b"PATCH /", b"DELETE /", b"HEAD /", b"OPTIONS /"];
 
-/// What the first line of an entry says about its kind.
+/// The kind of an entry, as its first line tells it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Header {
     /// The level is a warning or worse.

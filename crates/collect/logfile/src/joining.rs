@@ -5,7 +5,8 @@
 
 use crate::colors::without_colors;
 use crate::continuation::{
-    begins_crash, begins_traceback, closes_bracket, ends_trace, exception_name, is_go_function,
+    REPORT_END, REPORT_START, begins_banner, begins_crash, begins_report, begins_traceback, begins_with_tag,
+    closes_bracket, ends_trace, exception_name, is_drawing, is_go_function, is_ruby_exception,
     is_script_location, is_trace_line, links_tracebacks, repeats_header, type_name,
 };
 use crate::header::{Header, has_header, is_header_of};
@@ -55,6 +56,13 @@ pub enum Part {
     Link,
     /// Any other part of a stack trace.
     Trace,
+    /// The report of a process that a signal is killing. Its form is free, but nothing else is logged meanwhile.
+    Report {
+        /// Whether a closing line is still to come. Until then, lines with a header belong to the report too.
+        is_enclosed: bool,
+    },
+    /// The drawing with which a program starts.
+    Banner,
 }
 
 impl Part {
@@ -71,6 +79,10 @@ impl Part {
             Self::Exception { lines_left: MESSAGE_LINES_MAX }
         } else if begins_crash(line) {
             Self::Trace
+        } else if begins_report(line) {
+            Self::Report { is_enclosed: line.starts_with(REPORT_START) }
+        } else if begins_banner(line) {
+            Self::Banner
         } else {
             Self::Message.after(line)
         }
@@ -81,7 +93,10 @@ impl Part {
     pub fn after(self, line: &[u8]) -> Self {
         let line = &*without_colors(line);
         match self {
-            Self::Object | Self::Query => self,
+            Self::Object | Self::Query | Self::Banner => self,
+            Self::Report { is_enclosed } => {
+                Self::Report { is_enclosed: is_enclosed && !line.starts_with(REPORT_END) }
+            }
             Self::Location => Self::Exception { lines_left: MESSAGE_LINES_MAX },
             _ if line.is_empty() => self,
             _ if begins_traceback(line) || line.starts_with(b"  File \"") => Self::Traceback,
@@ -114,11 +129,19 @@ impl Part {
     pub fn relation(self, entry: &[u8], line: &[u8]) -> Relation {
         let (first, line) = (&*without_colors(first_line(entry)), &*without_colors(line));
         let has_one_line = || memchr::memrchr(b'\n', entry).is_none();
-        if line.trim_ascii().is_empty() || self == Self::Location {
+        if line.trim_ascii().is_empty() {
             return Relation::Continues;
         }
-        if self == Self::Object || begins_crash(line) {
-            return Relation::Begins;
+        match self {
+            Self::Location | Self::Report { is_enclosed: true } => return Relation::Continues,
+            Self::Report { .. } => return joins_if(!has_header(line) && !begins_banner(line)),
+            Self::Banner => {
+                return joins_if(is_drawing(line) && !(line.starts_with(b" ") && has_header(line)));
+            }
+            Self::Message if entry.ends_with(b"\n") && begins_banner(line) => return Relation::Begins,
+            Self::Object => return Relation::Begins,
+            _ if begins_crash(line) || begins_report(line) => return Relation::Begins,
+            _ => {}
         }
         if line.starts_with(QUERY_USER) {
             return joins_if(first.starts_with(QUERY_TIME) && has_one_line());
@@ -153,7 +176,7 @@ impl Part {
                 Header::Ordinary => name.contains(&b'.'),
                 Header::Request | Header::Missing => first.ends_with(b":"),
             },
-            Self::Trace | Self::Object => false,
+            Self::Trace | Self::Object | Self::Report { .. } | Self::Banner => false,
             Self::Query | Self::Location | Self::Exception { .. } | Self::Traceback | Self::Link => true,
         }
     }
@@ -164,7 +187,12 @@ impl Part {
         match self {
             Self::Query | Self::Exception { lines_left: 1.. } => true,
             Self::Traceback => is_indented || ends_trace(line) || type_name(line).is_some(),
-            _ if entry.ends_with(b":") => true,
+            _ if entry.ends_with(b":") || entry.ends_with(b": \n") => true,
+            Self::Trace if is_ruby_exception(line) => is_ruby_exception(first),
+            // A message that quotes a document, such as the error page of a proxy.
+            Self::Message if begins_with_tag(line) => {
+                entry.trim_ascii_end().ends_with(b">") && !begins_with_tag(first)
+            }
             Self::Message if is_indented => has_indented_body(entry, first),
             Self::Message => is_go_function(line) && Header::of(first) == Header::Problem,
             _ => is_indented || ends_trace(line) || is_go_function(line),

@@ -1,4 +1,4 @@
-//! What stages have decided about the lines of a source, for its status.
+//! The decisions of stages about the lines of a source, for its status.
 
 use parking_lot::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -82,6 +82,15 @@ impl HeldEntry {
             && self.part.expects_more(self.entry.line.as_bytes())
     }
 
+    /// The time of the clock at which it ends. A dying process pauses its report while it writes a dump.
+    fn end_ns(&self) -> i64 {
+        self.changed_ns.saturating_add(if matches!(self.part, Part::Report { .. }) {
+            GAP_NS
+        } else {
+            WAIT_NS
+        })
+    }
+
     /// The entry without blank lines at its end.
     fn finish(mut self) -> Entry {
         let text_end = self.entry.line.trim_ascii_end().len();
@@ -170,10 +179,10 @@ impl Stage for FindTimes {
                 self.times.remove(&ended);
                 return out.extend(self.held.remove(&ended).into_iter().flatten().map(HeldEntry::finish));
             }
-            Flush::Idle(now_ns) => now_ns.saturating_sub(WAIT_NS),
+            Flush::Idle(now_ns) => now_ns,
             Flush::All => i64::MAX,
         };
-        let due = self.held.extract_if(|_, held| held.iter().all(|entry| entry.changed_ns <= due_ns));
+        let due = self.held.extract_if(|_, held| held.iter().all(|entry| entry.end_ns() <= due_ns));
         out.extend(due.flat_map(|(_, held)| held).map(HeldEntry::finish));
     }
 

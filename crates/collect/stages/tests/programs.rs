@@ -20,7 +20,10 @@ const REST_NS: i64 = 15 * SECOND_NS;
 const OLD_AGE_NS: i64 = 3600 * SECOND_NS;
 
 /// Programs whose entries differ from their log calls, with the forms in which they do.
-const EXCEPTIONS: &[(&str, &[Form])] = &[];
+const EXCEPTIONS: &[(&str, &[Form])] = &[
+    // Its development server starts with two calls of several plain sentences.
+    ("django", &[File, Docker, OldFile, OldDocker]),
+];
 
 /// How the output of a program reaches the agent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,7 +42,7 @@ use Form::{Docker, File, OldDocker, OldFile};
 /// A write call: its time, its stream, the reason why it continues the stream's last log call, and its text.
 type Write = (i64, String, Option<String>, String);
 /// A log call or an entry, with its time.
-type Timed = (i64, String);
+type TimedText = (i64, String);
 
 #[test]
 fn entries_of_a_watched_file_equal_the_log_calls() {
@@ -92,8 +95,8 @@ fn recordings() -> BTreeMap<String, Vec<Write>> {
     std::fs::read_dir(RECORDINGS).unwrap().map(|file| read(&file.unwrap().path())).collect()
 }
 
-fn log_calls(writes: &[Write]) -> Vec<Timed> {
-    let (mut calls, mut last_of_stream) = (Vec::<Timed>::new(), BTreeMap::new());
+fn log_calls(writes: &[Write]) -> Vec<TimedText> {
+    let (mut calls, mut last_of_stream) = (Vec::<TimedText>::new(), BTreeMap::new());
     for (time_ns, stream, continues, text) in writes {
         if continues.is_none() {
             last_of_stream.insert(stream, calls.len());
@@ -124,7 +127,7 @@ fn lines_of_writes(writes: &[Write], is_docker: bool) -> Vec<(i64, Vec<String>)>
     batches
 }
 
-fn replay(writes: &[Write], form: Form) -> Vec<Timed> {
+fn replay(writes: &[Write], form: Form) -> Vec<TimedText> {
     let is_docker = matches!(form, Docker | OldDocker);
     let age = if matches!(form, File | Docker) { LineAge::Live } else { LineAge::Old };
     let mut batches = lines_of_writes(writes, is_docker);
@@ -169,7 +172,7 @@ fn visible(text: &str) -> impl Iterator<Item = &str> {
     text.lines().map(str::trim_end).filter(|line| !line.is_empty())
 }
 
-fn differences(calls: &[Timed], mut entries: Vec<Timed>, compares_times: bool) -> Vec<String> {
+fn differences(calls: &[TimedText], mut entries: Vec<TimedText>, compares_times: bool) -> Vec<String> {
     let mut found = Vec::new();
     for (time_ns, text) in calls {
         let Some(at) = entries.iter().position(|(_, entry)| visible(entry).eq(visible(text))) else {

@@ -12,6 +12,11 @@ type KnownDifference = (&'static str, &'static str);
 
 const KNOWN_DIFFERENCES: &[KnownDifference] =
     &[("web: requests in metrics", "replicas without an instance id write the same series")];
+/// Python records an exception on each span that it passes, with the frames so far.
+const NESTED_REPORTS: KnownDifference = (
+    "orders: exceptions of the type OutOfMemoryError",
+    "the reports of nested spans fall into different groups",
+);
 const EQUAL_RECORDS: KnownDifference = (
     r#"worker: calls without an entry: {"skipped a recipient without consent"}"#,
     "the server stores equal OTLP records of one millisecond once",
@@ -73,7 +78,7 @@ async fn compare(otlp_target: OtlpTarget, known: &[KnownDifference]) {
     compare_metrics(&shop, &mut differences).await;
 
     let mut report = Vec::new();
-    for (name, cause) in known {
+    for (name, cause) in known.iter().chain([&NESTED_REPORTS]) {
         if differences.0.remove(*name).is_none() {
             report.push(format!("{name}: this known difference has gone, so remove it ({cause})"));
         }

@@ -88,12 +88,7 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
             Some(value) => value,
         };
         parts.push(ConfigPart { place, section, value: value.clone() });
-        let mut nested = tree::empty();
-        match *section {
-            "" => nested = value,
-            section => tree::set(&mut nested, section, value),
-        }
-        merge(&mut configuration, nested);
+        merge(&mut configuration, in_section(section, value));
     }
     remove_work_of_missing_pods(&original, &mut configuration, translated);
     let Translation { file: mut own, effects } = product::translate(chart.product(), &configuration);
@@ -121,6 +116,16 @@ pub fn take_all(file: &mut Value, translated: &mut TranslatedValues) {
     note_defaults(&original, &configuration, &own, translated);
     runtime_file::refuse_mounts(&original, &own, translated);
     lift(own, translated);
+}
+
+/// A configuration that has only `value` at `section`, which is empty for the whole file.
+fn in_section(section: &str, value: Value) -> Value {
+    if section.is_empty() {
+        return value;
+    }
+    let mut nested = tree::empty();
+    tree::set(&mut nested, section, value);
+    nested
 }
 
 /// Records the places in the values at which an empty value would remove one of the chart's `defaults` of the configuration.

@@ -101,7 +101,7 @@ pub struct FileFollower {
     line_rules: LineRules,
     /// Whether the logs of the first search have not had their first turn yet.
     is_first_round: bool,
-    /// Time at which the last search began, by the clock of files, Unix nanoseconds.
+    /// Time at which the last search began, Unix nanoseconds.
     searched_ns: i64,
     logs: BTreeMap<PathBuf, Log>,
     /// The files of the last search that become logs if they prove to be [`live`].
@@ -524,7 +524,9 @@ impl FileFollower {
             status.time_format = self.targets.filelog().is_none().then(|| READING_TIME.to_owned());
         });
         let old_bytes = match lag_bytes {
-            Some(bytes) if log.is_initial || reader.age() >= OLD_AGE => reader.offset() + bytes,
+            Some(bytes) if log.is_initial || reader.age(self.job.clock.now_ns()) >= OLD_AGE => {
+                reader.offset() + bytes
+            }
             Some(_) => 0,
             None => u64::MAX,
         };

@@ -35,3 +35,22 @@ fn the_details_of_postgresql_belong_to_the_message_of_their_process() {
     assert!(!continues(&line(7, "ERROR:  no"), &line(8, "STATEMENT:  select 1")));
     assert!(!continues(&line(7, "ERROR:  no"), &line(7, "LOG:  checkpoint")));
 }
+
+#[test]
+fn reports_banners_and_documents_take_no_other_events() {
+    let (report, banner) = ("SIGSEGV: segmentation violation\nrax    0x0", "  ____  shop\n |____|");
+    let closed = "=== REDIS BUG REPORT START ===\n=== REDIS BUG REPORT END ===";
+    for entry in [report, banner, closed] {
+        for line in ["2026-12-20 10:00:00 starting", " INFO shop: starting", "[INFO] --- compile ---"] {
+            assert!(!continues(entry, line), "{entry} {line}");
+        }
+    }
+    assert!(continues(report, "rbx    0x0") && !continues(banner, "listening"));
+    assert!(!continues("==== step 1 ====", "==== step 2 ===="));
+    assert!(continues("INFO got <html>", "</html>") && !continues("INFO got nothing", "</html>"));
+    assert!(!continues("<event id=\"1\"/>", "<event id=\"2\"/>"));
+    assert!(
+        continues("Error: x\n#0 {main}", "Next App\\PayException: y")
+            && !continues("Error: x\n#0 {main}", "Next order: 7")
+    );
+}

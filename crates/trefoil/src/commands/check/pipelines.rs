@@ -65,45 +65,7 @@ fn sources(config: &AgentConfig, signal: Signal) -> Vec<Sources<'_>> {
                 add(name, stage_names(&job.pipeline_stages), job.send_to.as_ref());
             }
         }
-        Signal::Sample => {
-            let hosts = std::iter::once(&config.host_metrics).chain(&config.host_metrics_jobs);
-            for host in hosts.filter(|host| host.enabled) {
-                let what = if host.collectors.is_empty() {
-                    "this host".to_owned()
-                } else {
-                    format!("this host: {}", host.collectors.join(", "))
-                };
-                add(what, String::new(), host.send_to.as_ref());
-            }
-            for containers in config.container_sections() {
-                add("containers".to_owned(), String::new(), containers.send_to.as_ref());
-            }
-            for statsd in config.statsd_sections() {
-                add("StatsD".to_owned(), String::new(), statsd.send_to.as_ref());
-            }
-            for probes in config.probe_sections().filter(|probes| probes.has_targets()) {
-                add("probes".to_owned(), String::new(), probes.send_to.as_ref());
-            }
-            for job in &config.prometheus.scrape_configs {
-                let to = config.prometheus.send_to.get(&job.job_name);
-                add(format!("{} (scraped)", job.job_name), String::new(), to);
-            }
-            let operator = &config.prometheus_operator;
-            for (name, kind) in [
-                ("ServiceMonitors", &operator.service_monitors),
-                ("PodMonitors", &operator.pod_monitors),
-                ("Probes", &operator.probes),
-                ("ScrapeConfigs", &operator.scrape_configs),
-            ] {
-                if operator.enabled && kind.enabled {
-                    add(name.to_owned(), String::new(), kind.send_to.as_ref());
-                }
-            }
-            if config.kubernetes_state.enabled {
-                let to = config.kubernetes_state.send_to.as_ref();
-                add("state of Kubernetes".to_owned(), String::new(), to);
-            }
-        }
+        Signal::Sample => add_metric_sources(config, |name, to| add(name, String::new(), to)),
         Signal::Span => {}
     }
     for source in &config.sources {
@@ -127,6 +89,47 @@ fn sources(config: &AgentConfig, signal: Signal) -> Vec<Sources<'_>> {
         }
     }
     found
+}
+
+/// Calls `add` with the name and the destination of each section that measures or scrapes.
+fn add_metric_sources<'c>(config: &'c AgentConfig, mut add: impl FnMut(String, Option<&'c SendTo>)) {
+    let hosts = std::iter::once(&config.host_metrics).chain(&config.host_metrics_jobs);
+    for host in hosts.filter(|host| host.enabled) {
+        let what = if host.collectors.is_empty() {
+            "this host".to_owned()
+        } else {
+            format!("this host: {}", host.collectors.join(", "))
+        };
+        add(what, host.send_to.as_ref());
+    }
+    for containers in config.container_sections() {
+        add("containers".to_owned(), containers.send_to.as_ref());
+    }
+    for statsd in config.statsd_sections() {
+        add("StatsD".to_owned(), statsd.send_to.as_ref());
+    }
+    for probes in config.probe_sections().filter(|probes| probes.has_targets()) {
+        add("probes".to_owned(), probes.send_to.as_ref());
+    }
+    for job in &config.prometheus.scrape_configs {
+        let to = config.prometheus.send_to.get(&job.job_name);
+        add(format!("{} (scraped)", job.job_name), to);
+    }
+    let operator = &config.prometheus_operator;
+    for (name, kind) in [
+        ("ServiceMonitors", &operator.service_monitors),
+        ("PodMonitors", &operator.pod_monitors),
+        ("Probes", &operator.probes),
+        ("ScrapeConfigs", &operator.scrape_configs),
+    ] {
+        if operator.enabled && kind.enabled {
+            add(name.to_owned(), kind.send_to.as_ref());
+        }
+    }
+    if config.kubernetes_state.enabled {
+        let to = config.kubernetes_state.send_to.as_ref();
+        add("state of Kubernetes".to_owned(), to);
+    }
 }
 
 /// Whether `client` gets `signal` when no configuration routes that signal elsewhere.

@@ -23,7 +23,7 @@ pub struct Part {
     /// Its name for the user.
     pub(super) place: String,
     pub(super) keys: Value,
-    /// What a stage has to do with the other stages of its pipeline.
+    /// The relation of a stage to the other stages of its pipeline.
     pub(super) flow: Vec<Flow>,
 }
 

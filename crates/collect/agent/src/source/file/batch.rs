@@ -60,7 +60,7 @@ impl FileFollower {
         now_ns: i64,
     ) -> Option<Batch> {
         let state = file.lines.get_or_insert_with(|| FileLines::new(self.line_rules, &file.reader));
-        let taken = state.take(&file.path, &mut file.reader, text, is_final)?;
+        let taken = state.take(&file.path, &mut file.reader, text, is_final, now_ns)?;
         let mut batch = Batch {
             entries: Vec::with_capacity(taken.lines.len()),
             lines: taken.lines.len() as u64,

@@ -55,7 +55,7 @@ enum State {
     Remote,
 }
 
-/// What has to be done because of changes.
+/// The work that changes call for.
 #[derive(Debug, Default)]
 pub struct News {
     /// Logs that may have changed.
@@ -79,7 +79,7 @@ impl FolderWatch {
         }
     }
 
-    /// Watches the `searched` folders and the files of `logs` instead of the former ones. Returns what may have changed unseen.
+    /// Watches the `searched` folders and the files of `logs` instead of the former ones. Returns the logs that may have changed unseen.
     pub fn watch<'l>(
         &mut self,
         searched: impl Iterator<Item = PathBuf>,

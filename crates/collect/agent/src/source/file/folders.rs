@@ -1,6 +1,7 @@
 //! The folders in which the files of a job appear.
 
 use super::targets::{DEPTH_MAX, PATH, PATH_EXCLUDE, Targets, alternatives};
+use crate::outbox::is_disk_buffer;
 use std::collections::BTreeSet;
 use std::fs::{self, DirEntry};
 use std::io;
@@ -63,7 +64,10 @@ impl SearchedFolders {
     /// Adds `folder` if it can be listed, and `depth` levels of folders below it.
     fn add_below(&mut self, folder: &Path, depth: usize, excluded: &[glob::Pattern]) {
         let is_excluded = |above: &Path| excluded.iter().any(|pattern| pattern.matches_path(above));
-        if folder.ancestors().any(is_excluded) || !self.has_room() {
+        if folder.ancestors().any(is_excluded)
+            || folder.ancestors().take(2).any(is_disk_buffer)
+            || !self.has_room()
+        {
             return;
         }
         let Ok(entries) = fs::read_dir(folder) else { return };

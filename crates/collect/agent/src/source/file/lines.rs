@@ -107,6 +107,7 @@ impl FileLines {
         reader: &mut FileReader,
         text: &[u8],
         is_final: bool,
+        now_ns: i64,
     ) -> Option<TakenLines> {
         let (offset, has_more, line_break) = (reader.offset(), reader.has_more(text), line_break(reader));
         self.note_end(offset + text.len() as u64);
@@ -120,7 +121,7 @@ impl FileLines {
                     let length = end_of_part(rest, bytes_max, reader.encoding());
                     (length, length, End::Limit)
                 }
-                _ if is_final || (!has_more && self.is_last(reader, rest)) => {
+                _ if is_final || (!has_more && self.is_last(reader, rest, now_ns)) => {
                     let has_return = line_break.len() == 1 && rest.ends_with(b"\r");
                     (rest.len() - usize::from(has_return), rest.len(), End::File)
                 }
@@ -192,7 +193,7 @@ impl FileLines {
     }
 
     /// Whether `text`, with which the file ends, is sent without waiting longer for its line break.
-    fn is_last(&self, reader: &FileReader, text: &[u8]) -> bool {
+    fn is_last(&self, reader: &FileReader, text: &[u8], now_ns: i64) -> bool {
         if reader.is_compressed() {
             return true;
         }
@@ -205,7 +206,7 @@ impl FileLines {
             || self.ends_at_block
             || incomplete_end_bytes(text) > 0
             || is_open_json(text);
-        !is_buffered || rest.max(reader.age()) >= self.rules.buffered_rest
+        !is_buffered || rest.max(reader.age(now_ns)) >= self.rules.buffered_rest
     }
 }
 

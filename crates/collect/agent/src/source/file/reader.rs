@@ -8,7 +8,7 @@ use std::fs::{File, Metadata};
 use std::io::{self, Read};
 use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 /// Bytes that are read at once.
 pub const READ_BYTES: usize = 256 << 10;
@@ -136,8 +136,8 @@ impl FileReader {
     }
 
     /// Time since the last change that was read.
-    pub fn age(&self) -> Duration {
-        let age_ns = unix_ns(SystemTime::now()).saturating_sub(self.modified_ns);
+    pub fn age(&self, now_ns: i64) -> Duration {
+        let age_ns = now_ns.saturating_sub(self.modified_ns);
         Duration::from_nanos(u64::try_from(age_ns).unwrap_or(0))
     }
 

@@ -43,7 +43,7 @@ impl FileTimes {
     }
 }
 
-/// What a follower needs to know to choose its next step.
+/// The state from which a follower chooses its next step.
 pub struct Schedule {
     times: FileTimes,
     folders: FolderWatch,

@@ -1,14 +1,14 @@
 //! Keeps the logs of a follower in step with the files that its targets name.
 
 use super::missing::{ChangedLogs, MissingLogs};
-use super::position::{FileId, unix_ns};
+use super::position::FileId;
 use super::targets::{RemovedFile, Survey, Targets};
 use super::unread::{LeftOutFiles, SeenFile};
 use super::{FileFollower, Log};
 use std::collections::HashSet;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 /// Time after its opening for which a removed file waits for the labels of its pod. Then it is read with the labels in its path.
 const REMOVED_LABELS_WAIT: Duration = Duration::from_secs(5);
@@ -17,7 +17,7 @@ impl FileFollower {
     /// Adds logs that are new, and forgets logs whose files are gone. Returns the missing logs that no target names any more.
     pub(super) fn search(&mut self) -> MissingLogs {
         self.schedule.note_search();
-        self.searched_ns = unix_ns(SystemTime::now());
+        self.searched_ns = self.job.clock.now_ns();
         let ChangedLogs { mut missing, open } = self.changed_logs();
         let Survey { mut found, numbered, left_out, unmatched } = self.targets.search(&missing);
         self.targets.warn_of_unmatched(&self.job.sources.set_unmatched(&self.job.name, unmatched));

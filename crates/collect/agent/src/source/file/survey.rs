@@ -2,6 +2,7 @@
 
 use super::names::{has_rotated_ending, is_packed};
 use super::targets::{DEPTH_MAX, FILES_MAX};
+use crate::outbox::is_disk_buffer;
 use logfile::content::{Content, detect};
 use std::fs::{self, File};
 use std::io::{self, Read as _};
@@ -25,6 +26,7 @@ pub enum Reason {
     TooOld,
     Copy,
     Unnamed,
+    DiskBuffer,
 }
 
 impl Reason {
@@ -36,6 +38,7 @@ impl Reason {
             Self::NoText => "not a text log",
             Self::Compressed => "compressed; if its lines are missing, send it with `trefoil load`",
             Self::Rotated => "named like a rotated file; it is read when it grows",
+            Self::DiskBuffer => "the disk buffer of an agent",
             Self::Excluded => "excluded by the job's settings",
             Self::TooOld => "older than ignore_older_than",
             Self::Copy => "has only text of the log beside it, like a copy; it is read when it differs",
@@ -44,7 +47,7 @@ impl Reason {
     }
 }
 
-/// What a search makes of a file.
+/// The verdict of a search on a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     Log,
@@ -71,6 +74,8 @@ pub fn survey_folder(folder: &Path, depth: usize, files: &mut Vec<(PathBuf, Verd
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let verdict = if name.starts_with('.') {
             Verdict::LeftOut(Reason::Hidden)
+        } else if metadata.is_dir() && is_disk_buffer(&path) {
+            Verdict::LeftOut(Reason::DiskBuffer)
         } else if metadata.is_dir() && depth < DEPTH_MAX {
             survey_folder(&path, depth + 1, files);
             continue;

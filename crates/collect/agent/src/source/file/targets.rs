@@ -6,6 +6,7 @@ use super::missing::MissingLogs;
 use super::pods::Pods;
 use super::position;
 use super::survey::{ENTRIES_MAX, Reason, Verdict, survey_folder, verdict_by_content};
+use crate::outbox::is_disk_buffer;
 use crate::stage::log_receiver::{Filelog, Input};
 use agent_config::{LogSourceConfig, StaticLogsConfig};
 use base::{Error, Result};
@@ -13,7 +14,7 @@ use config::yaml;
 use discovery::relabel::Relabeling;
 use model::{Labels, LabelsBuilder};
 use parking_lot::Mutex;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Once;
@@ -413,10 +414,19 @@ impl Targets {
         }
         let has_ordering = self.filelog().is_some_and(|filelog| filelog.ordering.is_some());
         let decompression = &self.config.decompression;
+        let mut buffers = HashMap::new();
+        // The folders of a buffer have no further folders.
+        let mut is_in_buffer = |folder: &Path| {
+            *buffers
+                .entry(folder.to_owned())
+                .or_insert_with(|| folder.ancestors().take(2).any(is_disk_buffer))
+        };
         for path in alternatives(pattern).iter().flat_map(|pattern| glob::glob(pattern)).flatten().flatten() {
             let unpacks =
                 || decompression.enabled && rests_for(&path, decompression.initial_delay.duration());
-            let verdict = if path.is_file() {
+            let verdict = if path.parent().is_some_and(&mut is_in_buffer) {
+                Some(Verdict::LeftOut(Reason::DiskBuffer))
+            } else if path.is_file() {
                 verdict_by_content(&path, unpacks)
             } else {
                 // A dangling link counts, so that the user is warned, unless it could displace a file in an ordering.

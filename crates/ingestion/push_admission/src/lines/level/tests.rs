@@ -36,6 +36,12 @@ fn words_count_when_they_stand_alone() {
         ("org.acme.Error: thrown, then a warning", "warn"),
         ("[0701/114930:WARNING:dns.cc(306)] failed", "warn"),
         ("from error", "error"),
+        ("10:00\u{a0}ERROR\u{a0}no stock", "error"),
+        ("10:00\u{202f}WARN\u{202f}low stock", "warn"),
+        ("errorä", "unknown"),
+        ("Jan 04, 2027 9:18:16 AM Shop pay\nSEVERE: no card in trace 7", "error"),
+        ("INFO a severe storm", "info"),
+        ("severe storm", "unknown"),
         ("farmerror mError", "unknown"),
         ("", "unknown"),
     ] {
@@ -180,7 +186,8 @@ fn hints_count_before_the_text() {
 
 /// Reference implementation: compares each word at each position.
 fn naive_words(line: &[u8]) -> &'static str {
-    const WORDS: [(&str, &str); 9] = [
+    const WORDS: [(&str, &str); 10] = [
+        ("SEVERE", "error"),
         ("trace", "trace"),
         ("debug", "debug"),
         ("fatal", "fatal"),
@@ -200,7 +207,7 @@ fn naive_words(line: &[u8]) -> &'static str {
             let end = start + word.len();
             let Some(found) = chars.get(start..end) else { continue };
             let found: String = found.iter().collect();
-            if found.to_ascii_lowercase() != word {
+            if found.to_ascii_lowercase() != word && found != word {
                 continue;
             }
             let (before, behind): (String, String) =
@@ -214,7 +221,8 @@ fn naive_words(line: &[u8]) -> &'static str {
                 (Some('.'), second) => !second.is_some_and(is_word),
                 (first, _) => !first.is_some_and(joins),
             };
-            if (is_free || is_level) && is_ended {
+            let has_space = String::from_utf8_lossy(&line[end..]).starts_with(char::is_whitespace);
+            if (is_free || is_level) && (is_ended || has_space) {
                 return level;
             }
         }
@@ -224,9 +232,9 @@ fn naive_words(line: &[u8]) -> &'static str {
 
 proptest! {
     #[test]
-    fn one_pass_finds_what_nine_searches_find(
+    fn one_pass_finds_what_a_search_for_each_word_finds(
         parts in proptest::collection::vec(prop_oneof![
-            "(trace|DEBUG|Fatal|critical|error|Err|warning|WARN|info)", "[a-z _.:/é²ª-]{0,3}",
+            "(trace|SEVERE|severe|DEBUG|Fatal|critical|error|Err|warning|WARN|info)", "[a-z _.:/é²ª\u{a0}-]{0,3}",
         ], 0..8),
         noise in proptest::collection::vec(any::<u8>(), 0..20),
     ) {

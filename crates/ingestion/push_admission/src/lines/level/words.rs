@@ -28,8 +28,12 @@ const BLOCK: usize = 32;
 /// `info`, the first and second of the other words.
 const BIGRAMS: [[u8; 2]; 7] = [*b"tr", *b"cr", *b"rr", *b"fa", *b"wa", *b"eb", *b"nf"];
 
+/// The error level of `java.util.logging` counts only in capitals, because its letters are common in other text.
+const SEVERE: &[u8] = b"SEVERE";
+const SEVERE_BIGRAM: [u8; 2] = *b"EV";
+
 /// Compares all pairs of a byte in `first` and the next byte of the line, in `second`. The result has a byte for each pair,
-/// not zero for a pair that is in [`BIGRAMS`] or ends with `=`. Written so that the compiler vectorizes it.
+/// not zero for a pair that is in [`BIGRAMS`], is [`SEVERE_BIGRAM`] or ends with `=`. Written so that the compiler vectorizes it.
 #[inline(always)]
 fn find_bigrams(first: &[u8; BLOCK], second: &[u8; BLOCK]) -> [u8; BLOCK] {
     let mut found = [0; BLOCK];
@@ -40,6 +44,7 @@ fn find_bigrams(first: &[u8; BLOCK], second: &[u8; BLOCK]) -> [u8; BLOCK] {
             | (is_first(b'f') | is_first(b'w')) & is_second(b'a')
             | is_first(b'e') & is_second(b'b')
             | is_first(b'n') & is_second(b'f')
+            | u8::from(first[at] == SEVERE_BIGRAM[0]) & u8::from(second[at] == SEVERE_BIGRAM[1])
             | is_second(b'=');
     }
     found
@@ -94,7 +99,9 @@ impl Search<'_> {
             }
             None => {
                 let is_candidate = |pair: &[u8]| {
-                    pair[1] == b'=' || BIGRAMS.iter().any(|bigram| pair.eq_ignore_ascii_case(bigram))
+                    pair[1] == b'='
+                        || pair == SEVERE_BIGRAM
+                        || BIGRAMS.iter().any(|bigram| pair.eq_ignore_ascii_case(bigram))
                 };
                 let mut candidates = self.line.windows(2).enumerate().filter(|(_, pair)| is_candidate(pair));
                 candidates.all(|(at, _)| self.check(at))
@@ -136,6 +143,10 @@ impl Search<'_> {
         let Some(start) = at.checked_sub(letters_before).filter(|_| self.found.is_none()) else {
             return true;
         };
+        if self.line[start..].starts_with(SEVERE) {
+            self.found = stands_alone(self.line, start, start + SEVERE.len()).then_some("error");
+            return true;
+        }
         self.found = WORDS[words].iter().find_map(|(word, level)| {
             let end = start + word.len();
             let is_word = self.line.get(start..end)?.eq_ignore_ascii_case(word.as_bytes());
@@ -163,8 +174,15 @@ fn stands_alone(line: &[u8], start: usize, end: usize) -> bool {
         && match behind {
             [] => true,
             [b'.', next, ..] => !is_word_byte(*next),
+            [0xc2..=0xe3, ..] if begins_with_space(behind) => true,
             [next, ..] => !is_joined(*next),
         }
+}
+
+/// Whether `text` begins with a space of Unicode, such as the no-break space, whose first byte would pass for a letter.
+fn begins_with_space(text: &[u8]) -> bool {
+    let first = text[..text.len().min(3)].utf8_chunks().next().and_then(|chunk| chunk.valid().chars().next());
+    first.is_some_and(char::is_whitespace)
 }
 
 /// Whether `byte` is a letter, digit or underscore. Bytes are taken as characters of Latin-1, as by Loki.

@@ -1,4 +1,4 @@
-//! What the shop's programs and its load generator say that they did.
+//! The record that the shop's programs and its load generator keep of their work.
 
 use serde::Deserialize;
 

@@ -2,10 +2,9 @@
 
 use serde::Deserialize;
 
-/// The replay lets this much time pass at once, or a little more.
-const MOMENT_MS: i64 = 2000;
-/// A moment ends only in a pause of this length, so that no time passes within a stack trace.
-const PAUSE_MS: i64 = 150;
+/// The replay lets this much time pass at once. It is below the second for which a stack trace may pause, and by which a line without
+/// a time may follow the span of its exception.
+const MOMENT_MS: i64 = 500;
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -50,8 +49,7 @@ pub fn read() -> Vec<Step> {
 pub fn moments(steps: &[Step]) -> Vec<&[Step]> {
     let (mut moments, mut first) = (Vec::new(), 0);
     for next in 1..steps.len() {
-        let is_pause = steps[next].time_ms - steps[next - 1].time_ms >= PAUSE_MS;
-        if is_pause && steps[next].time_ms - steps[first].time_ms >= MOMENT_MS {
+        if steps[next].time_ms - steps[first].time_ms >= MOMENT_MS {
             moments.push(&steps[first..next]);
             first = next;
         }
