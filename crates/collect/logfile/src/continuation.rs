@@ -76,8 +76,13 @@ pub(crate) fn is_trace_line(line: &[u8]) -> bool {
             [&b"at "[..], b"... ", b"File \""].iter().any(|start| text.starts_with(start))
                 || text.strip_prefix(b"from ").is_some_and(is_ruby_frame)
         }
-        // PHP and gdb number their frames.
-        [b'#', next, ..] => next.is_ascii_digit(),
+        // PHP and gdb number their frames, but so does BuildKit its steps.
+        [b'#', b'0'..=b'9', rest @ ..] => {
+            let frame = &rest[rest.iter().take_while(|byte| byte.is_ascii_digit()).count()..];
+            [&b" /"[..], b" {main}", b" [internal function]", b"  ", b" 0x"]
+                .iter()
+                .any(|start| frame.starts_with(start))
+        }
         _ => {
             TRACE_STARTS.iter().any(|start| line.starts_with(start))
                 || (line.starts_with(b"goroutine ") && line.ends_with(b"]:"))
@@ -90,6 +95,7 @@ pub(crate) fn is_trace_line(line: &[u8]) -> bool {
 pub(crate) fn ends_trace(line: &[u8]) -> bool {
     // PHP puts a word before each further exception of a chain.
     TRACE_ENDS.iter().any(|start| line.starts_with(start))
+        || matches!(line, [b'#', b'0'..=b'9', ..])
         || line.strip_prefix(b"Next ").is_some_and(|rest| exception_name(rest).is_some())
 }
 

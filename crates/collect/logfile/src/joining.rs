@@ -107,8 +107,12 @@ impl Part {
                 Self::Exception { lines_left: lines_left - 1 }
             }
             Self::Message => match exception_name(line) {
-                // The frames of Java always follow, whereas other programs also print an exception alone.
-                Some(name) if name.contains(&b'.') => Self::Exception { lines_left: MESSAGE_LINES_MAX },
+                // The frames of Java always follow, whereas Python's errors are also printed alone.
+                Some(name)
+                    if name.contains(&b'.') && (name.starts_with(b"java.") || !name.ends_with(b"Error")) =>
+                {
+                    Self::Exception { lines_left: MESSAGE_LINES_MAX }
+                }
                 Some(_) => Self::Trace,
                 None => self,
             },
@@ -133,7 +137,10 @@ impl Part {
             return Relation::Continues;
         }
         match self {
-            Self::Location | Self::Report { is_enclosed: true } => return Relation::Continues,
+            Self::Location => return joins_if(!has_header(line)),
+            Self::Report { is_enclosed: true } => return Relation::Continues,
+            // The JVM marks each line of its report.
+            Self::Report { .. } if first == b"#" => return joins_if(line.starts_with(b"#")),
             Self::Report { .. } => return joins_if(!has_header(line) && !begins_banner(line)),
             Self::Banner => {
                 return joins_if(is_drawing(line) && !(line.starts_with(b" ") && has_header(line)));

@@ -502,7 +502,8 @@ impl FileFollower {
         self.finish(current).await;
         self.begin_spacing(path);
         current.reader.restart();
-        (current.lines, current.records, current.old_bytes) = (None, None, 0);
+        current.lines.iter_mut().for_each(|lines| lines.restart(&current.reader));
+        (current.records, current.old_bytes) = (None, 0);
         (current.source, current.stored_offset, current.is_new) = (self.next_source, u64::MAX, true);
         self.next_source += 1;
         self.open_unread(path, log).await;

@@ -54,3 +54,19 @@ fn reports_banners_and_documents_take_no_other_events() {
             && !continues("Error: x\n#0 {main}", "Next order: 7")
     );
 }
+
+#[test]
+fn lines_that_resemble_parts_of_traces_stay_apart() {
+    for (entry, line) in [
+        ("#1 [internal] load build definition", "#1 DONE 0.0s"),
+        ("#", "rsync error: some files could not be transferred"),
+        ("requests.exceptions.ConnectionError: refused", "trying again"),
+        ("/srv/app/index.js:12", "2026-12-20 10:00:00 INFO started"),
+    ] {
+        assert!(!continues(entry, line), "{entry}");
+    }
+    assert!(
+        continues("ERROR failed", "#0 /srv/a.php(3): pay()")
+            && continues("x\nStack trace:", "#0 phar://a.php(3): pay()")
+    );
+}

@@ -90,6 +90,17 @@ pub struct LiveTimes {
     inherited_ns: Option<i64>,
     /// Live lines in a row whose times were old, and when the last of them was read.
     copied: (u8, i64),
+    zone_lag: Option<ZoneLag>,
+}
+
+/// The age of live lines, if it equals the difference between two zones.
+#[derive(Clone, Copy)]
+struct ZoneLag {
+    lag_ns: i64,
+    /// Time of reading of the first such line.
+    since_ns: i64,
+    /// Whether a line that was read later had it too. The lines of a copy become younger instead.
+    is_steady: bool,
 }
 
 impl LiveTimes {
@@ -104,6 +115,7 @@ impl LiveTimes {
             timed_entries: 0,
             inherited_ns: None,
             copied: (0, now_ns),
+            zone_lag: None,
         }
     }
 
@@ -152,14 +164,31 @@ impl LiveTimes {
         }
         let (copied_lines, copied_ns) = self.copied;
         let copied_lines = if now_ns.saturating_sub(copied_ns) < SECOND_NS { copied_lines } else { 0 };
+        let age_ns = ahead_ns.saturating_neg();
         let has_other_zone = time.written.zone.is_none()
-            && copied_lines < COPIED_LINES_MIN
-            && is_zone_difference(ahead_ns.saturating_neg());
+            && (self.has_steady_lag(age_ns, now_ns)
+                || (copied_lines < COPIED_LINES_MIN && is_zone_difference(age_ns)));
         if ahead_ns > 0 || has_other_zone {
             return (now_ns, TimeOrigin::Replaced { ahead_ns });
         }
         self.copied = (copied_lines.saturating_add(1), now_ns);
         (ts_ns, origin)
+    }
+
+    /// Notes the age of a live line. Returns whether the log has shown that it is written in another zone, and this line is too,
+    /// although it may be read some minutes late.
+    fn has_steady_lag(&mut self, age_ns: i64, now_ns: i64) -> bool {
+        if is_zone_difference(age_ns) {
+            let lag_ns = (age_ns + SECOND_NS) / ZONE_STEP_NS * ZONE_STEP_NS;
+            let since_ns =
+                self.zone_lag.filter(|known| known.lag_ns == lag_ns).map_or(now_ns, |known| known.since_ns);
+            self.zone_lag =
+                Some(ZoneLag { lag_ns, since_ns, is_steady: now_ns.saturating_sub(since_ns) >= SECOND_NS });
+        }
+        self.zone_lag.is_some_and(|known| {
+            known.is_steady
+                && (-NOW_NS_MAX..ZONE_STEP_NS - NOW_NS_MAX).contains(&age_ns.saturating_sub(known.lag_ns))
+        })
     }
 
     /// The time of an entry that begins with `line`, and was written at an unknown time before `now_ns`.

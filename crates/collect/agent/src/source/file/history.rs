@@ -1,5 +1,6 @@
 //! Stores since when a job and each of its logs are followed, and opens the rotated files that have been written since.
 
+use super::lines::FileLines;
 use super::links::real_path;
 use super::live::Role;
 use super::names::is_rotated_path;
@@ -137,6 +138,10 @@ impl FileFollower {
                     let file = self.open_file(path, log, file.id, file.reader);
                     log.rotated.push(OpenFile { target: target.clone(), ..file });
                     summary.has_unread = true;
+                    log.current
+                        .iter_mut()
+                        .flat_map(|current| &mut current.lines)
+                        .for_each(FileLines::forget_waiting);
                 }
                 Role::Live => positions.extend(self.follow_live(&file)),
                 Role::Unsearched => summary.is_final = false,

@@ -19,6 +19,8 @@ const HELD_BYTES_MAX: usize = 32 << 20;
 const REST: Duration = Duration::from_secs(10);
 /// The same time for a line whose end is probably still in the buffer of its writer.
 const BUFFERED_REST: Duration = Duration::from_secs(600);
+/// Longest waiting line of which a copy is kept.
+const WAITING_BYTES_MAX: usize = 16 << 10;
 /// Buffers of writers have a multiple of this size.
 const BLOCK_BYTES: u64 = 1024;
 
@@ -79,8 +81,9 @@ pub struct FileLines {
     end: (u64, Instant),
     /// Whether the file or its last write has the size of whole buffers.
     ends_at_block: bool,
-    /// Whether a line has gone on after it was sent.
-    has_slow_writer: bool,
+    /// The line without a line break that waits, in case the file is overwritten. Empty if it is longer than [`WAITING_BYTES_MAX`].
+    waiting: Vec<u8>,
+    has_warned_of_rest: bool,
     has_long_lines: bool,
 }
 
@@ -94,9 +97,20 @@ impl FileLines {
             last_end: if is_within_line { End::File } else { End::LineBreak },
             end: (reader.offset(), Instant::now()),
             ends_at_block: false,
-            has_slow_writer: false,
+            waiting: Vec::new(),
+            has_warned_of_rest: false,
             has_long_lines: false,
         }
+    }
+
+    /// Begins again at the start of a file that was cut. The next call of [`Self::take`] returns the line that waited.
+    pub fn restart(&mut self, reader: &FileReader) {
+        *self = Self { waiting: std::mem::take(&mut self.waiting), ..Self::new(self.rules, reader) };
+    }
+
+    /// Forgets the waiting line, because a copy of the file has it.
+    pub fn forget_waiting(&mut self) {
+        self.waiting.clear();
     }
 
     /// Takes the lines of `text`, which `reader` has just read from `path`. With `is_final`, nothing will follow `text`. `None` if the
@@ -109,10 +123,16 @@ impl FileLines {
         is_final: bool,
         now_ns: i64,
     ) -> Option<TakenLines> {
+        if reader.is_closed() {
+            return None;
+        }
         let (offset, has_more, line_break) = (reader.offset(), reader.has_more(text), line_break(reader));
         self.note_end(offset + text.len() as u64);
         let bytes_max = HELD_BYTES_MAX.min(self.rules.bytes_max * line_break.len());
         let (mut taken, mut start) = (TakenLines::default(), 0);
+        if !text.starts_with(&self.waiting) {
+            taken.lines.push((offset, reader.decode(&self.waiting, offset == 0, &self.waiting)));
+        }
         while start < text.len() {
             let rest = &text[start..];
             let (length, next, end) = match line_end(rest, line_break) {
@@ -145,8 +165,12 @@ impl FileLines {
             }
             start += next;
         }
+        let waiting = &text[start..];
+        self.waiting =
+            if has_more || waiting.len() > WAITING_BYTES_MAX { Vec::new() } else { waiting.to_vec() };
         if start == 0 {
-            return (has_more && !text.is_empty() && reader.widen(text)).then_some(taken);
+            let is_widened = has_more && !text.is_empty() && reader.widen(text);
+            return (is_widened || !taken.lines.is_empty()).then_some(taken);
         }
         reader.advance(&text[..start]);
         Some(taken)
@@ -157,11 +181,11 @@ impl FileLines {
         if self.parts > 0 && line.is_empty() {
             return;
         }
-        if self.last_end == End::File && !std::mem::replace(&mut self.has_slow_writer, true) {
+        if self.last_end == End::File && !std::mem::replace(&mut self.has_warned_of_rest, true) {
             tracing::warn!(
                 file = %path.display(),
-                "a log line went on after its beginning was sent or skipped, so its rest is an entry of its own; let the program write \
-                 whole lines, for example with `stdbuf -oL`"
+                "a log has grown after a line without a line break was sent, so the new text is an entry of its own; if it belongs to \
+                 that line, let the program write whole lines, for example with `stdbuf -oL`"
             );
         }
         let mut is_long = self.last_end == End::Limit;
@@ -202,10 +226,7 @@ impl FileLines {
         if rest < self.rules.rest || !text.len().is_multiple_of(line_break(reader).len()) {
             return false;
         }
-        let is_buffered = self.has_slow_writer
-            || self.ends_at_block
-            || incomplete_end_bytes(text) > 0
-            || is_open_json(text);
+        let is_buffered = self.ends_at_block || incomplete_end_bytes(text) > 0 || is_open_json(text);
         !is_buffered || rest.max(reader.age(now_ns)) >= self.rules.buffered_rest
     }
 }

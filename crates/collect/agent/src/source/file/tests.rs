@@ -450,7 +450,7 @@ fn decoded(lines: &[&[u8]], encoding: Option<Encoding>) -> Vec<String> {
         file.write_all(line).unwrap();
         file.write_all(b"\n").unwrap();
         let Chunk::Text(text) = reader.read(&mut buffer).unwrap() else { panic!("the file only grows") };
-        let taken = state.take(Path::new("a.log"), &mut reader, &text, false).unwrap();
+        let taken = state.take(Path::new("a.log"), &mut reader, &text, false, 0).unwrap();
         found.extend(taken.lines.into_iter().map(|(_, line)| line));
     }
     found

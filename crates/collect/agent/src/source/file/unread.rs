@@ -27,8 +27,10 @@ impl SeenFile {
         Some(Self { id: FileId::of(&metadata), bytes, created_ns, reason })
     }
 
+    /// An archive gets the position of its original, and is read from there if that was not the end.
     fn ends_at(&self, position: &FilePosition) -> bool {
-        position.read_ns >= self.created_ns && (position.is_complete || position.offset == self.bytes)
+        position.read_ns >= self.created_ns
+            && (position.is_complete || position.offset == self.bytes || self.reason == Reason::Compressed)
     }
 }
 

@@ -5,6 +5,8 @@
 
 /// Maximum number of digits of a length.
 const DIGITS_MAX: usize = 9;
+/// A message of several lines may be this many times as long as one line.
+const LINES_FACTOR: usize = 8;
 
 /// The part of a long message that is still to be discarded.
 #[derive(Clone, Copy)]
@@ -58,17 +60,22 @@ impl Framing {
 
     /// The end of the message at the front of `rest`, whose first line ends at `line_end`. `None` if more must arrive first.
     fn end_of_lines(&self, rest: &[u8], line_end: usize) -> Option<usize> {
-        if self.ends_at_line_breaks || self.raw_delimiter.is_some() || !has_priority(rest) {
+        if self.ends_at_line_breaks
+            || self.raw_delimiter.is_some()
+            || !has_priority(rest)
+            || line_end > self.bytes_max
+        {
             return Some(line_end);
         }
-        let window = &rest[..rest.len().min(self.bytes_max.saturating_add(1))];
+        let lines_bytes_max = self.bytes_max.saturating_mul(LINES_FACTOR);
+        let window = &rest[..rest.len().min(lines_bytes_max.saturating_add(1))];
         let zero = memchr::memchr(0, window);
         let text = &window[..zero.unwrap_or(window.len())];
         if memchr::memchr_iter(b'\n', text).any(|at| has_priority(without_length(&text[at + 1..]))) {
             return Some(line_end);
         }
         // A longer text is divided at its line breaks, because truncating it would lose the end of a traceback.
-        zero.or((window.len() > self.bytes_max).then_some(line_end))
+        zero.or((window.len() > lines_bytes_max).then_some(line_end))
     }
 
     fn message_end(&self, text: &[u8]) -> Option<usize> {
@@ -124,8 +131,9 @@ impl Framing {
                     self.is_waiting = end.is_none();
                     let end = end?;
                     self.ends_at_line_breaks = rest[end] == b'\n';
-                    self.truncated_count += u64::from(end > self.bytes_max);
-                    return Some((&rest[..end.min(self.bytes_max)], end + 1));
+                    let is_too_long = line_end > self.bytes_max;
+                    self.truncated_count += u64::from(is_too_long);
+                    return Some((&rest[..if is_too_long { self.bytes_max } else { end }], end + 1));
                 }
                 let text = rest.get(..self.bytes_max).filter(|text| text.len() < rest.len())?;
                 self.truncated_count += 1;
@@ -155,7 +163,7 @@ fn line_end(bytes: &[u8]) -> Option<usize> {
 
 #[cfg(test)]
 mod tests {
-    use super::Framing;
+    use super::{Framing, LINES_FACTOR};
 
     #[test]
     fn messages_end_by_length_or_line() {
@@ -178,8 +186,11 @@ mod tests {
         framing.stop_waiting();
         assert_eq!(framing.take_messages(&mut buffer), ["<3>first"]);
         assert_eq!(framing.take_messages(&mut b"<3>second\n".to_vec()), ["<3>second"]);
-        let mut long = format!("<3>a\n{}\0<3>b\nc\0", "x".repeat(99)).into_bytes();
-        assert_eq!(Framing::new(100).take_messages(&mut long), ["<3>a", &"x".repeat(99), "<3>b\nc"]);
+        for (lines, messages) in [(LINES_FACTOR - 1, 2), (LINES_FACTOR, LINES_FACTOR + 2)] {
+            let mut long =
+                format!("<3>a{}\0<3>b\nc\0", format!("\n{}", "x".repeat(99)).repeat(lines)).into_bytes();
+            assert_eq!(Framing::new(100).take_messages(&mut long).len(), messages);
+        }
     }
 
     proptest::proptest! {
@@ -203,7 +214,7 @@ mod tests {
             for piece in stream.as_bytes().chunks(size) {
                 buffer.extend_from_slice(piece);
                 messages.extend(framing.take_messages(&mut buffer));
-                assert!(buffer.len() <= 16 + super::DIGITS_MAX);
+                assert!(buffer.len() <= 16 * LINES_FACTOR + super::DIGITS_MAX);
             }
             let mut whole = Framing::new(16);
             assert_eq!(messages, whole.take_messages(&mut stream.into_bytes()));

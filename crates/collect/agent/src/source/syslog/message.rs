@@ -132,6 +132,15 @@ fn old_format<'m>(rest: &'m str, message: &mut Message<'m>) {
     if !begins_header(time, behind) {
         return;
     }
+    host_and_tag(behind, message);
+    // Loggers write this form of time too, so the words behind it may begin the message.
+    if time.starts_with(|c: char| c.is_ascii_digit()) && time.contains(' ') {
+        message.text = behind;
+    }
+}
+
+/// Reads `HOST APP[PID]: TEXT`.
+fn host_and_tag<'m>(behind: &'m str, message: &mut Message<'m>) {
     message.text = behind;
     let Some((hostname, tail)) = behind.split_once(' ') else { return };
     // Without a name of the host, the name of the program follows.
@@ -255,6 +264,11 @@ mod tests {
             assert_eq!((message.hostname, message.app_name, message.text), ("", "", text));
             assert!(message.time.contains("13:55:36"), "{text}");
         }
+        assert_eq!(
+            parse("<12>2025-03-03 13:55:36,123 payment failed: no card").text,
+            "payment failed: no card"
+        );
+        assert_eq!(parse("<12>2025-03-03 13:55:36 not enough memory").text, "not enough memory");
         assert_eq!(parse("<12>2025-03-03 13:55:36,123 web-1 shop: disk is full").hostname, "web-1");
         assert_eq!(parse("<12>2025-03-03 13:55:36 error-pages disk is full").hostname, "error-pages");
     }

@@ -51,6 +51,14 @@ fn an_old_time_is_kept_unless_it_is_now_in_another_zone() {
 }
 
 #[test]
+fn a_log_of_another_zone_stays_recognised_after_a_stall() {
+    let lines = [(0, 0), (1, 1), (2, 40), (3, 40), (4, 40), (40, 40), (41, 41)];
+    let lines = lines.map(|(written, read)| (format!("2026-12-20 05:00:{written:02} a"), TEN + read));
+    let lines = Vec::from_iter(lines.iter().map(|(line, read)| (line.as_str(), *read)));
+    assert_eq!(times(&lines), Vec::from_iter(lines.iter().map(|(_, read)| *read)));
+}
+
+#[test]
 fn a_doubtful_time_counts_only_if_it_is_now() {
     for form in ["error: 2026-12-20 TIME failed", "[main] 2026-12-20 TIME failed", "TIME elapsed"] {
         let (recent, old) = (form.replace("TIME", "09:59:50"), form.replace("TIME", "09:10:00"));

@@ -2,8 +2,7 @@
 
 use serde::Deserialize;
 
-/// The replay lets this much time pass at once. It is below the second for which a stack trace may pause, and by which a line without
-/// a time may follow the span of its exception.
+/// The replay lets this much time pass at once. It is below the second for which a stack trace may pause.
 const MOMENT_MS: i64 = 500;
 
 #[derive(Deserialize)]
@@ -49,7 +48,10 @@ pub fn read() -> Vec<Step> {
 pub fn moments(steps: &[Step]) -> Vec<&[Step]> {
     let (mut moments, mut first) = (Vec::new(), 0);
     for next in 1..steps.len() {
-        if steps[next].time_ms - steps[first].time_ms >= MOMENT_MS {
+        // Python's tracebacks get the time of reading, by which they are paired with their spans, so they are read at once.
+        let has_traceback = matches!(steps[next - 1].action, Action::Append { .. })
+            && memchr::memmem::find(&steps[next - 1].body, b"Traceback").is_some();
+        if has_traceback || steps[next].time_ms - steps[first].time_ms >= MOMENT_MS {
             moments.push(&steps[first..next]);
             first = next;
         }

@@ -85,6 +85,29 @@ async fn a_line_whose_end_is_in_a_buffer_waits_longer() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_waiting_line_is_sent_once_when_its_file_is_overwritten_or_copied() {
+    for (first, is_copied) in [("", false), ("run 1\n", false), ("run 1\n", true)] {
+        let mut logs = Logs::new();
+        logs.append("a.log", format!("{first}result 1"));
+        logs.start("a.log");
+        let earlier = logs.lines(first.lines().count()).await;
+        assert_eq!(earlier, Vec::from_iter(first.lines()));
+        wait_for_source(&logs, |lag_bytes, _| lag_bytes == Some(8)).await;
+        logs.expect_silence().await;
+        if is_copied {
+            std::fs::copy(logs.path("a.log"), logs.path("a.log.1")).unwrap();
+        }
+        std::fs::write(logs.path("a.log"), "run 2\n").unwrap();
+        // The last line of a copy waits until the copy has rested.
+        let mut lines = logs.lines(2).await;
+        lines.sort();
+        assert_eq!(lines, ["result 1", "run 2"]);
+        logs.expect_silence().await;
+        logs.stop().await;
+    }
+}
+
 #[test]
 fn a_buffered_line_is_sent_in_the_end() {
     let mut file = tempfile::tempfile().unwrap();
@@ -93,7 +116,7 @@ fn a_buffered_line_is_sent_in_the_end() {
     let rules = LineRules { rest: Duration::ZERO, ..LineRules::new(0) };
     for (buffered_rest, expected) in [(Duration::MAX, None), (Duration::ZERO, Some(1))] {
         let mut lines = FileLines::new(LineRules { buffered_rest, ..rules }, &reader);
-        let taken = lines.take(Path::new("a.log"), &mut reader, b"{\"killed", false);
+        let taken = lines.take(Path::new("a.log"), &mut reader, b"{\"killed", false, 0);
         assert_eq!(taken.map(|taken| taken.lines.len()), expected);
     }
 }
