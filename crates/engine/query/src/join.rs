@@ -27,10 +27,7 @@ use query_shared::join::{
     TestedTraces, label_of_attribute, trace_id,
 };
 use std::sync::Arc;
-use traceql::parse::ast::{
-    Comparison, Expr as TraceExpr, Field, FieldBinary, FieldExpr, FieldOp, FirstStage, Intrinsic, Literal,
-    MetricsAggregate, MetricsExpr, Pipeline, RangeFunction, SpansetExpr, Stage,
-};
+use traceql::parse::ast::{Expr as TraceExpr, Field, Intrinsic, MetricsExpr};
 use traceql::run::{NIL, NoteLevel, NoteSink, SpanMetricsOutcome, SpanMetricsRequest, TraceEngine};
 
 /// Shortest window of joined TraceQL metrics, which name none. It is the step if that is longer.
@@ -173,7 +170,8 @@ impl Stores {
             if field == Field::Intrinsic(Intrinsic::TraceId) && *is_by_trace {
                 return Box::pin(self.traces_of_spans((join, spans), (outer, range), tested, scope)).await;
             }
-            return self.span_keys((field, spans), range, scope, keys).await;
+            self.traces_within(scope).add_field_keys((field, spans), range, scope, &mut keys).await?;
+            return Ok(keys.build());
         }
         let name = join.answer_label().map(|name| match language {
             Language::TraceQl => label_of_attribute(name),
@@ -211,37 +209,6 @@ impl Stores {
             return Err(Error::bug("a table without cells"));
         };
         Ok((cells.into_iter().map(|cell| StepSeries::new(cell.labels, Vec::new())).collect(), outcome.memory))
-    }
-
-    /// Returns the values of the spans that a search selects. They come from a count that is grouped by the field.
-    async fn span_keys(
-        &self,
-        (field, mut spans): (Field, Pipeline),
-        range: TimeRange,
-        scope: &JoinScope<'_>,
-        mut keys: KeysBuilder,
-    ) -> Result<Keys> {
-        let (left, right) = (FieldExpr::Field(field.clone()), FieldExpr::Literal(Literal::Nil));
-        let exists = FieldBinary { op: FieldOp::Compare(Comparison::NotEqual), left, right };
-        spans.stages.push(Stage::Spansets(SpansetExpr::Filter(FieldExpr::Binary(Box::new(exists)))));
-        let stage = FirstStage::Range { function: RangeFunction::Count, by: vec![field] };
-        let expr =
-            MetricsExpr::Aggregate(Box::new(MetricsAggregate { spans, stage, extrapolate: Some(false) }));
-        let outcome =
-            self.span_series(expr, Steps::instant(range.end_ns - 1), range.length_ns(), scope).await?;
-        let collect = move || {
-            let labels = outcome.series.iter().flat_map(|series| series.labels.iter());
-            for (name, text) in labels.filter(|(name, _)| *name != METRIC_NAME) {
-                match Value::from_label(name, text).1 {
-                    Value::Array(values) => {
-                        values.into_iter().try_for_each(|one| insert_attribute(&mut keys, one))?;
-                    }
-                    value => insert_attribute(&mut keys, value)?,
-                }
-            }
-            Ok(keys.build())
-        };
-        self.pool.run(collect).await?
     }
 
     async fn span_series(
@@ -462,14 +429,6 @@ fn text_of(value: Value) -> String {
         Value::Double(value) => query_shared::go::format_g(value),
         _ => String::new(),
     }
-}
-
-/// Adds the texts that a label may have for an attribute: `1e+06` is also `1000000`.
-fn insert_attribute(keys: &mut KeysBuilder, value: Value) -> Result<()> {
-    if let Value::Double(number) = value {
-        keys.insert(&number.to_string())?;
-    }
-    keys.insert(&text_of(value))
 }
 
 /// Converts the labels of TraceQL metrics to the form that logs and samples use.

@@ -15,6 +15,7 @@
 
 mod candidates;
 mod fetch;
+mod field_keys;
 mod join;
 mod long_traces;
 mod metrics;

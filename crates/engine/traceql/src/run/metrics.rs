@@ -30,6 +30,7 @@ mod rounding;
 mod span_aggregate;
 mod version_finder;
 
+pub(super) use accumulate::TRACE_SLICE_NS;
 pub(super) use last_versions::{SpanSink, read_last_versions, version_prefilters};
 pub use span_aggregate::NIL;
 pub(super) use span_aggregate::{is_local_pipeline, local_condition};

@@ -1,5 +1,7 @@
 //! Data, grammar and laws of TraceQL. The model evaluates a query on each whole trace, without prefilters, slices or a store.
 
+mod joined_fields;
+
 use super::answer::{Answer, number_of};
 use super::layout::{Layouts, Row, append, open, sort_by_arrival};
 use super::random::Random;

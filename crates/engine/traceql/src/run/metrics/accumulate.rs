@@ -32,7 +32,7 @@ use traceql_syntax::prefilter;
 const JOB_SERIES_MAX: usize = 4096;
 
 /// Length of a time slice if traces are evaluated. A trace is read for each slice in which it has a candidate span.
-const TRACE_SLICE_NS: i64 = DAY_NS;
+pub(in crate::run) const TRACE_SLICE_NS: i64 = DAY_NS;
 
 /// Size and precision of the result of an aggregate.
 #[derive(Clone, Copy)]
