@@ -85,7 +85,7 @@ pub fn describe(system: &System<'_>, subject: Subject, sign: Kind, episode: Epis
         examples.iter().take(TRACES_MAX).map(|span| system.traces.spans[*span].trace_id).collect();
     let query = match rejecting {
         Some(load) if load.spans.is_empty() => load.rejections_query.clone(),
-        Some(_) => Some(queries::spans(system, system.name(node), queries::REJECTED)),
+        Some(_) => Some(queries::spans(system, system.name(node), &queries::rejected())),
         None => query_of(system, subject, sign, &episode, examples.first().copied()),
     };
     let events = episode.excess(sums, &weights).abs();

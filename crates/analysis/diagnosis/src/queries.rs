@@ -2,8 +2,13 @@
 
 use crate::report::{Language, Query};
 use crate::system::System;
+use model::semconv;
 
-pub const REJECTED: &str = " && (span.http.response.status_code >= 400 || span.http.status_code >= 400)";
+/// The further condition for spans whose request was rejected, or has failed.
+pub fn rejected() -> String {
+    let conditions = Vec::from_iter(semconv::HTTP_STATUS.iter().map(|name| format!("span.{name} >= 400")));
+    format!(" && ({})", conditions.join(" || "))
+}
 
 /// A string literal that LogQL, PromQL and TraceQL all read.
 pub fn literal(text: &str) -> String {

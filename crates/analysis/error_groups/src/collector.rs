@@ -14,7 +14,7 @@ pub use settle::LookBack;
 
 pub use summary::Summary;
 
-use crate::context::{Context, USER_ATTRIBUTES};
+use crate::context::{Context, user_attributes};
 use crate::group::GroupStats;
 use crate::marks::Marks;
 use crate::merges::Merges;
@@ -401,8 +401,7 @@ impl Collector {
             };
             let Some(class) = self.classify(&report) else { continue };
             let trace = hex::encode(&span.trace_id());
-            let user =
-                USER_ATTRIBUTES.iter().find_map(|name| span.attribute(name)).map_or("", |user| user.text);
+            let user = user_attributes().find_map(|name| span.attribute(name)).map_or("", |user| user.text);
             let context = Context { user: exceptions::cut(user, 128), trace: &trace, ..stream };
             if self.is_looking_back {
                 self.see(class, report.ts_ns, &context);

@@ -4,20 +4,13 @@ use crate::Request;
 use exceptions::cut;
 use model::service::{Place, PlacePart};
 use model::span::{RESOURCE, TraceId};
-use model::{Labels, Signal};
+use model::{Labels, Signal, semconv};
 
 /// Attributes of spans that name a user, by precedence.
-pub const USER_ATTRIBUTES: [&str; 9] = [
-    "user.id",
-    "enduser.id",
-    "customer.id",
-    "user_id",
-    "customer_id",
-    "userId",
-    "app.user.id",
-    "usr.id",
-    "user.name",
-];
+pub fn user_attributes() -> impl Iterator<Item = &'static str> {
+    let others = ["customer.id", "user_id", "customer_id", "userId", "app.user.id", "usr.id", "user.name"];
+    semconv::USER_ID.iter().copied().chain(others)
+}
 
 // Names in lower case and without separators, by precedence.
 const USERS: &[&str] = &["userid", "enduserid", "customerid", "appuserid", "usrid", "username", "user"];

@@ -2,7 +2,7 @@
 
 use crate::Reader;
 use crate::collector::Collector;
-use crate::context::{USER_ATTRIBUTES, service_label};
+use crate::context::{service_label, user_attributes};
 use base::{Lease, Result};
 use exceptions::{FINGERPRINT_FIELD, error_texts};
 use futures_util::TryStreamExt as _;
@@ -102,9 +102,7 @@ impl Reader {
             if scope.spans_since_ns < range.end_ns {
                 let range = TimeRange::new(range.start_ns.max(scope.spans_since_ns), range.end_ns);
                 let reduction = Reduction {
-                    names: Some(
-                        USER_ATTRIBUTES.into_iter().chain([FINGERPRINT_FIELD]).map(str::to_owned).collect(),
-                    ),
+                    names: Some(user_attributes().chain([FINGERPRINT_FIELD]).map(str::to_owned).collect()),
                     spans: Some(SpanFields {
                         details: true,
                         durations: true,

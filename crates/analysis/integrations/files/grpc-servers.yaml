@@ -7,6 +7,9 @@ meanings:
     - count: grpc_server_call_duration_seconds_count
       priority: -1
       duration: {histogram: grpc_server_call_duration_seconds}
+    - count: rpc_server_call_duration_seconds_count
+      priority: -1
+      duration: {histogram: rpc_server_call_duration_seconds}
     - count: rpc_server_duration_milliseconds_count
       priority: -1
       duration: {histogram: rpc_server_duration_milliseconds}
@@ -15,6 +18,7 @@ meanings:
     - labels: [grpc_code, grpc_status, code, status, status_code]
       failed: Unknown|(?i:Deadline_?Exceeded|Unimplemented|Internal|Unavailable|Data_?Loss)
       succeeded: OK
-    - labels: [rpc_grpc_status_code]
-      failed: 2|4|12|13|14|15
-      succeeded: '0'
+    # Under its former name, the label has the numbers of the codes.
+    - labels: [rpc_response_status_code]
+      failed: 2|4|12|13|14|15|(?i:Unknown|Deadline_?Exceeded|Unimplemented|Internal|Unavailable|Data_?Loss)
+      succeeded: 0|OK

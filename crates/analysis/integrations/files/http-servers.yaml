@@ -17,7 +17,7 @@ meanings:
     - count: http_request_duration_seconds_count
       duration: {histogram: http_request_duration_seconds}
   statuses:
-    - labels: [status_code, http_response_status_code, http_status_code, http_status, response_code, code, status]
+    - labels: [status_code, http_response_status_code, http_status, response_code, code, status]
       failed: 5[0-9x][0-9x]
       succeeded: 2[0-9x][0-9x]
     - labels: [outcome, result, status]

@@ -232,9 +232,9 @@ limits! {
         metrics_generator_processor_service_graphs_enable_client_server_prefix: bool = false => first,
         /// Upper bounds in seconds of the buckets of the service graph. Empty: 8 bounds from 0.1 to 12.8.
         metrics_generator_processor_service_graphs_histogram_buckets: Vec<f64> = Vec::new() => first,
-        /// Attributes that name a service which sends no spans. The first one present counts.
+        /// Attributes that name a service which sends no spans. The first one present counts. Former names, such as `peer.service`, count too.
         metrics_generator_processor_service_graphs_peer_attributes: Vec<String> = strings(&[
-            "peer.service", "db.name", "db.system", "db.system.name",
+            "service.peer.name", "db.namespace", "db.system.name",
         ]) => first,
         /// Time for which a client or server span waits for its counterpart.
         metrics_generator_processor_service_graphs_wait: Period = Period::seconds(10) => first,

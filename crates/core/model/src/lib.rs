@@ -42,6 +42,7 @@ pub mod sample;
 pub mod scan_stats;
 pub mod segment;
 pub mod select;
+pub mod semconv;
 pub mod service;
 pub mod signal;
 pub mod span;

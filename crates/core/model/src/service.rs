@@ -7,11 +7,17 @@ mod directory;
 
 pub use directory::{PLACES_MAX, ServiceDirectory};
 
-use crate::LabelsRef;
 use crate::span::RESOURCE;
+use crate::{LabelsRef, semconv};
+use std::sync::LazyLock;
 
 /// Labels that name a service, the surest first. `job` comes last, because one job may report for many services.
 pub const NAME_LABELS: [&str; 5] = ["service_name", "service", "app", "app_kubernetes_io_name", "job"];
+
+static ENVIRONMENT_LABELS: LazyLock<Vec<&str>> = LazyLock::new(|| {
+    let labels = semconv::ENVIRONMENT.iter().map(|name| &*name.replace('.', "_").leak());
+    labels.chain(["environment", "env"]).collect()
+});
 
 /// A part of the place of a service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -48,9 +54,7 @@ impl PlacePart {
             }
             Self::ServiceNamespace => &["service_namespace"],
             Self::Cluster => &["k8s_cluster_name", "cluster"],
-            Self::Environment => {
-                &["deployment_environment_name", "deployment_environment", "environment", "env"]
-            }
+            Self::Environment => &ENVIRONMENT_LABELS,
         }
     }
 }

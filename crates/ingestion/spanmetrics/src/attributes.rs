@@ -14,6 +14,22 @@ pub fn attribute<'a>(labels: LabelsRef<'a>, name: &str) -> Option<&'a str> {
     find_text(labels, |label| label.strip_prefix(name.as_bytes()))
 }
 
+/// The text of the first of `names` that is in the metadata of a span. It takes one pass, because most spans have none of them.
+pub fn first_attribute<'a>(labels: LabelsRef<'a>, names: &[impl AsRef<str>]) -> Option<&'a str> {
+    let rank = |label: &[u8]| {
+        names.iter().map(|name| name.as_ref().as_bytes()).position(|name| {
+            name.first() == label.first() && label.strip_prefix(name).is_some_and(is_end_of_name)
+        })
+    };
+    let found = labels.pairs().filter_map(|(label, text)| Some((rank(label)?, text)));
+    std::str::from_utf8(found.min_by_key(|(rank, _)| *rank)?.1).ok()
+}
+
+/// Whether the `rest` of a label is nothing but the suffix of a type.
+fn is_end_of_name(rest: &[u8]) -> bool {
+    rest.is_empty() || TYPE_SUFFIXES.iter().any(|suffix| suffix.as_bytes() == rest)
+}
+
 /// The text of the attribute `name` in the labels of a resource.
 pub fn resource_attribute<'a>(labels: LabelsRef<'a>, name: &str) -> Option<&'a str> {
     find_text(labels, |label| label.strip_prefix(RESOURCE.as_bytes())?.strip_prefix(name.as_bytes()))
@@ -25,8 +41,7 @@ fn find_text<'a>(
     labels: LabelsRef<'a>,
     strip_name: impl Fn(&'a [u8]) -> Option<&'a [u8]>,
 ) -> Option<&'a str> {
-    let is_suffix = |rest: &[u8]| TYPE_SUFFIXES.iter().any(|suffix| suffix.as_bytes() == rest);
-    let has_name = |label| strip_name(label).is_some_and(|rest| rest.is_empty() || is_suffix(rest));
+    let has_name = |label| strip_name(label).is_some_and(is_end_of_name);
     let (_, text) = labels.pairs().find(|pair| has_name(pair.0))?;
     std::str::from_utf8(text).ok()
 }

@@ -4,21 +4,25 @@
 //! Zipkin give both the same id. Some requests need no pair: those to databases, whose spans name them, and those that begin a trace,
 //! whose client is `user`. A client whose server sends no spans makes a request to the service that its attributes name. A server
 //! whose client sends no span is called by the service of its parent.
+//!
+//! A consumer makes one request for each span that it links to or has as its parent. Messages may wait in their queue, so producers
+//! are remembered for [`LAG_NS_MAX`] after their own wait.
 
-mod parents;
+mod recent;
 
 use crate::access_labels;
-use crate::attributes::{attribute, set};
+use crate::attributes::{attribute, first_attribute, set};
 use crate::overflow::Subject;
 use crate::series::{Family, SeriesTable, holder};
 use crate::settings::{Dimension, Settings};
 use crate::spans::{ResourceLabels, end_key, set_access};
 use base::shares::Shares;
+use base::unit::HOUR_NS;
 use hashbrown::HashMap;
-use model::span::{SpanHead, SpanId, TraceId};
+use model::span::{Span, SpanHead, SpanId, TraceId};
 use model::varint;
-use model::{Labels, LabelsRef};
-use parents::{Parent, Parents};
+use model::{Labels, LabelsRef, RowRef, semconv};
+use recent::RecentSpans;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -47,17 +51,20 @@ const STATUS_ERROR: u8 = 2;
 /// Maximum number of deadlines for each span that may wait. Deadlines of paired spans stay until they are over.
 const DEADLINES_PER_SPAN: usize = 16;
 
+/// Maximum number of parents that are remembered, for each span that may wait. They take less memory.
+const PARENTS_PER_SPAN: usize = 4;
+
+/// Longest time by which a consumer may follow its producer.
+const LAG_NS_MAX: i64 = HOUR_NS;
+
 /// Client of requests that begin a trace and do not name it.
 const USER: &str = "user";
 
 /// Attribute by which the decoder of Zipkin marks a server's span that has the id of its client's span and names no parent.
 const SHARED_ATTRIBUTE: &str = "zipkin.shared";
 
-/// Start of the names of [`DATABASE_ATTRIBUTES`].
+/// Start of the names of the attributes that tell a request to a database.
 const DATABASE_PREFIX: &[u8] = b"db.";
-
-/// Attributes that tell a request to a database, with the name of the database. The first that is there counts.
-const DATABASE_ATTRIBUTES: [&str; 4] = ["db.namespace", "db.name", "db.system", "db.system.name"];
 
 /// Values of the label `connection_type`.
 const DATABASE: &str = "database";
@@ -87,9 +94,8 @@ impl Side {
         (span, metadata): (&SpanHead<'_>, LabelsRef<'_>),
         is_filtered: bool,
     ) -> Self {
-        let value_of = |dimension: &Dimension| {
-            resource.attribute(metadata, &dimension.attribute).unwrap_or("").to_owned()
-        };
+        let value_of =
+            |dimension: &Dimension| resource.attribute(metadata, &dimension.names).unwrap_or("").to_owned();
         Self {
             service: resource.shared_service.clone(),
             seconds: span.duration_ns.max(0) as f64 / 1e9,
@@ -102,6 +108,18 @@ impl Side {
     }
 }
 
+/// The service of a span that is no client. It is the caller of a server whose client sends no span.
+#[derive(Clone, Debug)]
+struct Parent {
+    service: Arc<str>,
+    /// Labels by which access policies choose the span.
+    access: Labels,
+    /// Whether filter policies reject the span.
+    is_filtered: bool,
+    /// Whether the span waits under its own id for a client with that id.
+    is_shared: bool,
+}
+
 /// A span that waits for its counterpart.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WaitingSpan {
@@ -112,6 +130,8 @@ pub struct WaitingSpan {
     pub peer: Option<String>,
     /// Whether the span sent a message that was received already. There may be further receivers.
     pub is_received: bool,
+    /// Whether the span is a consumer whose counterpart is in another trace.
+    pub is_linked: bool,
     /// Whether the span was already sent towards the node that pairs the spans of its trace. Such a span is not moved again.
     pub has_moved: bool,
 }
@@ -129,6 +149,8 @@ struct Request<'a> {
     trace: TraceId,
     access: Labels,
     is_filtered: bool,
+    /// Whether the sides are in different traces.
+    is_linked: bool,
 }
 
 /// Spans that wait for each other.
@@ -149,7 +171,10 @@ pub struct ServiceGraph {
     /// Keys in the order of arrival, with the time until which they wait. Some are paired already.
     deadlines: VecDeque<(i64, RequestKey)>,
     /// Spans that may be parents of servers, and are no clients.
-    parents: Parents,
+    parents: RecentSpans<Parent>,
+    /// Producers whose wait is over: first those without a consumer so far, then the others. They are bounded apart, so that a busy
+    /// queue with prompt consumers does not displace the messages of a slow one.
+    producers: [RecentSpans<Box<Side>>; 2],
     /// Spans that were not counted, because too many waited.
     pub dropped: u64,
     /// Spans whose counterpart did not come, and that name none.
@@ -159,16 +184,16 @@ pub struct ServiceGraph {
 }
 
 impl ServiceGraph {
-    /// Takes a span with `metadata`, and counts the request that it completes.
+    /// Takes a span with its `row`, and counts the requests that it completes.
     pub fn observe(
         &mut self,
         settings: &Settings,
         table: &mut SeriesTable,
         resource: &ResourceLabels<'_>,
-        (span, metadata): (&SpanHead<'_>, LabelsRef<'_>),
+        (span, row): (&SpanHead<'_>, &RowRef<'_>),
         now_ns: i64,
     ) {
-        let is_client = matches!(span.kind, CLIENT | PRODUCER);
+        let (is_client, metadata) = (matches!(span.kind, CLIENT | PRODUCER), row.metadata);
         if resource.service.is_empty() {
             return;
         }
@@ -185,49 +210,84 @@ impl ServiceGraph {
         }
         self.filtered += u64::from(is_filtered);
         let side = Side::new(settings, resource, (span, metadata), is_filtered);
-        if is_client && let Some(database) = database(metadata) {
-            let request =
-                Request { server: &database, connection: DATABASE, ..Request::of_side(&side, trace) };
-            return request.count(settings, table, now_ns);
+        if is_client {
+            return self.add_client(settings, table, (span, metadata), side, now_ns);
         }
-        let peer = settings.peer_attributes.iter().find_map(|name| attribute(metadata, name));
+        let is_root = span.parent_id == [0; 8];
+        let peer = is_root.then(|| first_attribute(metadata, &settings.peer_attributes)).flatten();
+        if span.kind == CONSUMER
+            && let Some(senders) = linked_senders(row)
+        {
+            let consumer = WaitingSpan::new(side, span.kind, peer);
+            for key in senders {
+                let consumer = WaitingSpan { is_linked: key.0 != trace, ..consumer.clone() };
+                self.add_server(settings, table, key, consumer, now_ns);
+            }
+            return;
+        }
         if is_shared {
             let server = WaitingSpan::new(side, span.kind, peer.or(Some(USER)));
             return self.pair(settings, table, own_key, server, now_ns);
         }
-        let parent_key = (trace, span.parent_id);
-        if is_client
-            && span.parent_id != [0; 8]
-            && let Some(same) = self.parents.get(&own_key).filter(|same| same.service != side.service)
-            && !same.is_shared
-        {
-            // The server's span shares its id and parent with this one, as in Zipkin. If it is not waiting for that parent, the
-            // request was already counted when both were known.
-            if let Some(server) = self.take_server(&parent_key, &same.service) {
-                let client = WaitingSpan::new(side, span.kind, None);
-                Request::of_pair(&client, &server, trace).count(settings, table, now_ns);
-            }
-            return;
-        }
-        let shares_id = !is_client && self.has_client_elsewhere(&own_key, &side.service);
-        if !is_client && !shares_id && span.parent_id == [0; 8] {
+        let shares_id = self.has_client_elsewhere(&own_key, &side.service);
+        if is_root && !shares_id {
             let request =
                 Request { client: peer.unwrap_or(USER), client_side: None, ..Request::of_side(&side, trace) };
             return request.count(settings, table, now_ns);
         }
-        let key = if is_client || shares_id { own_key } else { parent_key };
-        let unpaired = WaitingSpan::new(side, span.kind, peer.filter(|_| is_client));
-        if !is_client
-            && !matches!(self.unpaired.get(&key), Some(Waiting::Client(_)))
-            && let Some(parent) = self.parents.get(&key)
+        let key = if shares_id { own_key } else { (trace, span.parent_id) };
+        self.add_server(settings, table, key, WaitingSpan::new(side, span.kind, None), now_ns);
+    }
+
+    /// Takes a client or producer with its `metadata`.
+    fn add_client(
+        &mut self,
+        settings: &Settings,
+        table: &mut SeriesTable,
+        (span, metadata): (&SpanHead<'_>, LabelsRef<'_>),
+        side: Side,
+        now_ns: i64,
+    ) {
+        let (trace, key) = (span.trace_id, (span.trace_id, span.span_id));
+        if let Some(database) = database(metadata) {
+            let request =
+                Request { server: &database, connection: DATABASE, ..Request::of_side(&side, trace) };
+            return request.count(settings, table, now_ns);
+        }
+        if span.parent_id != [0; 8]
+            && let Some(same) = self.parents.get(&key).filter(|same| same.service != side.service).cloned()
+            && !same.is_shared
         {
-            // A span within the service makes no request.
-            if parent.service != unpaired.side.service {
-                Request::of_parent(&parent, &unpaired, trace).count(settings, table, now_ns);
+            // The server's span shares its id and parent with this one, as in Zipkin. If it is not waiting for that parent, the
+            // request was already counted when both were known.
+            if let Some(server) = self.take_server(&(trace, span.parent_id), &same.service) {
+                Request::of_pair(&side, span.kind == PRODUCER, &server, trace).count(settings, table, now_ns);
             }
             return;
         }
-        self.pair(settings, table, key, unpaired, now_ns);
+        let peer = first_attribute(metadata, &settings.peer_attributes);
+        self.pair(settings, table, key, WaitingSpan::new(side, span.kind, peer), now_ns);
+    }
+
+    /// Takes a server or consumer that is called by the span `key`, which may be a client or any other span.
+    fn add_server(
+        &mut self,
+        settings: &Settings,
+        table: &mut SeriesTable,
+        key: RequestKey,
+        server: WaitingSpan,
+        now_ns: i64,
+    ) {
+        if !matches!(self.unpaired.get(&key), Some(Waiting::Client(_)))
+            && let Some(parent) = self.parents.get(&key)
+        {
+            // A span within the service makes no request.
+            if parent.service != server.side.service {
+                Request::of_parent(parent, &server, key.0).count(settings, table, now_ns);
+            }
+            return;
+        }
+        self.pair(settings, table, key, server, now_ns);
     }
 
     /// Whether a client with this id waits in another service than `service`.
@@ -244,7 +304,8 @@ impl ServiceGraph {
         parent: &Parent,
         now_ns: i64,
     ) {
-        self.parents.add(key, parent, settings.max_unpaired, now_ns.saturating_add(settings.wait_ns));
+        let len_max = settings.max_unpaired.saturating_mul(PARENTS_PER_SPAN);
+        self.parents.add(key, parent.clone(), len_max, now_ns.saturating_add(settings.wait_ns));
         while let Some(child) = self.take_server_if(&key, |child| child.side.service != parent.service) {
             Request::of_parent(parent, &child, key.0).count(settings, table, now_ns);
         }
@@ -285,12 +346,14 @@ impl ServiceGraph {
 
     /// Drops the waiting spans with a service or an attribute that `is_deleted`, which would begin series with it.
     pub fn erase(&mut self, is_deleted: impl Fn(&str) -> bool) {
-        let has_deleted = |span: &WaitingSpan| {
-            let Side { service, dimensions, access, .. } = &span.side;
+        let is_in = |Side { service, dimensions, access, .. }: &Side| {
             is_deleted(service)
-                || dimensions.iter().chain(&span.peer).any(|value| is_deleted(value))
+                || dimensions.iter().any(|value| is_deleted(value))
                 || access.iter().any(|(_, value)| is_deleted(value))
         };
+        self.producers.iter_mut().for_each(|producers| producers.erase(|side| is_in(side)));
+        let has_deleted =
+            |span: &WaitingSpan| is_in(&span.side) || span.peer.as_deref().is_some_and(&is_deleted);
         let erased = self.unpaired.extract_if(|_, waiting| waiting.spans().iter().any(has_deleted));
         for (_, waiting) in erased.collect::<Vec<_>>() {
             self.end_wait(waiting.spans());
@@ -306,23 +369,30 @@ impl ServiceGraph {
         span: WaitingSpan,
         now_ns: i64,
     ) {
+        if !span.is_client
+            && let Some(producer) = self.producers.iter().find_map(|producers| producers.get(&key))
+        {
+            return Request::of_pair(producer, true, &span, key.0).count(settings, table, now_ns);
+        }
         let has_many_deadlines =
             self.deadlines.len() >= settings.max_unpaired.saturating_mul(DEADLINES_PER_SPAN);
         let (owner, max_unpaired) = (holder(&span.side.service), settings.max_unpaired as u64);
+        // A message may have further receivers, and a client that is linked to may also have a server.
         let is_paired = match self.unpaired.get_mut(&key) {
             Some(Waiting::Client(client)) if !span.is_client => {
-                Request::of_pair(client, &span, key.0).count(settings, table, now_ns);
+                Request::of_pair(&client.side, client.is_messaging, &span, key.0)
+                    .count(settings, table, now_ns);
                 client.is_received = true;
-                // A message may have further receivers.
-                !client.is_messaging
+                !(client.is_messaging || span.is_linked)
             }
             Some(Waiting::Servers(servers)) if span.is_client => {
                 for server in servers.iter() {
-                    Request::of_pair(&span, server, key.0).count(settings, table, now_ns);
+                    Request::of_pair(&span.side, span.is_messaging, server, key.0)
+                        .count(settings, table, now_ns);
                 }
                 servers.iter().for_each(|server| self.waiting.remove(holder(&server.side.service).name, 1));
                 self.waiting.add(owner, 1);
-                let is_paired = !span.is_messaging;
+                let is_paired = !(span.is_messaging || servers.iter().all(|server| server.is_linked));
                 self.unpaired.insert(key, Waiting::Client(WaitingSpan { is_received: true, ..span }));
                 is_paired
             }
@@ -356,14 +426,17 @@ impl ServiceGraph {
         spans.iter().for_each(|span| self.waiting.remove(holder(&span.side.service).name, 1));
     }
 
-    /// Whether no span waits.
+    /// Whether no span waits or is remembered.
     pub fn is_empty(&self) -> bool {
-        self.unpaired.is_empty() && self.parents.is_empty()
+        self.unpaired.is_empty()
+            && self.parents.is_empty()
+            && self.producers.iter().all(RecentSpans::is_empty)
     }
 
     /// Ends the wait of spans whose time is over. A span that names its peer makes a request.
     pub fn expire(&mut self, settings: &Settings, table: &mut SeriesTable, now_ns: i64) {
         self.parents.expire(now_ns);
+        self.producers.iter_mut().for_each(|producers| producers.expire(now_ns));
         while let Some((_, key)) = self.deadlines.pop_front_if(|(deadline_ns, _)| *deadline_ns <= now_ns) {
             let Some(waiting) = self.unpaired.remove(&key) else { continue };
             self.end_wait(waiting.spans());
@@ -380,8 +453,29 @@ impl ServiceGraph {
                 };
                 request.count(settings, table, now_ns);
             }
+            if let Waiting::Client(WaitingSpan { side, is_messaging: true, is_received, .. }) = waiting {
+                let (producers, deadline_ns) = (&mut self.producers, now_ns.saturating_add(LAG_NS_MAX));
+                producers[usize::from(is_received)].add(
+                    key,
+                    Box::new(side),
+                    settings.max_unpaired,
+                    deadline_ns,
+                );
+            }
         }
     }
+}
+
+/// The spans whose messages the consumer in `row` has received: its links and its parent, each once. `None` without links.
+fn linked_senders(row: &RowRef<'_>) -> Option<Vec<RequestKey>> {
+    let span = Span::decode_body(row.ts_ns, row.body)?;
+    let links = span.details.links.iter().filter(|link| link.span_id != [0; 8]);
+    let mut senders = Vec::from_iter(links.map(|link| (link.trace_id, link.span_id)));
+    senders.first()?;
+    senders.extend((span.parent_id != [0; 8]).then_some((span.trace_id, span.parent_id)));
+    senders.sort_unstable();
+    senders.dedup();
+    Some(senders)
 }
 
 /// Whether a server's span looks like a root, but has the id of a client's span.
@@ -393,16 +487,22 @@ fn is_shared_without_parent(span: &SpanHead<'_>, metadata: LabelsRef<'_>) -> boo
 fn database(metadata: LabelsRef<'_>) -> Option<String> {
     // Most spans have none, and one pass tells.
     metadata.pairs().any(|(label, _)| label.starts_with(DATABASE_PREFIX)).then_some(())?;
-    let name = DATABASE_ATTRIBUTES.iter().find_map(|name| attribute(metadata, name))?;
+    let name = first_attribute(metadata, semconv::DB_NAMESPACE)
+        .or_else(|| first_attribute(metadata, semconv::DB_SYSTEM))?;
+    // Former names of the address are not read, because they would rename the databases of existing graphs.
     let host = || attribute(metadata, "network.peer.address");
-    Some(match attribute(metadata, "peer.service").or_else(|| attribute(metadata, "server.address")) {
-        Some(server) => server.to_owned(),
-        None => match (host(), attribute(metadata, "network.peer.port")) {
-            (Some(host), Some(port)) => format!("{host}:{port}"),
-            (Some(host), None) => host.to_owned(),
-            (None, _) => name.to_owned(),
+    Some(
+        match first_attribute(metadata, semconv::PEER_SERVICE)
+            .or_else(|| attribute(metadata, "server.address"))
+        {
+            Some(server) => server.to_owned(),
+            None => match (host(), attribute(metadata, "network.peer.port")) {
+                (Some(host), Some(port)) => format!("{host}:{port}"),
+                (Some(host), None) => host.to_owned(),
+                (None, _) => name.to_owned(),
+            },
         },
-    })
+    )
 }
 
 impl Waiting {
@@ -430,6 +530,7 @@ impl WaitingSpan {
             is_messaging: matches!(kind, PRODUCER | CONSUMER),
             peer: peer.map(str::to_owned),
             is_received: false,
+            is_linked: false,
             has_moved: false,
         }
     }
@@ -447,6 +548,7 @@ impl<'a> Request<'a> {
             trace,
             access: side.access.clone(),
             is_filtered: side.is_filtered,
+            is_linked: false,
         }
     }
 
@@ -461,21 +563,22 @@ impl<'a> Request<'a> {
             client_side: None,
             server_side: Some(&server.side),
             trace,
+            is_linked: server.is_linked,
         }
     }
 
     /// Request that both sides have measured.
-    fn of_pair(client: &'a WaitingSpan, server: &'a WaitingSpan, trace: TraceId) -> Self {
-        let is_messaging = client.is_messaging || server.is_messaging;
+    fn of_pair(client: &'a Side, is_producer: bool, server: &'a WaitingSpan, trace: TraceId) -> Self {
         Self {
-            client: &client.side.service,
-            access: access_labels::of_edge(&client.side.access, &server.side.access),
-            is_filtered: client.side.is_filtered || server.side.is_filtered,
+            client: &client.service,
+            access: access_labels::of_edge(&client.access, &server.side.access),
+            is_filtered: client.is_filtered || server.side.is_filtered,
             server: &server.side.service,
-            connection: if is_messaging { MESSAGING } else { "" },
-            client_side: Some(&client.side),
+            connection: if is_producer || server.is_messaging { MESSAGING } else { "" },
+            client_side: Some(client),
             server_side: Some(&server.side),
             trace,
+            is_linked: server.is_linked,
         }
     }
 
@@ -508,8 +611,9 @@ impl<'a> Request<'a> {
             dimensions.iter().for_each(|(label, value)| set(labels, label, value));
         });
         let sides = [self.server_side, self.client_side];
-        // Samplers that go by the same randomness keep both sides with the lower of their probabilities.
-        let weight = sides.iter().flatten().map(|side| side.weight).fold(0.0, f64::max);
+        // Samplers keep both sides of one trace with the lower of their probabilities, and decide on two traces independently.
+        let weights = sides.iter().flatten().map(|side| side.weight);
+        let weight = if self.is_linked { weights.product() } else { weights.fold(0.0, f64::max) };
         group.add(0, weight);
         group.add(1, if sides.iter().flatten().any(|side| side.failed) { weight } else { 0.0 });
         for (position, side) in sides.into_iter().enumerate() {

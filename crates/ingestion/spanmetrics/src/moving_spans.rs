@@ -26,6 +26,8 @@ pub struct MovingSpan {
 const CLIENT: u8 = 1;
 const MESSAGING: u8 = 2;
 const RECEIVED: u8 = 4;
+/// Only clients are received, and only servers are linked, so both share a bit.
+const LINKED: u8 = RECEIVED;
 const FAILED: u8 = 8;
 const HAS_PEER: u8 = 16;
 const HAS_ACCESS: u8 = 32;
@@ -36,7 +38,7 @@ const FILTERED: u8 = 128;
 pub fn encode(spans: &[MovingSpan]) -> Vec<u8> {
     let mut out = Vec::new();
     for MovingSpan { tenant, key: (trace, id), span } in spans {
-        let WaitingSpan { side, is_client, is_messaging, peer, is_received, has_moved: _ } = span;
+        let WaitingSpan { side, is_client, is_messaging, peer, is_received, is_linked, has_moved: _ } = span;
         varint::put_bytes(&mut out, tenant.as_str().as_bytes());
         out.extend_from_slice(trace);
         out.extend_from_slice(id);
@@ -45,6 +47,7 @@ pub fn encode(spans: &[MovingSpan]) -> Vec<u8> {
             (*is_client, CLIENT),
             (*is_messaging, MESSAGING),
             (*is_received, RECEIVED),
+            (*is_linked, LINKED),
             (side.failed, FAILED),
             (side.is_filtered, FILTERED),
             (peer.is_some(), HAS_PEER),
@@ -118,7 +121,8 @@ fn decode_span(input: &mut &[u8], last_tenant: &mut Option<Tenant>) -> Option<Mo
         is_client: has(CLIENT),
         is_messaging: has(MESSAGING),
         peer: has(HAS_PEER).then(|| peer.to_owned()),
-        is_received: has(RECEIVED),
+        is_received: has(CLIENT) && has(RECEIVED),
+        is_linked: !has(CLIENT) && has(LINKED),
         has_moved: true,
     };
     Some(MovingSpan { tenant, key, span })

@@ -1,6 +1,6 @@
 //! Settings of a tenant in the form that is quick to use.
 
-use model::{Limits, SpanFilter, SpanWeights};
+use model::{Limits, SpanFilter, SpanWeights, semconv};
 
 /// Histogram bounds when the tenant has none, in seconds.
 const LATENCY_BOUNDS: [f64; 14] =
@@ -18,8 +18,8 @@ pub const RESERVED_LABELS: [&str; 7] =
 /// An attribute that becomes a label.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Dimension {
-    /// Name of the attribute.
-    pub attribute: String,
+    /// Names of the attribute, the configured one first.
+    pub names: Vec<String>,
     /// Name of the label.
     pub label: String,
 }
@@ -81,9 +81,10 @@ impl Settings {
         let intrinsic = &limits.metrics_generator_processor_span_metrics_intrinsic_dimensions;
         let is_enabled = |label: &str| intrinsic.get(label).copied().unwrap_or(label != "status_message");
         let dimensions = |attributes: &[String], reserved: &[&str]| {
-            attributes.iter().map(|attribute| Dimension::new(attribute, reserved)).collect()
+            attributes.iter().map(|attribute| Dimension::new(attribute, attributes, reserved)).collect()
         };
         let request_dimensions = &limits.metrics_generator_processor_service_graphs_dimensions;
+        let peers = &limits.metrics_generator_processor_service_graphs_peer_attributes;
         Self {
             calls: has(["span-metrics", "span-metrics-count"]),
             latency: has(["span-metrics", "span-metrics-latency"]),
@@ -114,7 +115,7 @@ impl Settings {
             ),
             request_dimensions: dimensions(request_dimensions, &["client", "server", "connection_type"]),
             has_side_prefix: limits.metrics_generator_processor_service_graphs_enable_client_server_prefix,
-            peer_attributes: limits.metrics_generator_processor_service_graphs_peer_attributes.clone(),
+            peer_attributes: peers.iter().flat_map(|name| names_of(name, peers)).collect(),
             max_unpaired: limits.metrics_generator_processor_service_graphs_max_items,
             wait_ns: limits.metrics_generator_processor_service_graphs_wait.ns(),
             max_series: match limits.metrics_generator_max_active_series {
@@ -152,12 +153,18 @@ fn bounds(configured: &[f64], default: &[f64]) -> Vec<f64> {
     if bounds.is_empty() { default.to_vec() } else { bounds }
 }
 
+/// The names of the `attribute` of a setting. A name that is `configured` itself stands only for itself.
+fn names_of(attribute: &str, configured: &[String]) -> Vec<String> {
+    let names = semconv::names_of(attribute).map(str::to_owned);
+    names.filter(|name| name == attribute || !configured.contains(name)).collect()
+}
+
 impl Dimension {
-    fn new(attribute: &str, reserved: &[&str]) -> Self {
+    fn new(attribute: &str, configured: &[String], reserved: &[&str]) -> Self {
         let label = label_name(attribute);
         let is_reserved = reserved.contains(&label.as_str());
         let label = if is_reserved { format!("__{label}") } else { label };
-        Self { attribute: attribute.to_owned(), label }
+        Self { names: names_of(attribute, configured), label }
     }
 }
 

@@ -45,9 +45,11 @@ impl<'a> ResourceLabels<'a> {
         Self { labels, service, shared_service: service.into(), access }
     }
 
-    /// The attribute `name` of the resource or, if it has none, of a span with `metadata`.
-    pub fn attribute(&self, metadata: LabelsRef<'a>, name: &str) -> Option<&'a str> {
-        resource_attribute(self.labels, name).or_else(|| attribute(metadata, name))
+    /// The attribute with one of `names`, of the resource or, if it has none, of a span with `metadata`.
+    pub fn attribute(&self, metadata: LabelsRef<'a>, names: &[String]) -> Option<&'a str> {
+        names
+            .iter()
+            .find_map(|name| resource_attribute(self.labels, name).or_else(|| attribute(metadata, name)))
     }
 }
 
@@ -83,11 +85,10 @@ pub fn observe(
         let labels = INTRINSIC_LABELS.into_iter().zip(values).zip(settings.intrinsic);
         labels.filter(|(_, is_enabled)| *is_enabled).map(|(label, _)| label)
     };
-    let dimensions =
-        Vec::from_iter(settings.dimensions.iter().filter_map(|Dimension { attribute, label }| {
-            let value = resource.attribute(row.metadata, attribute)?;
-            Some((dimension_label(&table.access, &resource.access, label, value)?, value))
-        }));
+    let dimensions = Vec::from_iter(settings.dimensions.iter().filter_map(|Dimension { names, label }| {
+        let value = resource.attribute(row.metadata, names)?;
+        Some((dimension_label(&table.access, &resource.access, label, value)?, value))
+    }));
     key.clear();
     key.push(SPAN_KEY);
     intrinsic().for_each(|(_, value)| varint::put_bytes(key, cut(value).as_bytes()));

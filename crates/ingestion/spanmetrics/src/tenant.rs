@@ -119,7 +119,7 @@ impl TenantMetrics {
                     );
                 }
                 if settings.graph {
-                    graph.observe(settings, table, &resource, (&span, row.metadata), now_ns);
+                    graph.observe(settings, table, &resource, (&span, &row), now_ns);
                 }
             }
         }

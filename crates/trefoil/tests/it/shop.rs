@@ -166,7 +166,30 @@ async fn compare_spans(shop: &Shop, differences: &mut Differences) {
     let jobs = shop.facts(FactKind::Job);
     compare_traces(shop, "kind = consumer", jobs.clone().collect(), differences).await;
     let linked = jobs.filter(|job| job.producer_trace_id.is_some());
-    compare_traces(shop, r#"link:traceID =~ ".+""#, linked.collect(), differences).await;
+    compare_traces(shop, r#"link:traceID =~ ".+""#, linked.clone().collect(), differences).await;
+    compare_messages(shop, linked.count(), differences).await;
+}
+
+/// The service graph counts each job whose producer is stored as a message from `orders`, and only jobs without a link as requests
+/// of `user`.
+async fn compare_messages(shop: &Shop, linked_jobs: usize, differences: &mut Differences) {
+    let q = "{ link:spanID in span:id of traceql({ kind = producer }) }";
+    let answer = shop.query("/api/search", &[("q", q), ("limit", "5000")]).await;
+    let jobs = answer["traces"].as_array().unwrap().len();
+    // A crash loses some producers.
+    differences.expect_count("jobs with a producer".to_owned(), jobs, linked_jobs * 9 / 10..=linked_jobs);
+    for (client, jobs) in [("orders", jobs), ("user", shop.facts(FactKind::Job).count() - linked_jobs)] {
+        let requests = format!(r#"traces_service_graph_request_total{{client="{client}", server="worker"}}"#);
+        let query = format!("sum(max_over_time({requests}[1h]))");
+        let answer = shop.server.get("/api/v1/query", &[("query", &query)]).await;
+        let counted = answer["result"][0]["value"][1].as_str().map_or(0, |value| value.parse().unwrap());
+        differences.expect_count(format!("jobs from {client} in the service graph"), counted, jobs..=jobs);
+    }
+    let map = shop.query("/trefoil/api/v1/service-map", &[("service", "orders")]).await;
+    let calls = map["calls"].as_array().unwrap().iter();
+    let queues =
+        calls.filter(|call| call["server"] == "worker" && call["connectionType"] == "messaging_system");
+    differences.expect_count("queues in the service map".to_owned(), queues.count(), 1..=1);
 }
 
 /// The spans that meet `condition` belong to the traces of `facts`, one for each.

@@ -2,6 +2,7 @@
 
 use super::System;
 use crate::observations::{Name, PeerKind, Span};
+use model::semconv::{DB_NAMESPACE, DB_SYSTEM, Names};
 use std::collections::BTreeMap;
 
 /// For each schema, the name of its server by caller; `None` if the server is unknown. The service graph names no product, so its
@@ -25,16 +26,17 @@ impl SchemaServers {
 
 /// The only server of its product that logs.
 fn only_server(system: &System<'_>, call: &Span, schema: &str) -> Option<Name> {
-    let has =
-        |start, value: &str| call.attributes.iter().any(|one| one.0.starts_with(start) && *one.1 == *value);
+    let has = |names: Names, value: &str| {
+        call.attributes.iter().any(|one| names.contains(&&*one.0) && *one.1 == *value)
+    };
     let mut servers = system.services().map(|(_, node)| node).filter(|node| {
-        has("db.system", &node.product)
+        has(DB_SYSTEM, &node.product)
             && !node.lines.is_empty()
             && !system.are_names_apart(&node.name, &call.source.service)
     });
     servers
         .next()
-        .filter(|_| has("db.name", schema) && servers.next().is_none())
+        .filter(|_| has(DB_NAMESPACE, schema) && servers.next().is_none())
         .map(|node| node.name.clone())
 }
 

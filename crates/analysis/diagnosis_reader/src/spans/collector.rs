@@ -14,6 +14,7 @@ use exceptions::Exception;
 use hashbrown::{HashMap, HashSet};
 use model::attribute::{TextType, Value};
 use model::labels::GoQuoted;
+use model::semconv::{self, Names};
 use model::service;
 use model::span::SpanHead;
 use model::{Labels, LabelsRef, RowRef, Run, SpanWeights};
@@ -263,7 +264,7 @@ impl Collector {
         let all = Attributes::new(metadata);
         let kept =
             all.0.iter().filter(|(name, value)| value.len() <= VALUE_BYTES_MAX && !IGNORED.is_match(&**name));
-        let status = all.first(&["http.response.status_code", "http.status_code"]);
+        let status = all.first(semconv::HTTP_STATUS);
         let description = Description {
             http_status: status.and_then(|code| code.parse().ok()),
             peer: all.peer(kind).map(|(kind, name)| (kind, self.name(&name))),
@@ -330,33 +331,19 @@ impl<'a> Attributes<'a> {
             return None;
         }
         // A database has the name that the service graph gives it, so that a sample and the graph agree.
-        if let Some(name) = self.first(&["db.namespace", "db.name", "db.system", "db.system.name"]) {
-            let named = self.first(&["peer.service", "server.address"]).map(Cow::from);
-            let address = || self.address(&["network.peer.address"], &["network.peer.port"]);
+        if let Some(name) = self.first_of(&[semconv::DB_NAMESPACE, semconv::DB_SYSTEM]) {
+            let named = self.first_of(&[semconv::PEER_SERVICE, &["server.address"]]).map(Cow::from);
+            let address = || self.address(&[&["network.peer.address"]], &[&["network.peer.port"]]);
             return Some((PeerKind::Database, named.or_else(address).unwrap_or(name.into())));
         }
-        let queues = [
-            "messaging.destination.name",
-            "messaging.destination",
-            "messaging.source.name",
-            "messaging.system",
-        ];
-        if let Some(queue) = self.first(&queues) {
+        if let Some(queue) = self.first_of(&[semconv::MESSAGING_DESTINATION, &["messaging.system"]]) {
             return Some((PeerKind::Queue, queue.into()));
         }
-        let hosts = [
-            "server.address",
-            "net.peer.name",
-            "http.host",
-            "network.peer.address",
-            "net.sock.peer.addr",
-            "net.peer.ip",
-        ];
-        let named = self.first(&["peer.service", "service.peer.name"]).map(Cow::from);
-        let name =
-            named.or_else(|| self.address(&hosts, &["server.port", "net.peer.port", "network.peer.port"]));
+        let (hosts, ports) =
+            ([semconv::CALLED_HOST, semconv::PEER_ADDRESS], [semconv::CALLED_PORT, semconv::PEER_PORT]);
+        let name = self.first(semconv::PEER_SERVICE).map(Cow::from).or_else(|| self.address(&hosts, &ports));
         let of_url = || {
-            let (_, rest) = self.first(&["url.full", "http.url"])?.split_once("://")?;
+            let (_, rest) = self.first(semconv::URL)?.split_once("://")?;
             // The part before `@` may be a password.
             rest.split(['/', '?', '#']).next()?.rsplit('@').next().map(Cow::from)
         };
@@ -364,11 +351,17 @@ impl<'a> Attributes<'a> {
         Some((PeerKind::Service, name))
     }
 
-    fn address(&self, hosts: &[&str], ports: &[&str]) -> Option<Cow<'a, str>> {
-        let host = self.first(hosts)?;
-        Some(match self.first(ports).filter(|port| !matches!(*port, "80" | "443") && !host.contains(':')) {
-            Some(port) => format!("{host}:{port}").into(),
-            None => host.into(),
-        })
+    fn first_of(&self, rows: &[Names]) -> Option<&'a str> {
+        rows.iter().find_map(|names| self.first(names))
+    }
+
+    fn address(&self, hosts: &[Names], ports: &[Names]) -> Option<Cow<'a, str>> {
+        let host = self.first_of(hosts)?;
+        Some(
+            match self.first_of(ports).filter(|port| !matches!(*port, "80" | "443") && !host.contains(':')) {
+                Some(port) => format!("{host}:{port}").into(),
+                None => host.into(),
+            },
+        )
     }
 }

@@ -51,6 +51,12 @@ async fn the_requests_of_meshes_proxies_and_servers_belong_to_the_service_that_a
         ("flask_http_request_total{app=shop,status=", ["200", "500"]),
         ("coredns_dns_responses_total{app=shop,rcode=", ["NXDOMAIN", "SERVFAIL"]),
         ("grpc_server_handled_total{app=shop,grpc_code=", ["NotFound", "Unavailable"]),
+        (
+            "rpc_server_call_duration_seconds_count{app=shop,rpc_response_status_code=",
+            ["NOT_FOUND", "DATA_LOSS"],
+        ),
+        ("rpc_server_duration_milliseconds_count{app=shop,rpc_grpc_status_code=", ["5", "14"]),
+        ("http_server_duration_milliseconds_count{app=shop,http_status_code=", ["404", "503"]),
         ("orders_handled_total{app=shop,outcome=", ["success", "error"]),
     ] {
         let world = World::new();

@@ -2,7 +2,7 @@
 
 use super::{Conditions, Pattern, Selector};
 use base::{Error, Result};
-use model::{MatchOp, Matcher};
+use model::{MatchOp, Matcher, semconv};
 use serde::Deserialize;
 
 /// Ends of the names of histograms, each with its unit in seconds.
@@ -159,7 +159,7 @@ impl TryFrom<WrittenHistogram> for Histogram {
     }
 }
 
-/// A convention for the outcome of requests. The lists have a matcher for each of its labels.
+/// A convention for the outcome of requests. The lists have a matcher for each of its labels, under all their names.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(try_from = "WrittenStatus")]
 pub struct Status {
@@ -180,6 +180,7 @@ impl TryFrom<WrittenStatus> for Status {
     type Error = Error;
 
     fn try_from(WrittenStatus { labels, failed, succeeded }: WrittenStatus) -> Result<Self> {
+        let labels = Vec::from_iter(labels.iter().flat_map(|label| semconv::labels_of(label)));
         let matchers = |values: &str| {
             let matcher = |label: &String| match Matcher::new(label, MatchOp::Regex, values) {
                 Ok(matcher) if matcher.matches("") => Err(Error::invalid(format!(

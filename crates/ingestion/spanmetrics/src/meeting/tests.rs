@@ -173,6 +173,7 @@ fn a_moving_span_keeps_its_weight_and_its_access_labels() {
             is_messaging: false,
             peer: None,
             is_received: false,
+            is_linked: false,
             has_moved: true,
         };
         let spans = [MovingSpan { tenant: Tenant::single(), key: ([1; 16], [2; 8]), span }];

@@ -1,4 +1,5 @@
 mod dimensions;
+mod links;
 mod overflow;
 
 use super::*;
@@ -147,8 +148,11 @@ fn requests(batches: &[(&str, Span)]) -> BTreeMap<String, f64> {
         .iter()
         .for_each(|(service, span)| metrics.observe(&batch(service, std::slice::from_ref(span)), 0));
     metrics.expire(11 * SECOND_NS);
+    let requests = values(&mut metrics, "traces_service_graph_request_total");
+    // Producers are remembered for an hour.
+    metrics.expire(3611 * SECOND_NS);
     assert!(metrics.graph.is_empty());
-    values(&mut metrics, "traces_service_graph_request_total")
+    requests
 }
 
 #[test]

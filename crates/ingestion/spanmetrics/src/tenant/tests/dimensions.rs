@@ -37,3 +37,29 @@ fn the_team_of_the_resource_wins_over_an_attribute_of_a_span() {
         }
     }
 }
+
+#[test]
+fn an_attribute_is_found_under_its_other_names_unless_they_are_configured_too() {
+    let (former, current) = ("http.method", "http.request.method");
+    for (configured, sent, expected) in [
+        (&[former][..], current, "http_method=GET"),
+        (&[current], former, "http_request_method=GET"),
+        (&[former, current], former, "http_method=GET"),
+    ] {
+        let dimensions = Vec::from_iter(configured.iter().map(|name| (*name).to_owned()));
+        let mut metrics = metrics(Limits {
+            metrics_generator_processor_span_metrics_dimensions: dimensions.clone(),
+            metrics_generator_processor_service_graphs_dimensions: dimensions,
+            ..Limits::default()
+        });
+        metrics.observe(&batch("bank", &[span(1, 0, SERVER, &[(sent, "GET")])]), 0);
+        for metric in [crate::spans::CALLS, crate::graph::REQUESTS] {
+            let labels = values(&mut metrics, metric).into_keys().next().unwrap();
+            assert_eq!(Vec::from_iter(labels.split(',').filter(|one| one.starts_with("http"))), [expected]);
+        }
+    }
+    for name in ["peer.service", "service.peer.name"] {
+        let found = requests(&[("shop", span(1, 9, CLIENT, &[(name, "bank")]))]);
+        assert_eq!(Vec::from_iter(found.keys()), ["client=shop,connection_type=virtual_node,server=bank"]);
+    }
+}
