@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { pushExceptions } from './exceptions.ts'
+import { pushExceptions, pushFailedJob } from './exceptions.ts'
 import { expectNoErrors, openPage, pushText, startServer } from './harness.ts'
 
 test('an error is read, resolved, and comes back', async () => {
@@ -95,5 +95,18 @@ test('a word finds exception attributes, and a trace opens on its exception', as
     await page.getByRole('option', { name: new RegExp(`^${words}s? (page|service)$`, 'i') }).click()
     expect(page.url()).toBe(`${url}/ui/${address}`)
   }
+  expectNoErrors(page)
+})
+
+test('a producer leads to its linked consumer and back, whose exception came as a log record', async () => {
+  const { url } = await startServer()
+  const producer = await pushFailedJob(url, Date.now() - 60_000)
+  const page = await openPage(`${url}/ui/traces?id=${producer.traceId}&span=${producer.spanId}`)
+  const links = page.getByRole('region', { name: 'Links' })
+  await links.getByRole('link', { name: 'mailer process mails' }).click()
+  await page.getByRole('region', { name: 'Exception' }).getByText('OrderService.java:42').waitFor()
+  await page.getByRole('row', { name: /process mails ▲ NullPointerException: customer is null/ }).waitFor()
+  await links.getByRole('link', { name: /^trace / }).click()
+  await page.getByRole('heading', { name: 'orders send mails' }).waitFor()
   expectNoErrors(page)
 })

@@ -55,3 +55,26 @@ export async function pushExceptions(url: string, lastMs: number, count: number,
     await post(`${url}/v1/logs`, { resourceLogs: [{ resource: resource('orders'), scopeLogs: [{ logRecords }] }] })
   }
 }
+
+/** Pushes a message that is sent at `ms`, and the job that fails on it in another trace. Only a log record has the exception. */
+export async function pushFailedJob(url: string, ms: number): Promise<{ traceId: string; spanId: string }> {
+  const resource = (name: string) => ({ attributes: attributes({ 'service.name': name }) })
+  const times = (startMs: number) => ({
+    startTimeUnixNano: nanoseconds(startMs),
+    endTimeUnixNano: nanoseconds(startMs + 20),
+  })
+  const producer = { traceId: '1'.repeat(32), spanId: '0123456789abcdef' }
+  const consumer = { traceId: '2'.repeat(32), spanId: '2'.repeat(16) }
+  const sent = { ...producer, ...times(ms), name: 'send mails', kind: 4 }
+  const job = { ...consumer, ...times(ms + 30_000), name: 'process mails', kind: 5, status: { code: 2 } }
+  await post(`${url}/v1/traces`, {
+    resourceSpans: [
+      { resource: resource('orders'), scopeSpans: [{ spans: [sent] }] },
+      { resource: resource('mailer'), scopeSpans: [{ spans: [{ ...job, links: [producer] }] }] },
+    ],
+  })
+  const record = { timeUnixNano: job.endTimeUnixNano, severityText: 'ERROR', body: { stringValue: 'job failed' } }
+  const logRecords = [{ ...record, ...consumer, attributes: EXCEPTION }]
+  await post(`${url}/v1/logs`, { resourceLogs: [{ resource: resource('mailer'), scopeLogs: [{ logRecords }] }] })
+  return producer
+}

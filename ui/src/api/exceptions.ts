@@ -1,6 +1,7 @@
 // Exceptions as OpenTelemetry attaches them to log lines and spans.
 
 import type { Line } from './loki'
+import { firstOf, HTTP_STATUS } from './semconv'
 import type { Labels } from './series'
 import type { Span } from './tempo'
 
@@ -20,13 +21,19 @@ function exceptionIn(attributes: Labels, separator: string): Exception | undefin
 
 export const exceptionOfLine = (line: Line): Exception | undefined => exceptionIn(line.metadata, '_')
 
-/** The last exception of a span, which is the one that ended it. A failed span without one has what its status says. */
-export function exceptionOfSpan({ events, attributes, isError, statusMessage }: Span): Exception | undefined {
+/**
+ * The last exception of a span, which is the one that ended it. Newer SDKs send it as one of the span's log `lines`. A failed span
+ * without one has what its status says.
+ */
+export function exceptionOfSpan(span: Span, lines: Line[] = []): Exception | undefined {
+  const { events, attributes, isError, statusMessage } = span
   const sources = [attributes, ...events.map((event) => event.attributes)]
-  const found = sources.map((one) => exceptionIn(one, '.')).findLast(Boolean)
+  const own = sources.map((one) => exceptionIn(one, '.')).findLast(Boolean)
+  const logged = lines.map(exceptionOfLine).findLast((one) => one && (!own || one.type === own.type))
+  const found = own?.stackTrace ? own : (logged ?? own)
   if (found) return { ...found, message: found.message || statusMessage }
   if (!isError) return undefined
-  const code = attributes['http.response.status_code'] ?? attributes['http.status_code']
+  const code = firstOf(attributes, HTTP_STATUS)
   const message = statusMessage || (Number(code) >= 400 ? `HTTP ${code}` : (attributes['error.type'] ?? ''))
   return { type: '', message, stackTrace: '' }
 }

@@ -43,6 +43,8 @@ export interface FoundTrace {
   services: string[]
   /** Number of spans that match the query. */
   matched: number
+  /** The first of them. */
+  spanId?: string
 }
 
 interface SearchAnswer {
@@ -77,6 +79,7 @@ export async function searchTraces(
       errors: stats.reduce((sum, one) => sum + (one.errorCount ?? 0), 0),
       services: Object.keys(trace.serviceStats ?? {}),
       matched: trace.spanSets?.reduce((sum, one) => sum + (one.matched ?? 0), 0) ?? 0,
+      spanId: trace.spanSets?.[0]?.spans?.[0]?.spanID,
     }
   })
 }

@@ -1,5 +1,6 @@
 // Estimates of calls from a sample of traces, for spans that span metrics have not counted.
 
+import * as semconv from '../api/semconv'
 import type { Labels } from '../api/series'
 
 export interface Call {
@@ -16,6 +17,8 @@ export interface Call {
   isEstimate: boolean
   /** The name of the far end in spans, if `to` is another one. */
   peer?: string
+  /** Whether some of the calls are messages, whose consumer may be in another trace. */
+  hasMessages?: boolean
 }
 
 export const PEER_TITLES: Record<Call['kind'], string> = {
@@ -25,21 +28,19 @@ export const PEER_TITLES: Record<Call['kind'], string> = {
   external: 'external host',
 }
 
+const DATABASE_ATTRIBUTES = [...semconv.DB_NAMESPACE, ...semconv.DB_SYSTEM]
+
 /** Attributes that name the far end of a call, in the order in which the service graph tries them. */
 export const PEER_ATTRIBUTES = [
-  'peer.service',
-  'db.namespace',
-  'db.name',
-  'db.system',
-  'db.system.name',
-  'messaging.destination.name',
-  'server.address',
-  'net.peer.name',
+  ...semconv.PEER_SERVICE,
+  ...DATABASE_ATTRIBUTES,
+  ...semconv.MESSAGING_DESTINATION,
+  ...semconv.CALLED_HOST,
   'messaging.system',
 ]
 
 /** Attributes with the URL of a call. Some instrumentations name the host nowhere else. */
-export const URL_ATTRIBUTES = ['url.full', 'http.url']
+export const URL_ATTRIBUTES = semconv.URL
 
 /** The host and port of a URL, without the user and password before them. */
 const hostOf = (url = '') => /^[^/]+:\/\/(?:[^/?#]*@)?([^/?#]*)/.exec(url)?.[1]
@@ -74,11 +75,11 @@ export function isCounted(counted: Call[], rates: Map<string, number>): boolean 
   return [...rates].some(([name, rate]) => Math.abs((received.get(name) ?? 0) - rate) < 0.25 * rate)
 }
 
-export const serviceOf = (span: SampledSpan | undefined) => span?.values['service.name'] ?? ''
-export const parentOf = ({ values }: SampledSpan) => values['span:parentID'] ?? values.parentID ?? ''
+const serviceOf = (span: SampledSpan | undefined) => span?.values['service.name'] ?? ''
+const parentOf = ({ values }: SampledSpan) => values['span:parentID'] ?? values.parentID ?? ''
 
 function peerKind({ values }: SampledSpan): Call['kind'] {
-  if (values['db.system.name'] || values['db.system'] || values['db.namespace'] || values['db.name']) return 'database'
+  if (semconv.firstOf(values, DATABASE_ATTRIBUTES)) return 'database'
   return values.kind === 'producer' || values['messaging.system'] ? 'queue' : 'external'
 }
 
@@ -99,7 +100,7 @@ function withUniqueIds(trace: SampledSpan[]): SampledSpan[] {
   })
 }
 
-export const p95Of = (spans: SampledSpan[]): number =>
+const p95Of = (spans: SampledSpan[]): number =>
   spans.map(({ seconds }) => seconds).sort((a, b) => a - b)[Math.floor(0.95 * spans.length)] ?? 0
 
 const isProducer = ({ values }: SampledSpan) => values.kind === 'producer'

@@ -52,31 +52,12 @@ async function callsOf(service: string, names: string[]): Promise<string[]> {
   return calls.map((call) => `${call.from} > ${call.to} ${call.kind} ${call.isEstimate ? '≈' : ''}${call.perSecond}`)
 }
 
-test('consumers that lag or only link to their producer are estimated', async () => {
-  const producer = span('1', '', 'shop', 'producer')
-  const link = { 'link:traceID': 'a', 'link:spanID': '1' }
-  server.graph = [
-    ['shop', 'prompt', 'messaging_system', 8],
-    ['shop', 'lagging', 'messaging_system', 1],
-    ['user', 'linked', 'virtual_node', 8],
-  ]
-  server.spanRates = ['prompt', 'lagging', 'linked'].map((name) => [name, 'CONSUMER', 8])
-  server.search = (q) => {
-    if (q.includes('"lagging"')) return [[producer, span('2', '1', 'lagging', 'consumer')]]
-    if (q.includes('"linked"')) return [[span('3', '', 'linked', 'consumer', link)]]
-    expect(q).toContain('trace:id = "a"')
-    return [[producer]]
-  }
-  expect(await callsOf('', ['shop', 'prompt', 'lagging', 'linked'])).toEqual([
-    'shop > prompt service 8',
-    'shop > lagging service ≈8',
-    'shop > linked service ≈8',
-  ])
-  expect(await callsOf('linked', ['linked'])).toEqual(['shop > linked service ≈8'])
-  const search = server.search
-  server.search = (q) => (q.includes('"shop"') ? [[producer]] : search(q))
-  server.spanRates.push(['shop', 'PRODUCER', 8])
-  expect(await callsOf('shop', ['shop'])).toContain('shop > linked service ≈8')
+test('the messages of a linked consumer come from the service graph', async () => {
+  server.graph = [['shop', 'mail', 'messaging_system', 8]]
+  server.spanRates = [['shop', 'PRODUCER', 8]]
+  server.search = () => [[span('3', '', 'mail', 'consumer')]]
+  expect(await callsOf('', ['shop', 'mail'])).toEqual(['shop > mail service 8'])
+  expect(await callsOf('mail', ['mail'])).toEqual(['shop > mail service 8'])
 })
 
 test('a database may have the name of its service', async () => {

@@ -2,6 +2,7 @@
 
 import { meanOf, type Report } from '../api/findings'
 import { server as info } from '../api/info.svelte'
+import { fetchValues } from '../api/prometheus'
 import { fetchServiceCalls, type ServiceCalls } from '../api/serviceCalls'
 import type { TimeRange } from '../state/time'
 import {
@@ -14,7 +15,6 @@ import {
   type Call,
   type SampledSpan,
 } from './callSample'
-import { EXPLAINED_SHARE, fetchMessageRates, fetchProducerCalls, unpairedConsumers } from './messageCalls'
 import { peerCondition } from './serviceLinks'
 import { searchSpans } from './spanSearch'
 
@@ -69,6 +69,7 @@ function joined(counted: ServiceCalls[]): Call[] {
     const failures = call.perSecond * call.failedShare + one.failuresPerSecond
     call.perSecond += one.requestsPerSecond
     call.failedShare = Math.min(1, failures / (call.perSecond || 1))
+    if (one.connectionType === 'messaging_system') call.hasMessages = true
     calls.set(keyOf(ends), call)
   }
   return [...calls.values()]
@@ -82,13 +83,12 @@ function merged(first: Call[], second: Call[]): Call[] {
   return [...first, ...second.filter((call) => !keys.has(keyOf(call)) && !peers.has(peerKey(call)))]
 }
 
-/** Adds the `estimates` that `calls` lack or explain only in part. */
-function completed(calls: Call[], estimates: Call[]): Call[] {
-  const all = new Map(calls.map((call) => [keyOf(call), call]))
-  for (const call of estimates) {
-    if ((all.get(keyOf(call))?.perSecond ?? 0) < EXPLAINED_SHARE * call.perSecond) all.set(keyOf(call), call)
-  }
-  return [...all.values()]
+/** The messages that each service sends per second, from span metrics. */
+async function fetchSentRates({ startMs, endMs }: TimeRange, signal: AbortSignal): Promise<Map<string, number>> {
+  const lengthS = Math.max(1, Math.floor((endMs - startMs) / 1000))
+  const query = `sum by (service) (rate(traces_spanmetrics_calls_total{span_kind="SPAN_KIND_PRODUCER"}[${lengthS}s]))`
+  const values = await fetchValues(query, endMs, { signal })
+  return new Map(values.map(({ labels, value }) => [labels.service ?? '', value]))
 }
 
 /** The calls that the services of a report make; for a report about one service, also those that it receives. */
@@ -103,26 +103,18 @@ export async function fetchCalls(
   const isWanted = (call: Call) =>
     (call.from !== call.to || isToNamesake(call)) &&
     (scope.service ? call.from === scope.service || call.to === scope.service : rates.has(call.from))
-  const [graph, messageRates] = await Promise.all([
+  const [graph, sentRates] = await Promise.all([
     // An incident file of some services has whole traces, but only these services' part of the service graph.
     info.start?.incident?.services.length ? [] : fetchServiceCalls(scope.range, scope.service, signal),
-    fetchMessageRates(scope.range, signal),
+    fetchSentRates(scope.range, signal),
   ])
   const counted = joined(graph)
   const exact = counted.filter((call) => isWanted(call) && call.from !== 'user')
   const isComplete = isCounted(counted, rates)
-  const consumers = unpairedConsumers(scope.service ? [scope.service] : [...rates.keys()], messageRates, graph)
-  if (scope.service && messageRates.sent.get(scope.service)) {
-    // A link is stored only with the consumer, so any unpaired consumer may be one of this producer.
-    const others = [...messageRates.received.keys()].filter((name) => name !== scope.service)
-    consumers.push(...unpairedConsumers(others, messageRates, await fetchServiceCalls(scope.range, '', signal)))
-  }
-  const [traces, messageCalls] = await Promise.all([
+  const traces =
     isComplete && !scope.service
       ? []
-      : sampleTraces(scope.service, scope.range, isComplete ? ADDING_PART_S_MAX : Infinity, signal),
-    Promise.all(consumers.map((name) => fetchProducerCalls(name, messageRates, scope.range, signal))),
-  ])
-  const sampled = callsOf(traces, rates, isComplete ? messageRates.sent : undefined).filter(isWanted)
-  return completed(isComplete ? merged(exact, sampled) : merged(sampled, exact), messageCalls.flat().filter(isWanted))
+      : await sampleTraces(scope.service, scope.range, isComplete ? ADDING_PART_S_MAX : Infinity, signal)
+  const sampled = callsOf(traces, rates, isComplete ? sentRates : undefined).filter(isWanted)
+  return isComplete ? merged(exact, sampled) : merged(sampled, exact)
 }

@@ -1,6 +1,7 @@
 // Queries and addresses for the data of one service.
 
 import type { NamedService } from '../api/findings'
+import { ENVIRONMENT } from '../api/semconv'
 import { escapedRegex, quoted } from '../language/tokens'
 import { href, route } from '../state/route.svelte'
 import { PEER_ATTRIBUTES, URL_ATTRIBUTES, type Call } from './callSample'
@@ -35,7 +36,11 @@ export function spansQuery(service: Service, ...conditions: string[]): string {
   const { environment, namespace } = filters()
   const all = [
     `resource.service.name = ${JSON.stringify(name)}`,
-    environment && anyEquals(['resource.deployment.environment.name', 'resource.deployment.environment'], environment),
+    environment &&
+      anyEquals(
+        ENVIRONMENT.map((name) => `resource.${name}`),
+        environment,
+      ),
     namespace && anyEquals(['resource.k8s.namespace.name', 'resource.service.namespace'], namespace),
     ...conditions,
   ]
@@ -62,11 +67,11 @@ export const requestsUrl = (service: Service, ...conditions: string[]): string =
   href('traces', { q: spansQuery(service, REQUESTS, ...conditions) })
 
 /** Address of the traces with a call, or of those in which it failed. */
-export function callUrl({ from, to, kind, peer = to }: Call, isFailed: boolean): string {
+export function callUrl({ from, to, kind, peer = to, hasMessages }: Call, isFailed: boolean): string {
   const failed = isFailed ? 'status = error' : ''
-  const q =
-    kind === 'service'
-      ? `${spansQuery(from)} > ${spansQuery(to, failed)}`
-      : spansQuery(from, peerCondition(peer), failed)
+  if (kind !== 'service') return href('traces', { q: spansQuery(from, peerCondition(peer), failed) })
+  const children = `${spansQuery(from)} > ${spansQuery(to, failed)}`
+  const isLinked = `link:spanID in span:id of traceql(${spansQuery(from, 'kind = producer')})`
+  const q = hasMessages ? `(${children}) || ${spansQuery(to, failed, isLinked)}` : children
   return href('traces', { q })
 }

@@ -4,6 +4,7 @@ import type { Scope } from '../../api/findings'
 import { server } from '../../api/info.svelte'
 import { fetchLogValues } from '../../api/loki'
 import { fetchValues } from '../../api/prometheus'
+import { DB_QUERY, DB_SYSTEM } from '../../api/semconv'
 import { fetchSpanValues } from '../../api/tempo'
 import { fetchTagValues } from '../../api/tempoTags'
 import { logsQuery, spansQuery } from '../../components/serviceLinks'
@@ -29,15 +30,17 @@ export interface Statement {
   maxS: number | undefined
 }
 
+const has = (name: string) => `span.${name} != nil`
+const lacks = (name: string) => `span.${name} = nil`
+
 /** The attributes with the text of a statement, each with the spans that it is read from. Without a text, the span's name stands in. */
-const STATEMENT_FIELDS = [
-  ['span.db.query.text', 'span.db.query.text != nil'],
-  ['span.db.statement', 'span.db.statement != nil && span.db.query.text = nil'],
-  [
-    'name',
-    '(span.db.system.name != nil || span.db.system != nil) && span.db.query.text = nil && span.db.statement = nil',
-  ],
-] as const
+const STATEMENT_FIELDS: [string, string][] = [
+  ...DB_QUERY.map((name, at): [string, string] => [
+    `span.${name}`,
+    [has(name), ...DB_QUERY.slice(0, at).map(lacks)].join(' && '),
+  ]),
+  ['name', [`(${DB_SYSTEM.map(has).join(' || ')})`, ...DB_QUERY.map(lacks)].join(' && ')],
+]
 
 /** The database statements of a service, those that took the most time first. */
 export async function fetchStatements({ scope, family }: Requests, signal: AbortSignal): Promise<Statement[]> {

@@ -61,6 +61,13 @@ const FAMILIES: Family[] = [
     failed: ['grpc_code=~"Unknown|DeadlineExceeded|Unimplemented|Internal|Unavailable|DataLoss"'],
     route: 'grpc_method',
   },
+  {
+    counter: 'rpc_server_call_duration_seconds_count',
+    buckets: 'rpc_server_call_duration_seconds_bucket',
+    selector: ofJob,
+    failed: ['rpc_response_status_code=~"UNKNOWN|DEADLINE_EXCEEDED|UNIMPLEMENTED|INTERNAL|UNAVAILABLE|DATA_LOSS"'],
+    route: 'rpc_method',
+  },
 ]
 
 /** Spans of a tenant up to which the spans themselves are read. Span metrics are cheaper, but lack late spans. */

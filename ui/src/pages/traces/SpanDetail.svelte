@@ -11,6 +11,7 @@
   import { href, open, route } from '../../state/route.svelte'
   import { clockText } from '../../state/time'
   import { secondsText } from '../../state/units'
+  import SpanLinks from './SpanLinks.svelte'
 
   interface Props {
     span: Span
@@ -26,7 +27,7 @@
 
   const rows = (labels: Record<string, string>, scope: string) =>
     Object.entries(labels).map(([name, value]): FieldRow<string> => ({ name, value, field: `${scope}.${name}` }))
-  const exception = $derived(exceptionOfSpan(span))
+  const exception = $derived(exceptionOfSpan(span, lines))
   const times = $derived({ from: Math.round(span.startMs - MARGIN_MS), to: Math.round(span.endMs + MARGIN_MS) })
   const logsUrl = $derived(
     href('logs', { q: `{service_name=${quoted(span.service)}} | trace_id=${quoted(traceId)}`, ...times }),
@@ -86,6 +87,8 @@
         {/each}
       </ul>
     {/if}
+    {#if span.kind === 'producer' || span.links.length > 0}<h3>Links</h3>
+      <SpanLinks {span} />{/if}
     {#if span.events.length > 0}
       <h3>Events</h3>
       {#each span.events as event, at (at)}
@@ -104,13 +107,6 @@
         keep={findValue}
       />{/if}
     <FieldTable title="Resource" rows={rows(span.resource, 'resource')} keep={findValue} />
-    {#each span.links as link, index (index)}
-      <p>
-        Linked to <a href={href('traces', { id: link.traceId, span: link.spanId })}>
-          trace {link.traceId.slice(0, 8)}…
-        </a>
-      </p>
-    {/each}
   {/if}
   <p class="dim mono">span {span.id}{span.scope && ` · ${span.scope}`}</p>
 </aside>

@@ -104,7 +104,11 @@
   )
 </script>
 
-<div class="trace" class:chosen class:stack={chosen && exceptionOfSpan(chosen.span)?.stackTrace}>
+<div
+  class="trace"
+  class:chosen
+  class:stack={chosen && exceptionOfSpan(chosen.span, linesBySpan.get(chosen.span.id))?.stackTrace}
+>
   <header>
     <a class="button quiet icon" href={hrefHere(CLOSED)} aria-label="Back to the search" title="Back to the search">
       <Icon name="left" />

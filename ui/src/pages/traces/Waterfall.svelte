@@ -197,9 +197,9 @@
           {@const left = share(span.startMs)}
           {@const width = share(span.endMs) - left}
           {@const target = one.folded ? '' : targetOf(one.node)}
-          {@const exception = span.isError && !one.folded && exceptionOfSpan(span)}
-          {@const message = exception ? exceptionText(exception) : ''}
           {@const lines = linesBySpan.get(span.id)}
+          {@const exception = span.isError && !one.folded && exceptionOfSpan(span, lines)}
+          {@const message = exception ? exceptionText(exception) : ''}
           <!-- svelte-ignore a11y_click_events_have_key_events -->
           <div
             class="row"

@@ -1,5 +1,6 @@
 // The tree of a trace: order of rows, critical path, and where the time went.
 
+import * as semconv from '../../api/semconv'
 import type { Span } from '../../api/tempo'
 
 export interface SpanNode {
@@ -189,18 +190,17 @@ export function deepestError({ nodes }: TraceTree): SpanNode | undefined {
   return deepest
 }
 
-const HOST_NAMES = ['peer.service', 'server.address', 'net.peer.name', 'network.peer.address']
-const SYSTEM_NAMES = ['db.namespace', 'db.name', 'db.system.name', 'db.system', 'rpc.service']
+const HOST_NAMES = [...semconv.PEER_SERVICE, ...semconv.CALLED_HOST, ...semconv.PEER_ADDRESS]
+const SYSTEM_NAMES = [...semconv.DB_NAMESPACE, ...semconv.DB_SYSTEM, 'rpc.service']
 
 /** The target of a client or producer span, such as `billing/charge`; empty if its name says so already. */
 export function targetOf({ span, children }: SpanNode): string {
   if (span.kind !== 'client' && span.kind !== 'producer') return ''
-  const first = (names: string[]) => names.map((name) => span.attributes[name]).find(Boolean)
+  const first = (names: string[]) => semconv.firstOf(span.attributes, names)
   // Credentials and the query string of a URL are left out.
-  const [, host, path = ''] =
-    /^\w+:\/\/(?:[^/?#]*@)?([^/?#]*)([^?#]*)/.exec(first(['url.full', 'http.url']) ?? '') ?? []
+  const [, host, path = ''] = /^\w+:\/\/(?:[^/?#]*@)?([^/?#]*)([^?#]*)/.exec(first(semconv.URL) ?? '') ?? []
   const callee = children.find((child) => child.span.service !== span.service)?.span.service
-  const peer = first(['messaging.destination.name']) ?? first(HOST_NAMES) ?? host ?? callee ?? first(SYSTEM_NAMES) ?? ''
+  const peer = first(semconv.MESSAGING_DESTINATION) ?? first(HOST_NAMES) ?? host ?? callee ?? first(SYSTEM_NAMES) ?? ''
   const target = peer + (span.name.includes('/') || path === '/' ? '' : path)
   return span.name.includes(target) ? '' : target
 }
