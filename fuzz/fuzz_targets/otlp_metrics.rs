@@ -13,6 +13,8 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
         promoted_attributes: vec!["a".to_owned()],
         has_identifying_attributes: false,
         has_scope_labels: true,
+        keeps_series_apart: true,
+        value_bytes_max: Some(24),
     };
     // Agents send the same request on in protobuf.
     if let Ok(rewritten) = json_to_proto::metrics(bytes) {

@@ -1,7 +1,7 @@
 title: Hosts (OpenTelemetry)
 description: >-
   Hosts, as the receiver hostmetrics of the OpenTelemetry Collector or of Trefoil's agent reports them; to tell hosts apart, add the
-  processor resourcedetection, and host.name to the server's promote_otel_resource_attributes.
+  processor resourcedetection.
 recognised_by: ['system_memory_usage_bytes{state="used"}']
 
 # The queries keep host_name and instance, because either can name a host.

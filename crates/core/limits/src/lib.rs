@@ -98,7 +98,13 @@ limits! {
         otel_metric_suffixes_enabled: bool = true => first,
         /// Keep dots and other special characters in the names of OTLP metrics and attributes, instead of replacing them with `_`.
         otel_utf8_names_enabled: bool = false => first,
-        /// OTLP resource attributes that become labels of every series, separated by commas.
+        /// Give OTLP metrics only the labels that Prometheus and Mimir give them. Senders without `service.instance.id` then write the
+        /// same series. It is on with a configuration file of these products.
+        otel_prometheus_translation_enabled: bool = false => first,
+        /// Store a 0 before the first sample of a new cumulative OTLP counter or histogram, so that its first increase counts. It is off
+        /// with a configuration file of Prometheus or Mimir.
+        otel_created_timestamp_zero_ingestion_enabled: bool = true => first,
+        /// Further OTLP resource attributes that become labels of every series, separated by commas.
         promote_otel_resource_attributes: String = String::new() => first,
         /// Keep the attributes that `job` and `instance` are made of as labels of `target_info`, too.
         otel_keep_identifying_resource_attributes: bool = false => first,

@@ -10,7 +10,7 @@ pub const METRIC_NAME: &[u8] = model::sample::METRIC_NAME.as_bytes();
 
 /// Maximum age of a counter for which its start time is kept. Senders repeat the start time with every sample, but only the first
 /// samples need it.
-const START_AGE_MAX_MS: i64 = 5 * 60_000;
+pub const START_AGE_MAX_MS: i64 = 5 * 60_000;
 
 /// Name and value of a label. They may not be UTF-8; admission checks that.
 pub type Label<'a> = (&'a [u8], &'a [u8]);

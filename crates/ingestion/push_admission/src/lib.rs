@@ -7,6 +7,7 @@ mod delta;
 pub mod delta_sums;
 mod holders;
 pub mod lines;
+pub mod otlp_senders;
 mod rate_limiter;
 mod rate_reserve;
 pub mod samples;
@@ -40,6 +41,8 @@ pub struct AdmissionState {
     pub standby: samples::StandbyRequests,
     /// Type, help and unit of metrics.
     pub metric_metadata: samples::MetricMetadataCache,
+    /// The last export of each sender of OTLP metrics.
+    pub otlp_senders: otlp_senders::OtlpSenders,
     /// Whether the clock of this server is behind.
     pub sender_clock: SenderClock,
     /// Bytes of the traces that are being received.

@@ -1,6 +1,7 @@
 //! Pushes of samples: remote write 1.0 and 2.0 of Prometheus, and OTLP.
 
 mod decode;
+mod exports;
 mod overwrites;
 
 pub use decode::DecodedSamples;
@@ -116,9 +117,12 @@ impl AdmittedRows for DecodedSamples {
 
     async fn finish(self, context: &PushContext, push: &Push, ack: &Ack) -> Result<PushOutcome, PushError> {
         let removed = self.admitted.admitted.total() - self.remaining();
-        let Self { admitted, untranslatable } = self;
+        let Self { admitted, untranslatable, exports } = self;
         let AdmittedSamples { batch, mut rejections, metadata, duplicates, replica, .. } = admitted;
         context.admission().metric_metadata.put(&push.tenant, metadata);
+        if let Some(exports) = exports {
+            Box::pin(exports.finish(context, push, &batch, ack)).await;
+        }
         let rejected = rejected_samples(&batch, ack);
         for (reason, part) in SampleRejectReason::divide(ack) {
             context.note_rejection(&push.tenant, Signal::Sample, LimitKind::Cardinality);

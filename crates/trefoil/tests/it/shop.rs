@@ -10,8 +10,7 @@ use std::fmt::Debug;
 /// The name of a difference that the product still has, and its cause. A test also fails if such a difference has gone.
 type KnownDifference = (&'static str, &'static str);
 
-const KNOWN_DIFFERENCES: &[KnownDifference] =
-    &[("web: requests in metrics", "replicas without an instance id write the same series")];
+const KNOWN_DIFFERENCES: &[KnownDifference] = &[];
 /// Python records an exception on each span that it passes, with the frames so far.
 const NESTED_REPORTS: KnownDifference = (
     "orders: exceptions of the type OutOfMemoryError",
@@ -220,16 +219,19 @@ async fn compare_metrics(shop: &Shop, differences: &mut Differences) {
         answer["result"][0]["value"][1].as_str().map_or(0, |value| value.parse().unwrap())
     };
     for (service, counter) in REQUEST_COUNTERS {
-        // Go's instrumentation does not count a request that ends in a panic.
-        let is_counted = |request: &&Fact| request.service == service && request.status != 0;
-        let requests = shop.facts(FactKind::Request).filter(is_counted);
-        let sent = requests.clone().filter(|request| !precedes_crash(shop, request, UNSENT_METRICS_MS));
-        let found = value(&format!(r#"sum(max_over_time({counter}{{job="{service}"}}[1h]))"#)).await;
-        differences.expect_count(
-            format!("{service}: requests in metrics"),
-            found,
-            sent.count()..=requests.count(),
-        );
+        // Python's instrumentation has the former name of the attribute.
+        let status = if service == "orders" { "http_status_code" } else { "http_response_status_code" };
+        // Go's instrumentation does not count a request that ends in a panic, whose status is 0.
+        for (what, statuses, pattern) in [("requests", 1..600, ".*"), ("errors", 500..600, "5..")] {
+            let is_counted =
+                |request: &&Fact| request.service == service && statuses.contains(&request.status);
+            let requests = shop.facts(FactKind::Request).filter(is_counted);
+            let sent = requests.clone().filter(|request| !precedes_crash(shop, request, UNSENT_METRICS_MS));
+            let series = format!(r#"{counter}{{job="{service}", {status}=~"{pattern}"}}"#);
+            let found = value(&format!("sum(increase({series}[1h] anchored))")).await;
+            let name = format!("{service}: {what} in metrics");
+            differences.expect_count(name, found, sent.count()..=requests.count());
+        }
     }
     let exporters = value(r#"count(count by (job) ({__name__=~"(pg|redis|nginx)_up"}))"#).await;
     differences.expect_count("exporters".to_owned(), exporters, 3..=3);

@@ -3,7 +3,11 @@ loki:
   server: {auth_enabled: true}
 mimir:
   file: {auth_enabled: true, server: {http_listen_port: 8080}, ruler: {prefer_promql: true}}
-  server: {limits_config: {query_timeout: 2m}}
+  server:
+    limits_config:
+      query_timeout: 2m
+      otel_prometheus_translation_enabled: true
+      otel_created_timestamp_zero_ingestion_enabled: false
   # Mimir has no switch for retention, so the periods of single tenants always apply.
   migration: {compactor: {retention_enabled: true}}
 tempo:
@@ -23,4 +27,6 @@ prometheus:
       max_label_names_per_info_series: 1000
       max_label_value_length: 1048576
       max_query_length: 0s
+      otel_prometheus_translation_enabled: true
+      otel_created_timestamp_zero_ingestion_enabled: false
       query_timeout: 2m

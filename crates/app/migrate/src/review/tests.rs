@@ -273,9 +273,16 @@ fn limits_of_the_ruler_and_the_alertmanager_arrive() {
     let expected: Limits = config::yaml::read(values.clone()).unwrap();
     let cortex = values.to_string().replace("silence_size", "silences_size");
     let mimir = format!("{{querier: {{timeout: {}}}, limits: {values}}}", expected.query_timeout);
-    for text in [mimir, format!("{{auth_enabled: true, limits: {cortex}}}")] {
+    let of_mimir = Limits {
+        otel_prometheus_translation_enabled: true,
+        otel_created_timestamp_zero_ingestion_enabled: false,
+        ..expected.clone()
+    };
+    for (text, expected) in
+        [(mimir, &of_mimir), (format!("{{auth_enabled: true, limits: {cortex}}}"), &expected)]
+    {
         let loaded = loaded(&text, &[]).unwrap();
-        assert_eq!((&loaded.config.limits_config, loaded.warnings.len()), (&expected, 0), "{text}");
+        assert_eq!((&loaded.config.limits_config, loaded.warnings.len()), (expected, 0), "{text}");
     }
     let (overrides, _) = parse_overrides(&format!("overrides: {{a: {values}}}"), &Limits::default()).unwrap();
     assert_eq!(overrides["a"], expected);

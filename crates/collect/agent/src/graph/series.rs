@@ -200,13 +200,13 @@ pub struct SeriesOptions {
     /// All attributes of resources become labels.
     promotes_all: bool,
     leaves_out_targets: bool,
-    /// If set, the rules of this exporter apply instead of the conversion rules of Prometheus.
+    /// If set, the rules of this exporter apply instead of the conversion rules of the server.
     exporter: Option<Box<SeriesExporter>>,
 }
 
 impl SeriesOptions {
     /// Reads the settings, whose keys are those of Alloy's `otelcol.exporter.prometheus`. With `conventions`, the rules of Alloy or of
-    /// the Collector apply instead of those of Prometheus.
+    /// the Collector apply instead of those of the server.
     ///
     /// # Errors
     /// A setting that the agent does not have.
@@ -221,6 +221,7 @@ impl SeriesOptions {
             promoted_attributes: Vec::new(),
             has_identifying_attributes: is_on("keep_identifying_resource_attributes", false),
             has_scope_labels: is_on("include_scope_labels", true),
+            ..TranslationOptions::default()
         };
         let promotes_all = is_on("resource_to_telemetry_conversion", false);
         let (has_target_info, honors_metadata) =
@@ -272,11 +273,13 @@ impl SeriesOptions {
                 return exporter.translate(metrics, now_ns, &mut rows);
             }
             // Scraped series that have passed a processor keep their labels.
+            let mut options = TranslationOptions { keeps_series_apart: true, ..self.options.clone() };
             let scopes = metrics.resources.iter_mut().flat_map(|resource| &mut resource.scopes);
             for own in scopes.filter(|own| own.scope.name == super::metrics::SCRAPE_SCOPE.as_bytes()) {
                 own.scope = Default::default();
+                options.keeps_series_apart = false;
             }
-            let mut options = self.options.clone();
+            options.name_processes(&mut metrics);
             if self.promotes_all {
                 let attributes = metrics.resources.iter().flat_map(|resource| &resource.attributes);
                 let name = |pair: &KeyValue<'_>| String::from_utf8_lossy(&pair.key).into_owned();

@@ -122,6 +122,11 @@ impl PointHeader<'_> {
     pub fn ts_ms(&self) -> i64 {
         (self.time_ns / 1_000_000) as i64
     }
+
+    /// Unix milliseconds from which the point counts; 0 if the sender does not know.
+    pub fn start_ms(&self) -> i64 {
+        (self.start_ns / 1_000_000) as i64
+    }
 }
 
 /// A data point of a gauge or sum.

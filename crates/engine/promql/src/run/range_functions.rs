@@ -5,6 +5,7 @@ use super::label_functions::{absent_labels, absent_series};
 use super::sample::range;
 use super::sample::range::{FloatWindow, MovingWindows, map_floats};
 use super::sample::{Annotation, AnnotationSink, Samples, Value, Window, trend};
+use super::selector::RangeVector;
 use super::unsupported;
 use base::pool::check_cancelled;
 use base::{Error, Result};
@@ -86,8 +87,7 @@ impl Evaluator<'_> {
             scratch: RefCell::default(),
         };
         let is_counter = matches!(function, Function::Rate | Function::Increase);
-        let (mut points, mut found) = (Vec::new(), Vec::new());
-        let mut last_name = None;
+        let (mut points, mut found, mut last_name) = (Vec::new(), Vec::new(), None);
         let keeps_name = matches!(function, Function::LastOverTime | Function::FirstOverTime);
         for series in vector.series {
             check_cancelled()?;
@@ -133,6 +133,7 @@ impl Evaluator<'_> {
                     self.check_counter_name(function, range, name);
                     last_name = name;
                 }
+                self.check_short_counter(function, range, &vector, &samples);
                 sink(&series.labels, &mut points, series.drops_name || !keeps_name)?;
             }
         }
@@ -158,6 +159,24 @@ impl Evaluator<'_> {
             _ => {}
         }
         Ok(())
+    }
+
+    /// Adds an info if `increase` extrapolates a counter beyond the end of its short life, as it does with the sum of a job's deltas.
+    fn check_short_counter(
+        &self,
+        function: Function,
+        range: &Expr,
+        vector: &RangeVector<'_>,
+        samples: &Samples,
+    ) {
+        let extrapolates = function == Function::Increase && vector.extended_range.is_none();
+        if extrapolates
+            && vector.ends_ns.last().is_some_and(|end_ns| range::is_short_counter(samples, *end_ns))
+        {
+            let message = "increase extrapolates counters that ended soon after their start, such as those of short jobs, by up \
+                           to 50%; for the exact sum, add the modifier anchored to the range, as in increase(x[1d] anchored)";
+            self.inform(range.span(), message);
+        }
     }
 
     /// Adds an info if a function of counters is used with a metric whose name is not that of a counter.

@@ -1,5 +1,6 @@
 //! Turns the body of a push into a batch: decompresses, decodes and admits it.
 
+use super::exports::OtlpExports;
 use crate::body::BodyLease;
 use crate::context::PushContext;
 use crate::push::{Decoder, Push};
@@ -27,6 +28,13 @@ pub struct DecodedSamples {
     pub admitted: AdmittedSamples,
     /// Points of OTLP that have no equivalent in Prometheus.
     pub untranslatable: RejectedPoints,
+    pub(super) exports: Option<Box<OtlpExports>>,
+}
+
+impl DecodedSamples {
+    fn new(admission: SampleAdmission<'_>) -> Self {
+        Self { admitted: admission.finish(), untranslatable: RejectedPoints::default(), exports: None }
+    }
 }
 
 /// Decompresses, decodes and admits `push`.
@@ -41,23 +49,25 @@ pub fn decode(
     let (config, state) = (&context.config().distributor, context.admission());
     let batch_bytes_max = BATCH_BYTES_MAX.min(lease.decompressed_bytes_max()) as usize;
     let is_repaired = |labels: LabelsRef<'_>| push.intake.repairs_series(&push.tenant, labels, &push.limits);
-    let mut admission = SampleAdmission::new(&push.tenant, &push.limits, push.received_ns, batch_bytes_max)
-        .with_repair_test(&is_repaired);
-    if push.is_backfill {
-        admission = admission.accepting_any_age();
-    }
-    if push.is_import {
-        admission = admission.accepting_any_replica();
-    }
-    if config.ha_tracker.enable_ha_tracker {
-        admission = admission.with_ha_tracker(&state.ha_tracker);
-    }
+    let new_admission = || {
+        let mut admission =
+            SampleAdmission::new(&push.tenant, &push.limits, push.received_ns, batch_bytes_max)
+                .with_repair_test(&is_repaired);
+        if push.is_backfill {
+            admission = admission.accepting_any_age();
+        }
+        if push.is_import {
+            admission = admission.accepting_any_replica();
+        }
+        if config.ha_tracker.enable_ha_tracker {
+            admission = admission.with_ha_tracker(&state.ha_tracker);
+        }
+        admission
+    };
+    let mut admission = new_admission();
     if let Some(Decoder::Samples(decode)) = &push.decoder {
         decode(&mut admission)?;
-        return Ok(DecodedSamples {
-            admitted: admission.finish(),
-            untranslatable: RejectedPoints::default(),
-        });
+        return Ok(DecodedSamples::new(admission));
     }
     // Samples are small, so a request may have no more bytes after decompression than before.
     let bytes_max = config.max_recv_msg_size.0.min(config.max_decompressed_size.0);
@@ -80,16 +90,15 @@ pub fn decode(
         }
         other => return Err(other.unsupported_error()),
     };
-    let untranslatable = match otlp_message {
-        Some(message) => {
-            push.format.message.check_content(model::Signal::Sample, &message)?;
-            let is_json = push.format.message == MessageFormat::OtlpJson;
-            let metrics = if is_json { json::metrics(&message)? } else { proto::metrics(&message)? };
-            to_series(&metrics, &translation(&push.limits), &mut admission)?
-        }
-        None => RejectedPoints::default(),
-    };
-    Ok(DecodedSamples { admitted: admission.finish(), untranslatable })
+    let Some(message) = otlp_message else { return Ok(DecodedSamples::new(admission)) };
+    push.format.message.check_content(model::Signal::Sample, &message)?;
+    let is_json = push.format.message == MessageFormat::OtlpJson;
+    let mut metrics = if is_json { json::metrics(&message)? } else { proto::metrics(&message)? };
+    let options = translation(&push.limits);
+    options.name_processes(&mut metrics);
+    let untranslatable = to_series(&metrics, &options, &mut admission)?;
+    let exports = OtlpExports::new(context, push, &metrics, &options, &new_admission)?;
+    Ok(DecodedSamples { admitted: admission.finish(), untranslatable, exports: Some(Box::new(exports)) })
 }
 
 /// Decompresses the body of a remote write, up to `bytes_max`, and passes the message to `read`.
@@ -119,11 +128,14 @@ fn with_message<T>(
 
 fn translation(limits: &Limits) -> TranslationOptions {
     let promoted = limits.promote_otel_resource_attributes.split(',').map(str::trim);
+    let keeps_series_apart = !limits.otel_prometheus_translation_enabled;
     TranslationOptions {
         has_suffixes: limits.otel_metric_suffixes_enabled,
         keeps_utf8: limits.otel_utf8_names_enabled,
         promoted_attributes: promoted.filter(|name| !name.is_empty()).map(str::to_owned).collect(),
         has_identifying_attributes: limits.otel_keep_identifying_resource_attributes,
         has_scope_labels: limits.otel_promote_scope_metadata,
+        keeps_series_apart,
+        value_bytes_max: keeps_series_apart.then_some(limits.max_label_value_length),
     }
 }

@@ -229,8 +229,13 @@ fn exemplar<'a>(reader: &mut Reader<'a>) -> Result<PointExemplar<'a>, WireError>
             b"timeUnixNano" | b"time_unix_nano" => out.time_ns = number(reader, "ReadUint64")?,
             b"asDouble" | b"as_double" => out.value = float(reader)?,
             b"asInt" | b"as_int" => out.value = number::<i64>(reader, "ReadInt64")? as f64,
-            b"traceId" | b"trace_id" => out.trace_id = id(reader, "TraceID")?,
-            b"spanId" | b"span_id" => out.span_id = id(reader, "SpanID")?,
+            // An invalid id costs the exemplar its link, and must not fail the request.
+            b"traceId" | b"trace_id" if reader.peek_token() == b'"' => {
+                out.trace_id = id(reader, "TraceID").unwrap_or_default();
+            }
+            b"spanId" | b"span_id" if reader.peek_token() == b'"' => {
+                out.span_id = id(reader, "SpanID").unwrap_or_default();
+            }
             b"filteredAttributes" | b"filtered_attributes" => out.attributes = key_values(reader, 0)?,
             _ => drop(reader.skip()?),
         }

@@ -115,6 +115,13 @@ pub(super) fn utf8_metric_name(
         .then(|| suffixes.iter().fold(stem.to_owned(), |name, suffix| format!("{name}_{suffix}")))
 }
 
+/// Whether the translation would leave nothing of `name`, or of one of its words, so that different names could become the same.
+pub(super) fn loses_word(name: &[u8]) -> bool {
+    let is_lost = |word: &[u8]| !word.is_empty() && !word.iter().any(u8::is_ascii_alphanumeric);
+    let is_separator = |byte: &u8| byte.is_ascii() && !byte.is_ascii_alphanumeric();
+    is_lost(name) || (!name.is_ascii() && name.split(is_separator).any(is_lost))
+}
+
 /// Splits a name at all characters but letters, digits and `allowed`.
 fn split<'n>(name: &'n str, allowed: &'static str) -> impl Iterator<Item = &'n str> {
     let parts = name.split(move |c: char| !c.is_ascii_alphanumeric() && !allowed.contains(c));

@@ -427,3 +427,25 @@ fn the_old_name_of_scopes_is_read_in_all_signals() {
     assert_eq!(decoded("instrumentationLibrary"), decoded("scope"));
     assert!(decoded("unknown").iter().zip(decoded("scope")).all(|(empty, whole)| *empty != whole));
 }
+
+#[test]
+fn a_derived_instance_never_changes_and_gives_way_to_any_other() {
+    let options = TranslationOptions { keeps_series_apart: true, ..TranslationOptions::default() };
+    let series = |resource: &[(&str, &str)], own: &[(&str, &str)]| {
+        let point = json!({"attributes": attributes(own), "asInt": 1});
+        let body = request(resource, json!([{"name": "m", "gauge": {"dataPoints": [point]}}]));
+        translated(&body, &options).0.swap_remove(1)
+    };
+    let (name, sdk) = (("service.name", "web"), ("telemetry.sdk.language", "nodejs"));
+    let (host, pid) = (("host.name", "web-1"), ("process.pid", "42"));
+    assert_eq!(
+        series(&[name, pid, host, sdk], &[]),
+        "m{host_name=web-1,instance=3e5b502e1f5cb1f6,job=web} 1 @0"
+    );
+    assert_eq!(series(&[name, sdk], &[]), "m{job=web} 1 @0");
+    assert_eq!(series(&[name, pid], &[("instance", "db")]), "m{instance=db,job=web} 1 @0");
+    assert_eq!(
+        series(&[name, host, ("service.instance.id", "7")], &[("instance", "db"), ("job", "web")]),
+        "m{exported_instance=db,host_name=web-1,instance=7,job=web} 1 @0"
+    );
+}

@@ -3,25 +3,27 @@
 //! Attributes of data points become labels. The labels `job` and `instance` come from attributes of the resource; its other
 //! attributes become labels of the series `target_info`. Counters of Prometheus count since their start, so those with delta
 //! temporality are marked to be added up.
+//!
+//! These rules merge series that differ in OTLP. [`TranslationOptions::keeps_series_apart`] adds the rules that prevent this.
 
 mod exemplar;
 mod labels;
 mod native_histogram;
+mod resource;
 mod target_info;
 
 use crate::error::WireError;
-use crate::otlp::metrics::name::{TypeSuffix, metric_name, utf8_metric_name};
+use crate::otlp::metrics::name::{TypeSuffix, loses_word, metric_name, utf8_metric_name};
 use crate::otlp::metrics::translate::exemplar::{TranslatedExemplar, translate_exemplars};
-use crate::otlp::metrics::translate::labels::{
-    LabelMap, ResourceLabels, ScopeContext, new_series, scope_labels,
-};
+use crate::otlp::metrics::translate::labels::{LabelMap, ScopeContext, new_series, scope_labels};
 use crate::otlp::metrics::translate::native_histogram::native_histogram;
+use crate::otlp::metrics::translate::resource::ResourceLabels;
 use crate::otlp::metrics::translate::target_info::target_info;
 use crate::otlp::metrics::{
     CUMULATIVE, DELTA, ExponentialHistogramDataPoint, HistogramDataPoint, Metric, MetricData, MetricsData,
     NumberDataPoint, PointHeader, SummaryDataPoint,
 };
-use crate::series::{Exemplar, MetricMetadata, MetricType, Series, SeriesVisitor};
+use crate::series::{Exemplar, MetricMetadata, MetricType, START_AGE_MAX_MS, Series, SeriesVisitor};
 use model::sample::STALE_BITS;
 
 /// Options of the translation. They correspond to settings of Prometheus and Mimir.
@@ -37,6 +39,19 @@ pub struct TranslationOptions {
     pub has_identifying_attributes: bool,
     /// Whether name, version and attributes of the scope become labels of all series.
     pub has_scope_labels: bool,
+    /// Whether the translation departs from Prometheus where that would merge series. A resource without an instance id gets one, the
+    /// attributes that say where it runs become labels, names keep words without ASCII letters, and a point keeps its own `job` and
+    /// `instance` with the prefix `exported_`.
+    pub keeps_series_apart: bool,
+    /// Length in bytes to which longer values of labels are shortened.
+    pub value_bytes_max: Option<usize>,
+}
+
+impl TranslationOptions {
+    /// Whether the name of this metric or attribute keeps its characters.
+    fn keeps_name(&self, name: &[u8]) -> bool {
+        self.keeps_utf8 || (self.keeps_series_apart && loses_word(name))
+    }
 }
 
 /// Data points that cannot be translated.
@@ -75,11 +90,11 @@ pub fn to_series(
         let resource_labels = ResourceLabels::new(resource, options);
         for scope in &resource.scopes {
             let scope_labels =
-                if options.has_scope_labels { scope_labels(scope, options.keeps_utf8) } else { Vec::new() };
-            let context = ScopeContext { resource_labels: &resource_labels, scope_labels: &scope_labels };
-            let has_suffixes = options.has_suffixes;
+                if options.has_scope_labels { scope_labels(scope, options) } else { Vec::new() };
+            let context =
+                ScopeContext { options, resource_labels: &resource_labels, scope_labels: &scope_labels };
             let rejected = &mut rejected;
-            let mut translator = Translator { context, has_suffixes, is_delta: false, visitor, rejected };
+            let mut translator = Translator { context, is_delta: false, visitor, rejected };
             scope.metrics.iter().try_for_each(|metric| translator.metric(metric))?;
         }
         target_info(resource, &resource_labels, options, visitor)?;
@@ -90,7 +105,6 @@ pub fn to_series(
 /// Translates the metrics of one scope.
 struct Translator<'m, V> {
     context: ScopeContext<'m>,
-    has_suffixes: bool,
     /// Whether the current metric has delta temporality.
     is_delta: bool,
     visitor: &'m mut V,
@@ -104,8 +118,9 @@ type PointResult = Result<base::Result<()>, WireError>;
 impl<V: SeriesVisitor> Translator<'_, V> {
     fn metric(&mut self, metric: &Metric<'_>) -> Result<(), WireError> {
         let (kind, type_suffix) = types(&metric.data);
-        let translate = if self.context.resource_labels.keeps_utf8 { utf8_metric_name } else { metric_name };
-        let name = translate(&metric.name, &metric.unit, type_suffix, self.has_suffixes);
+        let options = self.context.options;
+        let translate = if options.keeps_name(&metric.name) { utf8_metric_name } else { metric_name };
+        let name = translate(&metric.name, &metric.unit, type_suffix, options.has_suffixes);
         let (name, reason) = match name {
             Some(name) if is_cumulative(&metric.data) || can_add_up(&metric.data) => (name, None),
             Some(name) => (name, Some(NOT_CUMULATIVE)),
@@ -241,7 +256,9 @@ impl<V: SeriesVisitor> Translator<'_, V> {
     fn add_temporality(&self, series: &mut Series<'_>, header: &PointHeader<'_>) {
         if self.is_delta {
             series.is_delta = true;
-            series.add_start((header.start_ns / 1_000_000) as i64, header.ts_ms());
+            // A longer interval counts in its last minutes. Without a start, the first delta of a series would not count at all.
+            let earliest_ms = if header.start_ns > 0 { header.ts_ms() - START_AGE_MAX_MS } else { 0 };
+            series.add_start(header.start_ms().max(earliest_ms), header.ts_ms());
         }
     }
 

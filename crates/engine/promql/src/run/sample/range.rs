@@ -4,7 +4,7 @@ mod change;
 mod extended;
 mod moving;
 
-pub use change::{changes, extrapolated_change, instant_change, resets};
+pub use change::{changes, extrapolated_change, instant_change, is_short_counter, resets};
 pub use extended::{change_between_ends, samples_with_ends, smoothed_value};
 pub use moving::{FloatWindow, MovingWindows};
 

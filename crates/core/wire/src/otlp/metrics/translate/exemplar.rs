@@ -2,6 +2,7 @@
 
 use crate::otlp::id_text;
 use crate::otlp::metrics::PointExemplar;
+use crate::otlp::metrics::translate::TranslationOptions;
 use crate::otlp::metrics::translate::labels::to_labels;
 use crate::push::MetadataPair;
 use crate::series::Exemplar;
@@ -27,7 +28,8 @@ pub(super) fn translate_exemplars<'a>(exemplars: &'a [PointExemplar<'_>]) -> Vec
             let texts = labels.iter().flat_map(|(name, value)| [name, value]);
             texts.map(|text| String::from_utf8_lossy(text).chars().count()).sum::<usize>()
         };
-        let attributes = to_labels(exemplar.attributes.iter(), false).unwrap_or_default();
+        let attributes =
+            to_labels(exemplar.attributes.iter(), &TranslationOptions::default()).unwrap_or_default();
         let attributes: Vec<_> = attributes
             .into_iter()
             .filter(|(name, _)| ![&b"trace_id"[..], b"span_id"].contains(&name.as_ref()))

@@ -2,56 +2,18 @@
 
 use crate::otlp::metrics::name::label_name;
 use crate::otlp::metrics::translate::TranslationOptions;
-use crate::otlp::metrics::{PointHeader, ResourceMetrics, ScopeMetrics};
+use crate::otlp::metrics::translate::resource::ResourceLabels;
+use crate::otlp::metrics::{PointHeader, ScopeMetrics};
 use crate::otlp::value::KeyValue;
 use crate::push::MetadataPair;
 use crate::series::{METRIC_NAME, Series};
 use base::{Error, Result};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-
-pub(super) const SERVICE_NAME: &[u8] = b"service.name";
-pub(super) const SERVICE_NAMESPACE: &[u8] = b"service.namespace";
-pub(super) const SERVICE_INSTANCE: &[u8] = b"service.instance.id";
+use std::hash::Hasher as _;
 
 /// Labels by name.
 pub(super) type LabelMap<'a> = BTreeMap<Cow<'a, [u8]>, Cow<'a, [u8]>>;
-
-/// Labels that all series of a resource have.
-pub(super) struct ResourceLabels<'a> {
-    /// `service.name`, after `service.namespace` and a slash if there is a namespace.
-    pub job: Option<Cow<'a, [u8]>>,
-    /// `service.instance.id`.
-    pub instance: Option<Cow<'a, [u8]>>,
-    /// [`TranslationOptions::promoted_attributes`].
-    promoted: Vec<MetadataPair<'a>>,
-    /// [`TranslationOptions::keeps_utf8`].
-    pub keeps_utf8: bool,
-}
-
-impl<'a> ResourceLabels<'a> {
-    pub(super) fn new(resource: &'a ResourceMetrics<'_>, options: &TranslationOptions) -> Self {
-        let find = |name: &[u8]| {
-            resource.attributes.iter().find(|pair| pair.key == name).map(|pair| pair.value.text())
-        };
-        let job = find(SERVICE_NAME).map(|name| match find(SERVICE_NAMESPACE) {
-            Some(namespace) => Cow::Owned([&namespace, &b"/"[..], &name].concat()),
-            None => name,
-        });
-        let is_promoted = |pair: &&KeyValue<'_>| {
-            options.promoted_attributes.iter().any(|name| *name.as_bytes() == *pair.key)
-        };
-        let promoted = resource.attributes.iter().filter(is_promoted);
-        let promoted =
-            promoted.filter_map(|pair| Some((label_name(&pair.key, options.keeps_utf8)?, pair.value.text())));
-        Self {
-            job,
-            instance: find(SERVICE_INSTANCE),
-            promoted: promoted.collect(),
-            keeps_utf8: options.keeps_utf8,
-        }
-    }
-}
 
 /// Converts attributes into labels. The values of attributes whose names become the same label name are joined by `;`.
 ///
@@ -59,13 +21,13 @@ impl<'a> ResourceLabels<'a> {
 /// The reason for which the data point is rejected: an attribute has no usable name.
 pub(super) fn to_labels<'a>(
     attributes: impl Iterator<Item = &'a KeyValue<'a>>,
-    keeps_utf8: bool,
+    options: &TranslationOptions,
 ) -> Result<LabelMap<'a>> {
     let mut sorted: Vec<_> = attributes.collect();
     sorted.sort_by(|a, b| a.key.cmp(&b.key));
     let mut out = LabelMap::new();
     for attribute in sorted {
-        let name = label_name(&attribute.key, keeps_utf8).ok_or_else(|| {
+        let name = label_name(&attribute.key, options.keeps_name(&attribute.key)).ok_or_else(|| {
             Error::invalid(format!(
                 "attribute {:?} has no usable name",
                 String::from_utf8_lossy(&attribute.key)
@@ -84,21 +46,41 @@ pub(super) fn to_labels<'a>(
     Ok(out)
 }
 
+/// Shortens the values that exceed [`TranslationOptions::value_bytes_max`]. They end with `…` and a hash of the whole value, so that
+/// they stay distinct.
+pub(super) fn shorten_values(labels: &mut LabelMap<'_>, options: &TranslationOptions) {
+    let Some(bytes_max) = options.value_bytes_max else { return };
+    for value in labels.values_mut().filter(|value| value.len() > bytes_max) {
+        let mut hasher = fnv::FnvHasher::default();
+        hasher.write(value);
+        let (text, mark) = (String::from_utf8_lossy(value), format!("…{:016x}", hasher.finish()));
+        // If the limit leaves no room for the mark, admission rejects the series and names the limit.
+        if let Some(room) = bytes_max.checked_sub(mark.len()) {
+            *value = [&text[..text.floor_char_boundary(room)], &mark].concat().into_bytes().into();
+        }
+    }
+}
+
 /// Labels that all series of a scope have.
 #[derive(Clone, Copy)]
 pub(super) struct ScopeContext<'a> {
+    pub options: &'a TranslationOptions,
     pub resource_labels: &'a ResourceLabels<'a>,
     pub scope_labels: &'a [MetadataPair<'a>],
 }
 
 /// Labels for [`TranslationOptions::has_scope_labels`].
-pub(super) fn scope_labels<'a>(metrics: &'a ScopeMetrics<'_>, keeps_utf8: bool) -> Vec<MetadataPair<'a>> {
+pub(super) fn scope_labels<'a>(
+    metrics: &'a ScopeMetrics<'_>,
+    options: &TranslationOptions,
+) -> Vec<MetadataPair<'a>> {
     let scope = &metrics.scope;
     if scope.name.is_empty() {
         return Vec::new();
     }
     let attributes = scope.attributes.iter().filter_map(|attribute| {
-        let name = label_name(&[b"otel_scope_", attribute.key.as_ref()].concat(), keeps_utf8)?.into_owned();
+        let name = [b"otel_scope_", attribute.key.as_ref()].concat();
+        let name = label_name(&name, options.keeps_name(&name))?.into_owned();
         Some((name.into(), attribute.value.text()))
     });
     let fields: [(&[u8], &[u8]); 3] = [
@@ -115,17 +97,15 @@ impl<'a> ScopeContext<'a> {
     /// # Errors
     /// The errors of [`to_labels`].
     pub(super) fn labels(self, header: &'a PointHeader<'_>) -> Result<LabelMap<'a>> {
-        let mut out = to_labels(header.attributes.iter(), self.resource_labels.keeps_utf8)?;
+        let mut out = to_labels(header.attributes.iter(), self.options)?;
         for (name, value) in &self.resource_labels.promoted {
             out.entry(Cow::Borrowed(name)).or_insert(Cow::Borrowed(value));
         }
         for (name, value) in self.scope_labels {
             out.insert(Cow::Borrowed(name), Cow::Borrowed(value));
         }
-        let Self { resource_labels, .. } = self;
-        for (name, value) in [(&b"job"[..], &resource_labels.job), (b"instance", &resource_labels.instance)] {
-            out.extend(value.as_deref().map(|value| (Cow::Borrowed(name), Cow::Borrowed(value))));
-        }
+        self.resource_labels.add_identity(&mut out, self.options);
+        shorten_values(&mut out, self.options);
         Ok(out)
     }
 }
@@ -139,8 +119,13 @@ pub(super) fn new_series<'s>(
     let is_replaced =
         |name: &[u8]| name == METRIC_NAME || extra.is_some_and(|(extra, _)| extra.as_bytes() == name);
     let attributes = labels.iter().map(|(name, value)| (name.as_ref(), value.as_ref()));
-    let mut labels = vec![(METRIC_NAME, name.as_bytes())];
+    let mut labels = Vec::with_capacity(attributes.len() + 2);
+    labels.push((METRIC_NAME, name.as_bytes()));
     labels.extend(attributes.filter(|(name, _)| !is_replaced(name)));
-    labels.extend(extra.map(|(name, value)| (name.as_bytes(), value.as_bytes())));
+    if let Some((name, value)) = extra {
+        // In its sorted place, which saves admission a copy and a sort for each bucket.
+        let at = labels.partition_point(|(other, _)| *other < name.as_bytes());
+        labels.insert(at, (name.as_bytes(), value.as_bytes()));
+    }
     Series { labels, ..Series::default() }
 }

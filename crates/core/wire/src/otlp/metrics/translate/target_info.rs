@@ -3,9 +3,8 @@
 
 use crate::error::WireError;
 use crate::otlp::metrics::translate::TranslationOptions;
-use crate::otlp::metrics::translate::labels::{
-    ResourceLabels, SERVICE_INSTANCE, SERVICE_NAME, SERVICE_NAMESPACE, new_series, to_labels,
-};
+use crate::otlp::metrics::translate::labels::{new_series, shorten_values, to_labels};
+use crate::otlp::metrics::translate::resource::{IDENTIFYING, ResourceLabels};
 use crate::otlp::metrics::{PointHeader, ResourceMetrics};
 use crate::series::{MetricMetadata, MetricType, SeriesVisitor};
 use std::borrow::Cow;
@@ -25,8 +24,7 @@ pub(super) fn target_info(
     options: &TranslationOptions,
     visitor: &mut impl SeriesVisitor,
 ) -> Result<(), WireError> {
-    let identifying = [SERVICE_NAME, SERVICE_NAMESPACE, SERVICE_INSTANCE];
-    let others = resource.attributes.iter().filter(|pair| !identifying.contains(&pair.key.as_ref()));
+    let others = resource.attributes.iter().filter(|pair| !IDENTIFYING.contains(&pair.key.as_ref()));
     let ResourceLabels { job, instance, .. } = resource_labels;
     if (job.is_none() && instance.is_none()) || others.clone().next().is_none() {
         return Ok(());
@@ -39,15 +37,16 @@ pub(super) fn target_info(
         return Ok(());
     };
     let labels = if options.has_identifying_attributes {
-        to_labels(resource.attributes.iter(), options.keeps_utf8)
+        to_labels(resource.attributes.iter(), options)
     } else {
-        to_labels(others, options.keeps_utf8)
+        to_labels(others, options)
     };
     // The series is left out if an attribute has no usable name. The data points are stored, so this is no error.
     let Ok(mut labels) = labels else { return Ok(()) };
     for (name, value) in [(&b"job"[..], job), (b"instance", instance)] {
         labels.extend(value.as_deref().map(|value| (Cow::Borrowed(name), Cow::Borrowed(value))));
     }
+    shorten_values(&mut labels, options);
     let mut series = new_series("target_info", &labels, None);
     if (last - first) / STEP_MS < SAMPLES_MAX {
         let steps = (first..last).step_by(STEP_MS as usize);

@@ -2,7 +2,7 @@
 
 use super::check_single_kind;
 use crate::run::sample::histogram::Histogram;
-use crate::run::sample::{Annotation, AnnotationSink, Value, Window};
+use crate::run::sample::{Annotation, AnnotationSink, Samples, Value, Window};
 use model::sample::ResetHint;
 use query_shared::eval::counter::{SampledInterval, distance_of_zero, increase, is_aggregated_between};
 use std::sync::Arc;
@@ -34,6 +34,25 @@ pub fn extrapolated_change(
     let change = if window.never_decreases { last.1 - first.1 } else { increase(window.floats) };
     let zero = distance_of_zero(first.1, change);
     Some(Value::Float(change * sampled.extrapolation_factor(before_ns, end_ns, zero)))
+}
+
+/// Whether `samples` are the whole life of a counter that ended before `end_ns`, and are so few that the extrapolation by half their
+/// distance adds 2 % or more.
+pub fn is_short_counter(samples: &Samples, end_ns: i64) -> bool {
+    const INTERVALS_MAX: usize = 25;
+    let (first, last, intervals) = match (&samples.floats[..], &samples.histograms[..]) {
+        ([first, others @ .., last], []) => (*first, *last, others.len() + 1),
+        ([], [first, others @ .., last]) => {
+            ((first.0, first.1.count), (last.0, last.1.count), others.len() + 1)
+        }
+        _ => return false,
+    };
+    let distance_ns = last.0.saturating_sub(first.0) / intervals as i64;
+    first.1 == 0.0
+        && last.1 > 0.0
+        && intervals <= INTERVALS_MAX
+        && samples.omitted.is_empty()
+        && end_ns.saturating_sub(last.0) > distance_ns.saturating_mul(2)
 }
 
 /// Change from the first to the last of at least two histograms. The result is a gauge.

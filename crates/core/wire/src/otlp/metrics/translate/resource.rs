@@ -1,0 +1,154 @@
+//! The labels that tell the series of one resource from those of others.
+
+use crate::otlp::metrics::name::label_name;
+use crate::otlp::metrics::translate::labels::LabelMap;
+use crate::otlp::metrics::translate::{TranslationOptions, is_cumulative};
+use crate::otlp::metrics::{MetricData, MetricsData, ResourceMetrics};
+use crate::otlp::value::{AnyValue, KeyValue};
+use crate::push::MetadataPair;
+use std::borrow::Cow;
+use std::hash::Hasher as _;
+
+const SERVICE_NAME: &[u8] = b"service.name";
+const SERVICE_NAMESPACE: &[u8] = b"service.namespace";
+const SERVICE_INSTANCE: &[u8] = b"service.instance.id";
+
+/// The attributes that `job` and `instance` are made of.
+pub(super) const IDENTIFYING: [&[u8]; 3] = [SERVICE_NAME, SERVICE_NAMESPACE, SERVICE_INSTANCE];
+
+/// Attributes that say where a sender runs. A change of this list changes the labels of users' series.
+const PLACES: [&[u8]; 7] = [
+    b"deployment.environment",
+    b"deployment.environment.name",
+    b"host.name",
+    b"k8s.cluster.name",
+    b"k8s.container.name",
+    b"k8s.namespace.name",
+    b"k8s.pod.name",
+];
+
+/// Labels that all series of a resource have.
+pub(super) struct ResourceLabels<'a> {
+    /// `service.name`, after `service.namespace` and a slash if there is a namespace.
+    pub job: Option<Cow<'a, [u8]>>,
+    /// `service.instance.id`, or the result of [`derived_instance`].
+    pub instance: Option<Cow<'a, [u8]>>,
+    is_instance_derived: bool,
+    pub promoted: Vec<MetadataPair<'a>>,
+}
+
+impl TranslationOptions {
+    fn promotes(&self, key: &[u8]) -> bool {
+        (self.keeps_series_apart && PLACES.contains(&key))
+            || self.promoted_attributes.iter().any(|name| name.as_bytes() == key)
+    }
+
+    fn derives_instance(&self, attributes: &[KeyValue<'_>]) -> bool {
+        let is_id = |pair: &KeyValue<'_>| pair.key == SERVICE_INSTANCE && !pair.value.text().is_empty();
+        self.keeps_series_apart && !attributes.iter().any(is_id)
+    }
+
+    /// Gives `process.creation.time` to the resources of Micrometer that name no process, because its replicas have equal resources. It
+    /// exports each meter from its creation on, so the earliest start time stays the same while the process runs. That is not so in
+    /// Go's SDK, which leaves out the instruments that are still unused.
+    pub fn name_processes(&self, metrics: &mut MetricsData<'_>) {
+        const CREATION_TIME: &[u8] = b"process.creation.time";
+        const OF_PROCESS: [&[u8]; 6] = [
+            SERVICE_INSTANCE,
+            CREATION_TIME,
+            b"process.pid",
+            b"container.id",
+            b"k8s.pod.name",
+            b"k8s.pod.uid",
+        ];
+        let is_micrometer = |pair: &KeyValue<'_>| {
+            *pair.key == *b"telemetry.sdk.name" && *pair.value.text() == *b"io.micrometer"
+        };
+        for ResourceMetrics { attributes, scopes } in &mut metrics.resources {
+            let is_named = || attributes.iter().any(|pair| OF_PROCESS.contains(&&*pair.key));
+            if !self.keeps_series_apart || !attributes.iter().any(is_micrometer) || is_named() {
+                continue;
+            }
+            let all = scopes.iter().flat_map(|scope| &scope.metrics).map(|metric| &metric.data);
+            let headers = all.filter(|data| counts_since_creation(data)).flat_map(MetricData::headers);
+            let starts_ns = headers.filter_map(|header| i64::try_from(header.start_ns).ok());
+            if let Some(start_ns) = starts_ns.filter(|start_ns| *start_ns > 0).min() {
+                let value = AnyValue::String(model::time::rfc3339(start_ns).into_bytes().into());
+                attributes.push(KeyValue { key: CREATION_TIME.into(), value });
+            }
+        }
+    }
+
+    /// Returns a test for the keys of a resource's `attributes` on which the labels of its series depend.
+    pub fn shapes_labels<'s>(&'s self, attributes: &[KeyValue<'_>]) -> impl Fn(&[u8]) -> bool + use<'s> {
+        let is_derived = self.derives_instance(attributes);
+        move |key| IDENTIFYING.contains(&key) || (is_derived && tells_instance(key)) || self.promotes(key)
+    }
+}
+
+impl<'a> ResourceLabels<'a> {
+    pub(super) fn new(resource: &'a ResourceMetrics<'_>, options: &TranslationOptions) -> Self {
+        let attributes = &resource.attributes;
+        let find =
+            |name: &[u8]| attributes.iter().find(|pair| pair.key == name).map(|pair| pair.value.text());
+        let job = find(SERVICE_NAME).map(|name| match find(SERVICE_NAMESPACE) {
+            Some(namespace) => Cow::Owned([&namespace, &b"/"[..], &name].concat()),
+            None => name,
+        });
+        let is_instance_derived = options.derives_instance(attributes);
+        let instance = if is_instance_derived {
+            derived_instance(attributes).map(Cow::Owned)
+        } else {
+            find(SERVICE_INSTANCE)
+        };
+        let promoted = attributes.iter().filter(|pair| options.promotes(&pair.key)).filter_map(|pair| {
+            Some((label_name(&pair.key, options.keeps_name(&pair.key))?, pair.value.text()))
+        });
+        Self { job, instance, is_instance_derived, promoted: promoted.collect() }
+    }
+
+    /// Adds `job` and `instance` to the labels of a data point. A derived instance gives way to that of the point.
+    pub(super) fn add_identity(&'a self, labels: &mut LabelMap<'a>, options: &TranslationOptions) {
+        let has_own = self.is_instance_derived && labels.contains_key(&b"instance"[..]);
+        let identity = [
+            (&b"job"[..], self.job.as_deref()),
+            (b"instance", self.instance.as_deref().filter(|_| !has_own)),
+        ];
+        for (name, value) in identity {
+            let Some(value) = value else { continue };
+            let replaced = labels.insert(name.into(), value.into());
+            if let Some(own) = replaced.filter(|own| options.keeps_series_apart && **own != *value) {
+                labels.entry([b"exported_", name].concat().into()).or_insert(own);
+            }
+        }
+    }
+}
+
+/// Gauges have no start time, and that of a delta or a summary may move with each export.
+fn counts_since_creation(data: &MetricData<'_>) -> bool {
+    is_cumulative(data) && !matches!(data, MetricData::Gauge(_) | MetricData::Summary(_))
+}
+
+/// Whether the attribute can tell two senders of one service apart. Those of the SDK itself are the same in all replicas.
+fn tells_instance(key: &[u8]) -> bool {
+    !IDENTIFYING.contains(&key) && !key.starts_with(b"telemetry.")
+}
+
+/// An instance id for a resource that has none: a hash of its pod, container, host, process and all other attributes. No fixed list
+/// would do, because receivers of the Collector also make a resource of each volume, table or queue. The id shows no value, so it
+/// reveals nothing that a rule masks or a token hides.
+///
+/// The hash is part of stored series, and must never change.
+fn derived_instance(attributes: &[KeyValue<'_>]) -> Option<Vec<u8>> {
+    let telling = attributes.iter().filter(|pair| tells_instance(&pair.key));
+    let mut pairs: Vec<_> =
+        telling.map(|pair| (&*pair.key, pair.value.text())).filter(|(_, value)| !value.is_empty()).collect();
+    pairs.sort_unstable();
+    let mut hasher = fnv::FnvHasher::default();
+    for text in pairs.iter().flat_map(|(key, value)| [*key, &**value]) {
+        hasher.write(text);
+        // No UTF-8 has this byte.
+        hasher.write(&[0xff]);
+    }
+    (!pairs.is_empty()).then(|| format!("{:016x}", hasher.finish()).into_bytes())
+}

@@ -1,0 +1,177 @@
+//! The hashes that stand for one export of a resource.
+
+use model::Tenant;
+use std::hash::BuildHasher as _;
+use wire::otlp::metrics::translate::TranslationOptions;
+use wire::otlp::metrics::{
+    CUMULATIVE, DELTA, Metric, MetricData, PointHeader, ResourceMetrics, ScopeMetrics,
+};
+use wire::otlp::value::{AnyValue, KeyValue};
+
+/// The metrics that a resource has sent at one time.
+#[derive(Debug)]
+pub(super) struct Export {
+    /// Hash of the tenant and all attributes.
+    pub resource: u64,
+    /// Hash of the tenant and the attributes on which the labels depend.
+    pub labels: u64,
+    /// Time of the earliest point, by the sender's clock.
+    pub time_ms: i64,
+    /// `time_ms` of the resource's first export.
+    pub known_since_ms: i64,
+    pub received_ns: i64,
+    /// Sorted hashes of all metrics, and of all counters with their start times.
+    pub contents: Vec<u64>,
+    /// The first series of each metric with its start time, or 0 if it is no counter; sorted.
+    probes: Vec<(u64, u64)>,
+}
+
+impl Export {
+    pub(super) fn bytes(&self) -> usize {
+        /// The export itself, its allocations and its entries in two maps.
+        const FIXED_BYTES: usize = 200;
+        FIXED_BYTES + size_of_val(self.contents.as_slice()) + size_of_val(self.probes.as_slice())
+    }
+
+    pub(super) fn has(&self, hash: u64) -> bool {
+        self.contents.binary_search(&hash).is_ok()
+    }
+
+    /// A series that another sender has written since the `previous` export of this resource. That sender has other attributes, or it
+    /// has the same ones and began to count later. A sender that merely replaces another is neither.
+    pub(super) fn shared_series(&self, previous: &Self, last_writer: &Self) -> Option<u64> {
+        let is_other = last_writer.resource != self.resource && last_writer.time_ms >= previous.time_ms;
+        let rival = if is_other { last_writer } else { previous };
+        let is_shared = |(series, start_ns): &&(u64, u64)| {
+            let at = rival.probes.partition_point(|probe| probe.0 < *series);
+            let same = rival.probes.get(at).filter(|probe| probe.0 == *series);
+            same.is_some_and(|probe| is_other || (1..probe.1).contains(start_ns))
+        };
+        if rival.probes == self.probes && !is_other {
+            return None;
+        }
+        self.probes.iter().find(is_shared).map(|probe| probe.0)
+    }
+}
+
+/// Whether the points of `metric` count from 0 at their start time. The Collector's receivers and the instrumentation of hosts give
+/// their own start time to counters that another program or the kernel has kept for much longer.
+pub(super) fn counts_from_start(scope: &ScopeMetrics<'_>, metric: &Metric<'_>) -> bool {
+    const RECEIVERS: [&[u8]; 2] =
+        [b"github.com/open-telemetry/opentelemetry-collector-contrib/receiver/", b"otelcol/"];
+    const OBSERVED: [&[u8]; 3] = [b"system.", b"container.", b"k8s."];
+    let is_counter = match &metric.data {
+        MetricData::Sum(sum) => sum.is_monotonic && sum.points.temporality == CUMULATIVE,
+        MetricData::Summary(_) => true,
+        data => temporality(data) == Some(CUMULATIVE),
+    };
+    is_counter
+        && !RECEIVERS.iter().any(|prefix| scope.scope.name.starts_with(prefix))
+        && !OBSERVED.iter().any(|prefix| metric.name.starts_with(prefix))
+}
+
+fn temporality(data: &MetricData<'_>) -> Option<i32> {
+    match data {
+        MetricData::Sum(sum) => Some(sum.points.temporality),
+        MetricData::Histogram(histogram) => Some(histogram.temporality),
+        MetricData::ExponentialHistogram(histogram) => Some(histogram.temporality),
+        MetricData::None | MetricData::Gauge(_) | MetricData::Summary(_) => None,
+    }
+}
+
+/// Makes the hashes of one process.
+#[derive(Debug, Default)]
+pub(super) struct Hasher(foldhash::quality::RandomState);
+
+impl Hasher {
+    /// Returns `None` for a resource that has only deltas, which any number of senders can add to one series.
+    pub(super) fn export(
+        &self,
+        tenant: &Tenant,
+        resource: &ResourceMetrics<'_>,
+        options: &TranslationOptions,
+        received_ns: i64,
+    ) -> Option<Export> {
+        let (mut contents, mut probes, mut time_ms) = (Vec::new(), Vec::new(), i64::MAX);
+        for (scope, metric) in
+            metrics(resource).filter(|(_, metric)| temporality(&metric.data) != Some(DELTA))
+        {
+            let mut headers = metric.data.headers();
+            let Some(first) = headers.next() else { continue };
+            let (hash, is_counter) = (self.metric(scope, metric), counts_from_start(scope, metric));
+            let series = self.series(hash, first);
+            contents.push(hash);
+            probes.push((series, if is_counter { first.start_ns } else { 0 }));
+            time_ms = time_ms.min(first.ts_ms());
+            if is_counter {
+                contents.push(self.0.hash_one((series, first.start_ns)));
+                contents.extend(headers.map(|header| self.counter(hash, header)));
+            }
+        }
+        if probes.is_empty() {
+            return None;
+        }
+        contents.sort_unstable();
+        contents.dedup();
+        contents.shrink_to_fit();
+        probes.sort_unstable();
+        probes.shrink_to_fit();
+        let (mut all, mut labels) = (self.tenant(tenant), self.tenant(tenant));
+        let shapes_labels = options.shapes_labels(&resource.attributes);
+        for pair in &resource.attributes {
+            let hash = self.pair(pair);
+            all = all.wrapping_add(hash);
+            labels = labels.wrapping_add(if shapes_labels(&pair.key) { hash } else { 0 });
+        }
+        Some(Export {
+            resource: all,
+            labels,
+            time_ms,
+            known_since_ms: time_ms,
+            received_ns,
+            contents,
+            probes,
+        })
+    }
+
+    pub(super) fn tenant(&self, tenant: &Tenant) -> u64 {
+        self.0.hash_one(tenant.as_str())
+    }
+
+    pub(super) fn metric(&self, scope: &ScopeMetrics<'_>, metric: &Metric<'_>) -> u64 {
+        self.0.hash_one((&scope.scope.name, &metric.name))
+    }
+
+    /// A counter that starts again is another one.
+    pub(super) fn counter(&self, metric: u64, header: &PointHeader<'_>) -> u64 {
+        self.0.hash_one((self.series(metric, header), header.start_ns))
+    }
+
+    /// A sum, because the order of attributes has no meaning.
+    fn series(&self, metric: u64, header: &PointHeader<'_>) -> u64 {
+        header.attributes.iter().fold(metric, |sum, pair| sum.wrapping_add(self.pair(pair)))
+    }
+
+    fn pair(&self, pair: &KeyValue<'_>) -> u64 {
+        match &pair.value {
+            // The text of a number would need an allocation.
+            AnyValue::Int(number) => self.0.hash_one((&pair.key, number)),
+            value => self.0.hash_one((&pair.key, value.text())),
+        }
+    }
+
+    /// Name of the metric whose first series is `series`.
+    pub(super) fn metric_name(&self, resource: &ResourceMetrics<'_>, series: u64) -> Option<String> {
+        let (_, metric) = metrics(resource).find(|(scope, metric)| {
+            let first = metric.data.headers().next();
+            first.is_some_and(|first| self.series(self.metric(scope, metric), first) == series)
+        })?;
+        Some(String::from_utf8_lossy(&metric.name).into_owned())
+    }
+}
+
+fn metrics<'r, 'a>(
+    resource: &'r ResourceMetrics<'a>,
+) -> impl Iterator<Item = (&'r ScopeMetrics<'a>, &'r Metric<'a>)> {
+    resource.scopes.iter().flat_map(|scope| scope.metrics.iter().map(move |metric| (scope, metric)))
+}
