@@ -283,3 +283,20 @@ fn log_records_survive_a_change_of_the_only_client() {
     config.clients[0].name = "c".to_owned();
     assert!(!before.is_same_without_routes(&graph(&config), &config));
 }
+
+#[test]
+fn senders_stay_apart_as_series_unless_the_conventions_of_another_program_apply() {
+    let resource = |pid: u32| {
+        let attributes = serde_json::json!([{"key": "process.pid", "value": {"intValue": pid}}]);
+        let metric = serde_json::json!({"name": "load", "gauge": {"dataPoints": [{"asInt": 1, "timeUnixNano": NOW_NS}]}});
+        serde_json::json!({"resource": {"attributes": attributes}, "scopeMetrics": [{"metrics": [metric]}]})
+    };
+    let body = serde_json::json!({"resourceMetrics": [resource(1), resource(2)]}).to_string();
+    let body = wire::otlp::metrics::json_to_proto::metrics(body.as_bytes()).unwrap();
+    for (settings, count) in [("{}", 2), ("{conventions: collector}", 1), ("{conventions: alloy}", 1)] {
+        let options = SeriesOptions::new(&config::yaml::parse(settings).unwrap()).unwrap();
+        let rows = options.rows(&body, NOW_NS).into_iter().filter(|row| row.name() == "load");
+        let series: std::collections::BTreeSet<_> = rows.map(|row| row.labels).collect();
+        assert_eq!(series.len(), count, "{settings}");
+    }
+}
