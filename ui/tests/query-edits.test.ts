@@ -7,7 +7,6 @@ import { traceqlSteps } from '../src/language/explainTraceql.ts'
 import {
   ALL_STREAMS,
   countQuery,
-  exceptionProbe,
   keptValues,
   linesOf,
   linesOfRow,
@@ -19,7 +18,7 @@ import {
   withLogFilters,
   withValue,
   withoutLevels,
-  wordsToExceptionQuery,
+  wordsToQuery,
   type FieldName,
 } from '../src/language/logql.ts'
 import { histogramSelector, unitOf, withGrouping, withIntervals, withMatcher } from '../src/language/promql.ts'
@@ -103,15 +102,8 @@ test('kept values are listed and released', async () => {
   expect(withKeptValues(await logql('{b="z"} | json | a="x"'), line, [])).toBe('{b="z"} | json')
 })
 
-test('words can be searched in exception attributes, too', async () => {
-  const stages = stagesOf(await logql(wordsToExceptionQuery('Null -health'))).map(({ text }) => text)
-  expect(stages?.slice(1)).toEqual([
-    '| line_and_exception=~"(?is).*Null.*"',
-    '| line_and_exception!~"(?is).*health.*"',
-    '| drop line_and_exception',
-  ])
-  expect(exceptionProbe('a -b c')).toContain('| exception_type=~"(?is).*(a|c).*" or exception_message=~')
-  expect(exceptionProbe('-health')).toBe('')
+test('the wanted words of a search are marked', async () => {
+  expect(searchedTexts(await logql(wordsToQuery('Null -health "a b" -"c d"')))).toEqual(['Null', 'a b'])
 })
 
 test('counts leave out stages of the result, and errors of parsers', async () => {

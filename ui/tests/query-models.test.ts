@@ -53,7 +53,7 @@ function randomModel(random: Random, language: Language): QueryModel {
   }
   function filter(origin: Filter['origin']): Filter {
     if (origin === 'text')
-      return { name: '', origin, operator: random.pick([...MATCHERS, '|>', '!>']), values: [text()] }
+      return { name: '', origin, operator: random.pick([...MATCHERS, '|>', '!>', 'search']), values: [text()] }
     if (language === 'traceql' && random.chance(0.2))
       return { name: random.pick(['name', 'trace:id']), origin, operator: '=', values: [JSON.stringify(text())] }
     const compares = language === 'traceql' || origin !== 'label'

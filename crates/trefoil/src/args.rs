@@ -417,6 +417,8 @@ pub enum OutputFormat {
     /// One JSON object per line
     #[value(alias = "json")]
     Jsonl,
+    /// CSV with a heading, and a column for each label
+    Csv,
 }
 
 /// Format of a printed trace.

@@ -8,6 +8,7 @@ mod client;
 pub mod cluster;
 pub mod completions;
 pub mod compose;
+mod csv;
 pub mod diagnose;
 pub mod explain;
 pub mod export;

@@ -77,11 +77,27 @@ const TRACE_NAMES = ['trace_id', 'traceid', 'traceID', 'trace.id', 'traceId', 'T
 const SPAN_NAMES = ['span_id', 'spanid', 'spanID', 'span.id', 'spanId', 'SpanId']
 const isTraceId = (text: string) => /^([0-9a-f]{16}|[0-9a-f]{32})$/i.test(text) && !/^0+$/.test(text)
 
+/** Ids in plain text: in a `traceparent`, in the brackets of Spring Boot, and after their names. */
+const PAIRS = [
+  /\b00-([0-9a-f]{32})-([0-9a-f]{16})-[0-9a-f]{2}\b/,
+  /[[,]([0-9a-f]{32}|[0-9a-f]{16})[-,]([0-9a-f]{16})(?:,true|,false)?\]/,
+]
+const NAMED_TRACE = /trace[_.-]?id["'\\=: ]+([0-9a-f]{32}|[0-9a-f]{16})\b/i
+const NAMED_SPAN = /span[_.-]?id["'\\=: ]+([0-9a-f]{16})\b/i
+
+const pairOf = (line: Line) => PAIRS.map((pair) => pair.exec(line.text)).find(Boolean)
+const firstValue = (line: Line, names: string[]) => names.map((name) => fieldValue(line, name)).find(Boolean)
+
+/** Id of the span that a line belongs to; empty if it names none. */
+export function spanOf(line: Line): string {
+  // A field of plain text can end with punctuation, as in `[span_id=…]`.
+  const named = firstValue(line, SPAN_NAMES)?.match(/^\w+/)?.[0]
+  return (named ?? NAMED_SPAN.exec(line.text)?.[1] ?? pairOf(line)?.[2] ?? '').toLowerCase()
+}
+
 /** Trace and span that a line belongs to. */
 export function traceOf(line: Line): { traceId: string; spanId: string } | undefined {
-  const value = (names: string[]) => names.map((name) => fieldValue(line, name)).find((text) => text !== '') ?? ''
-  const named = value(TRACE_NAMES)
-  const parent = /\b00-([0-9a-f]{32})-([0-9a-f]{16})-[0-9a-f]{2}\b/.exec(line.text)
-  const traceId = isTraceId(named) ? named.toLowerCase() : (parent?.[1] ?? '')
-  return traceId ? { traceId, spanId: value(SPAN_NAMES).toLowerCase() || (parent?.[2] ?? '') } : undefined
+  const ids = [firstValue(line, TRACE_NAMES), NAMED_TRACE.exec(line.text)?.[1], pairOf(line)?.[1]]
+  const traceId = ids.find((id) => isTraceId(id ?? ''))
+  return traceId ? { traceId: traceId.toLowerCase(), spanId: spanOf(line) } : undefined
 }

@@ -15,7 +15,7 @@ export interface Line {
   ns: string
   ms: number
   text: string
-  /** The text as a row shows it: without colours of terminals, and not longer than a row needs. */
+  /** The text as a row shows it: without colours of terminals, and not longer than a row needs. An event without a body shows its name. */
   shown: string
   level: Level
   labels: Labels
@@ -101,7 +101,8 @@ function linesOf(streams: StreamEntry[]): Line[] {
       const parsed = extra?.parsed ?? {}
       const level = levelOf(metadata.detected_level ?? stream.detected_level ?? parsed.level ?? stream.level)
       const ms = msOfNs(ns)
-      lines.push({ id: ns, ns, ms, text, shown: shownText(text), level, labels: stream, metadata, parsed })
+      const shown = shownText(text || (metadata.event_name ?? stream.event_name ?? ''))
+      lines.push({ id: ns, ns, ms, text, shown, level, labels: stream, metadata, parsed })
     }
   }
   return lines

@@ -1,4 +1,4 @@
-// Extends a word search to exception attributes where that finds something.
+// Extends a word search of traces to exception attributes where that finds something.
 //
 // The query that also reads attributes is slower than the plain one. So the plain one runs first, a probe beside it looks only
 // at the attributes, and the query in the address is replaced if the probe has a hit.

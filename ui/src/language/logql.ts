@@ -20,55 +20,12 @@ export const ALL_MATCHER = ALL_STREAMS.slice(1, -1)
 /** Whether the text is words to search for instead of a query. */
 export const isWords = (text: string): boolean => text.trim() !== '' && !/[{}]/.test(text) && !/\w\s*\(/.test(text)
 
-/** Splits `timeout -health "card refused"` into its three terms. */
-const termsOf = (text: string) =>
-  (text.match(/-?"[^"]*"|\S+/g) ?? []).map((word) => ({
-    isExcluded: word.length > 1 && word.startsWith('-'),
-    plain: word.replace(/^-(?=.)/, '').replace(/^"(.*)"$/, '$1'),
-  }))
+/** Turns `timeout -health "card refused"` into a query. The server reads the words. */
+export const wordsToQuery = (text: string): string => `${ALL_STREAMS} | search ${quoted(text.trim())}`
 
-/** Turns `timeout -health "card refused"` into a query. */
-export function wordsToQuery(text: string): string {
-  const filters = termsOf(text).map(({ isExcluded, plain }) => {
-    const simple = !/[a-zA-Z]/.test(plain)
-    if (simple) return `${isExcluded ? '!=' : '|='} ${quoted(plain)}`
-    return `${isExcluded ? '!~' : '|~'} ${quoted('(?i)' + escapedRegex(plain))}`
-  })
-  return [ALL_STREAMS, ...filters].join(' ')
-}
-
-/** OpenTelemetry's attributes, and the structured metadata that the stack traces of common loggers become. */
-const EXCEPTION_FIELDS = [
-  'exception_type',
-  'exception_message',
-  'exception_stacktrace',
-  'stack_trace',
-  'error_stack_trace',
-  'err_stack',
-  'exc_info',
-  'stack',
-]
-/** Label that holds the text of a line together with its exception attributes. */
-export const SEARCHED_LABEL = 'line_and_exception'
-
-const containing = (regex: string) => quoted(`(?is).*${regex}.*`)
-
-/** Like `wordsToQuery`, but a word may also stand in an exception attribute. The query cannot use the index of words. */
-export function wordsToExceptionQuery(text: string): string {
-  const template = ['__line__', ...EXCEPTION_FIELDS.map((name) => `.${name}`)].map((part) => `{{${part}}}`).join(' ')
-  const filters = termsOf(text).map(
-    ({ isExcluded, plain }) => `${SEARCHED_LABEL}${isExcluded ? '!~' : '=~'}${containing(escapedRegex(plain))}`,
-  )
-  const format = `label_format ${SEARCHED_LABEL}=${quoted(template)}`
-  return [ALL_STREAMS, format, ...filters, `drop ${SEARCHED_LABEL}`].join(' | ')
-}
-
-/** Query for the lines that have a wanted word in an exception attribute; empty if all words are excluded. */
-export function exceptionProbe(text: string): string {
-  const wanted = termsOf(text).flatMap(({ isExcluded, plain }) => (isExcluded ? [] : escapedRegex(plain)))
-  const conditions = EXCEPTION_FIELDS.map((name) => `${name}=~${containing(`(${wanted.join('|')})`)}`)
-  return wanted.length > 0 ? `${ALL_STREAMS} | ${conditions.join(' or ')}` : ''
-}
+/** The query for the lines of these traces, wherever a line has the id. */
+export const traceLinesQuery = (ids: string[], selector = ALL_STREAMS): string =>
+  `${selector} | trace ${ids.map((id) => quoted(id.padStart(32, '0'))).join(' or ')}`
 
 /** Place where a field's values come from. */
 export type FieldOrigin = 'label' | 'metadata' | 'line'
@@ -83,10 +40,12 @@ export interface FieldName {
 const PARSERS = ['json', 'logfmt', 'pattern', 'regexp', 'unpack']
 /** These stages and those after them apply to the whole result or to numbers. */
 const RESULT_STAGES = ['sort', 'distinct', 'stats', 'unwrap']
+/** Filters that begin with a keyword. */
+export const SEARCH_STAGES = ['search', 'trace', 'span']
 const LEVELS = ['detected_level', 'level', 'severity', 'severity_text']
 export const DROP_ERRORS = ' | drop __error__, __error_details__'
 
-/** The keyword of a stage; empty for a filter. */
+/** The keyword of a stage; empty for a filter without one. */
 export const stageName = ({ children: [pipe, first, second] }: SyntaxNode): string =>
   pipe?.text === '|' && first?.kind === 'token' && first.text !== '(' && second?.kind !== 'join'
     ? first.text.toLowerCase()

@@ -14,6 +14,9 @@ export const LOGQL_STAGES: Word[] = [
   ['drop', 'removes labels'],
   ['keep', 'removes all other labels'],
   ['unwrap', 'takes a number from a label, for metrics'],
+  ['search', 'keeps lines with these words in their text or metadata: search "timeout -health"'],
+  ['trace', 'keeps the lines of a trace, wherever they have its id: trace "ID"'],
+  ['span', 'keeps the lines of a span, wherever they have its id: span "ID"'],
   ['trace.duration', 'keeps lines of traces with this duration: trace.duration > 2s'],
   ['trace.status', 'keeps lines of traces with such a span: trace.status = error'],
   ['trace.service', 'keeps lines of traces that pass a service: trace.service = "payment"'],
@@ -154,7 +157,7 @@ export const TRACEQL_FUNCTIONS: Word[] = [
 
 export const KEYWORDS = new Set(
   (
-    'json logfmt pattern regexp unpack decolorize line_format label_format drop keep unwrap distinct sort by without on ' +
+    'json logfmt pattern regexp unpack decolorize line_format label_format drop keep unwrap search distinct sort by without on ' +
     'stats ignoring group_left group_right and or unless bool offset select with error ok unset true false nil in not of'
   ).split(' '),
 )

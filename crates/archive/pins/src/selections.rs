@@ -3,17 +3,12 @@
 use crate::pin::Pin;
 use base::unit::{MINUTE_NS, MS_NS};
 use base::{Error, Result};
-use model::span::TraceId;
-use model::{
-    LineFilter, MatchOp, Matcher, Needle, PerSignal, PinnedRows, PinnedSelection, Predicate, Signal,
-    TimeRange,
-};
+use model::{MatchOp, Matcher, PerSignal, PinnedRows, PinnedSelection, Predicate, Signal, TimeRange};
 use query::join::{Language, joined_queries};
 use query::shared::join::trace_id;
 use query::traceql::SpanFilter;
 use query::traceql::parse::ast::{Expr, FieldExpr, FieldOp, Pipeline, SpansetExpr, Stage};
 use query::{logql, promql, traceql};
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Time before a pin whose samples are kept too, because the first points of a graph are computed from them.
@@ -124,52 +119,26 @@ fn any_of(label: &str, prefix: &str, values: &[&str]) -> Result<Option<Matcher>>
     }
 }
 
-/// Returns the forms in which programs write the trace id that a pin spells as `given`. Clients with ids of 64 bits write only 16
-/// digits, and some leave out all zeros at the front.
-fn spellings(id: &TraceId, given: &str) -> BTreeSet<String> {
-    let whole = base::hex::encode(id);
-    let forms = [
-        whole.as_str(),
-        whole.strip_prefix("0000000000000000").unwrap_or(&whole),
-        whole.trim_start_matches('0'),
-    ];
-    let cased = forms.into_iter().flat_map(|form| [form.to_owned(), form.to_uppercase()]);
-    cased.chain([given.to_owned()]).filter(|text| trace_id::is_id(text)).collect()
-}
-
 /// Adds the log streams whose labels name a pinned trace. Returns conditions of which one holds for each other row of these traces.
 fn add_traces(pin: &Pin, selectors: &mut Vec<Selector>) -> Result<Vec<(Signal, Predicate)>> {
-    let parse = |text: &String| {
-        trace_id::parse(text.as_bytes()).ok_or_else(|| {
-            Error::invalid(format!("the trace id is {text:?}; it must have 1 to 32 hexadecimal digits"))
-        })
-    };
-    let ids = pin.subjects.trace_ids.iter().map(parse).collect::<Result<Vec<_>>>()?;
+    let ids = &pin.subjects.trace_ids;
     if ids.is_empty() {
         return Ok(Vec::new());
     }
-    let mut predicates = vec![(Signal::Span, Predicate::Keys(ids.iter().copied().collect()))];
-    let of_ids =
-        Vec::from_iter(ids.iter().zip(&pin.subjects.trace_ids).map(|(id, given)| spellings(id, given)));
+    let lines = trace_id::lines_of_traces(ids)?;
+    let keys = ids.iter().filter_map(|text| trace_id::parse(text.as_bytes()));
+    let mut predicates = vec![(Signal::Span, Predicate::Keys(keys.collect()))];
+    // A hidden value in a line, such as a card number, can look like an id.
+    let may_search_texts = pin.policy.hidden().is_empty();
     for label in trace_id::LABELS {
-        let texts = of_ids.iter().flatten().map(String::as_str);
+        let texts = lines.ids.iter().map(String::as_str);
         let visible: Vec<&str> = texts.filter(|text| is_visible(pin, label, text)).collect();
         if let Some(matcher) = any_of(label, "", &visible)? {
             selectors.push((Signal::Line, vec![matcher.clone()]));
-            predicates.push((Signal::Line, Predicate::Metadata(matcher)));
+            predicates.extend((!may_search_texts).then_some((Signal::Line, Predicate::Metadata(matcher))));
         }
     }
-    // A hidden value in a line, such as a card number, can look like an id.
-    if pin.policy.hidden().is_empty() {
-        // A search for a short form also finds the longer ones.
-        let shortest = of_ids.iter().flat_map(|texts| {
-            texts.iter().filter(move |text| {
-                !texts.iter().any(|other| other != *text && text.contains(other.as_str()))
-            })
-        });
-        let any = shortest.map(|text| Needle::text(text.as_bytes())).collect();
-        predicates.push((Signal::Line, Predicate::Line(LineFilter { negated: false, any })));
-    }
+    predicates.extend(may_search_texts.then(|| (Signal::Line, Predicate::Record(Arc::new(lines)))));
     Ok(predicates)
 }
 

@@ -1,5 +1,9 @@
 //! Predicates on rows that are pushed down to the store.
 
+mod record;
+
+pub use record::{RecordFilter, is_searched};
+
 use crate::go_regex::GoRegex;
 use crate::matcher::Matcher;
 use crate::row::RowRef;
@@ -13,6 +17,8 @@ pub enum Predicate {
     Line(LineFilter),
     /// Condition on a value of structured metadata. A missing value is `""`.
     Metadata(Matcher),
+    /// Condition on the text of a log line together with its structured metadata.
+    Record(Arc<RecordFilter>),
     /// Prefix of the body. Bodies of spans begin with their trace id.
     Key(BodyKey),
     /// Prefix of the body that is one of several.
@@ -152,6 +158,7 @@ impl Predicate {
         match self {
             Self::Line(filter) => filter.matches(row.body),
             Self::Metadata(matcher) => matcher.matches_labels(row.metadata),
+            Self::Record(filter) => filter.matches(row),
             Self::Key(key) => row.body.starts_with(key),
             Self::Keys(keys) => row.body.first_chunk().is_some_and(|key| keys.contains(key)),
             Self::Times(times) => times.contains(row.ts_ns),

@@ -64,7 +64,7 @@ pub use completeness::{Completeness, PartialResponse};
 pub use deletion::Deletion;
 pub use estimate::{Estimate, RowsEstimate, SectionKind, SectionsEstimate};
 pub use fields::FieldProjection;
-pub use filter::{LineFilter, Needle, Predicate};
+pub use filter::{LineFilter, Needle, Predicate, RecordFilter};
 pub use ingestion_policy::{IngestionPolicies, IngestionPolicy};
 pub use labels::{Labels, LabelsBuilder, LabelsRef};
 pub use limits::{Limits, TenantLimits, log_fields};

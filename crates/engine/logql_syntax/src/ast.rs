@@ -2,12 +2,14 @@
 //! else is reordered or resolved.
 
 mod join;
+mod search;
 mod stage;
 mod subquery;
 mod table;
 
 pub use join::LineJoin;
 pub use query_shared::operators::{BinaryOp, GroupSide, Grouping, Matching, RangeOp, VectorOp};
+pub use search::{Search, Term, terms};
 pub use stage::{
     CompareOp, Extraction, LabelFilter, LabelFormat, LineFilter, LineOp, LineOperand, NameOrMatcher, SortKey,
     Stage,

@@ -5,7 +5,9 @@
 //! kind of a stage, so a new stage is complete once its properties are. `logql::run::pipeline` evaluates the
 //! stages.
 
-use crate::ast::{LabelFilter, LabelFormat, LineFilter, LineJoin, LineOp, LineOperand, SortKey, Stage};
+use crate::ast::{
+    LabelFilter, LabelFormat, LineFilter, LineJoin, LineOp, LineOperand, Search, SortKey, Stage,
+};
 
 #[derive(Clone, Copy, Debug)]
 pub struct StageProperties<'s> {
@@ -68,6 +70,8 @@ pub enum Evaluation<'s> {
     LabelFilter(&'s LabelFilter),
     /// The engine evaluates the joined query first, and then tests each line.
     Join(&'s LineJoin),
+    /// The store evaluates the search wherever it stands, because it tests the stored line.
+    Search(&'s Search),
     /// The engine evaluates the stage line by line.
     Engine {
         /// Sentence for explanations that says what the engine does with a line.
@@ -113,6 +117,7 @@ impl Stage {
                 can_drop_lines: true,
                 evaluation: Evaluation::Join(join),
             },
+            Self::Search(search) => search_stage(search),
             Self::Json(_) => parser("json"),
             Self::Logfmt { .. } => parser("logfmt"),
             Self::Pattern(_) => parser("pattern"),
@@ -163,11 +168,14 @@ impl StageProperties<'_> {
         matches!(self.evaluation, Evaluation::LineFilter(_))
     }
 
-    /// Whether the stage is a line filter, a label filter or a join.
+    /// Whether the stage is a line filter, a label filter, a join or a search.
     pub fn is_filter(&self) -> bool {
         matches!(
             self.evaluation,
-            Evaluation::LineFilter(_) | Evaluation::LabelFilter(_) | Evaluation::Join(_)
+            Evaluation::LineFilter(_)
+                | Evaluation::LabelFilter(_)
+                | Evaluation::Join(_)
+                | Evaluation::Search(_)
         )
     }
 
@@ -189,6 +197,17 @@ fn parser(name: &'static str) -> StageProperties<'static> {
         labels: LabelEffect::Extracted,
         can_drop_lines: false,
         evaluation: Evaluation::Engine { explanation: "parser: makes labels of each line that is left" },
+    }
+}
+
+fn search_stage(search: &Search) -> StageProperties<'_> {
+    StageProperties {
+        name: "a search",
+        input: Input::Text,
+        text: TextEffect::Unchanged,
+        labels: LabelEffect::Unchanged,
+        can_drop_lines: true,
+        evaluation: Evaluation::Search(search),
     }
 }
 

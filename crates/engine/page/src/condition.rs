@@ -6,7 +6,7 @@ use crate::filter::{self, Filter, gram, word};
 pub use literals::{Literals, lowercase_pieces, pieces_of_alternatives};
 use model::filter::{BodyKey, KeySet, SearchText, TimeSet};
 use model::go_regex::GoRegex;
-use model::{LineFilter, MatchOp, Matcher, Needle, Predicate};
+use model::{LineFilter, MatchOp, Matcher, Needle, Predicate, RecordFilter};
 use std::sync::Arc;
 
 /// Maximum number of body keys that are looked up in filters, each of which is wrong in one of 256 cases.
@@ -34,6 +34,25 @@ pub struct TextCondition {
     pub negated: bool,
     /// Searched texts and expressions.
     pub patterns: Vec<TextPattern>,
+    /// If present, a row with a hit in its metadata counts as one that matches a pattern.
+    pub record: Option<Arc<RecordFilter>>,
+}
+
+impl TextCondition {
+    fn new(filter: &LineFilter, record: Option<Arc<RecordFilter>>) -> Self {
+        Self { negated: filter.negated, patterns: filter.any.iter().map(TextPattern::new).collect(), record }
+    }
+
+    /// Keys of the pairs of metadata that are hits by their ids.
+    pub fn id_keys(&self) -> impl Iterator<Item = u64> {
+        let pairs = self.record.iter().flat_map(|record| record.id_pairs());
+        pairs.map(|(name, id)| filter::value_key(name.as_bytes(), id.as_bytes()))
+    }
+
+    /// Whether the patterns are also searched in values of metadata.
+    pub fn searches_values(&self) -> bool {
+        self.record.as_ref().is_some_and(|record| record.searches_values)
+    }
 }
 
 /// A prepared needle.
@@ -75,6 +94,8 @@ pub struct FilterProbe {
     alternatives: Vec<FilterKeys>,
     /// Whether the keys are those of bodies, which not all filters have.
     pub has_body_keys: bool,
+    /// Whether values of metadata can match too, whose words no filter has.
+    searches_values: bool,
 }
 
 /// Keys for the filters of a page.
@@ -113,6 +134,8 @@ pub struct Filters<'a> {
     pub words: Option<Filter<'a>>,
     /// Whether the body keys are in the summary of the page instead of `ids`.
     pub lacks_body_keys: bool,
+    /// See [`crate::rows::has_attributes`].
+    pub has_attributes: bool,
 }
 
 impl Filters<'_> {
@@ -128,10 +151,8 @@ impl Condition {
     /// Prepares `predicate`.
     pub fn new(predicate: &Predicate) -> Self {
         match predicate {
-            Predicate::Line(LineFilter { negated, any }) => {
-                let patterns = any.iter().map(TextPattern::new).collect();
-                Self::Text(TextCondition { negated: *negated, patterns })
-            }
+            Predicate::Line(filter) => Self::Text(TextCondition::new(filter, None)),
+            Predicate::Record(record) => Self::Text(TextCondition::new(&record.text, Some(record.clone()))),
             Predicate::Metadata(matcher) => Self::Metadata(matcher.clone()),
             Predicate::Key(key) => Self::Key(*key),
             Predicate::Keys(keys) => Self::Keys(keys.clone()),
@@ -147,11 +168,22 @@ impl Condition {
         }
     }
 
+    /// The filter on text and metadata, if the condition is one.
+    pub fn record(&self) -> Option<&RecordFilter> {
+        match self {
+            Self::Text(text) => text.record.as_deref(),
+            _ => None,
+        }
+    }
+
     /// Filter keys of matching rows; `None` if filters cannot rule out any page.
     pub fn filter_probe(&self) -> Option<FilterProbe> {
         let alternatives: Vec<FilterKeys> = match self {
             Self::Text(text) if text.negated => return None,
-            Self::Text(text) => text.patterns.iter().flat_map(TextPattern::filter_keys).collect(),
+            Self::Text(text) => {
+                let of_ids = text.id_keys().map(FilterKeys::from_id_key);
+                text.patterns.iter().flat_map(TextPattern::filter_keys).chain(of_ids).collect()
+            }
             // A missing value matches "" and has no key.
             Self::Metadata(m) if m.op == MatchOp::Equal && !m.value.is_empty() => {
                 vec![FilterKeys::from_id_key(filter::value_key(m.name.as_bytes(), m.value.as_bytes()))]
@@ -166,7 +198,8 @@ impl Condition {
         };
         let is_useful = !alternatives.is_empty() && alternatives.iter().all(|keys| !keys.is_empty());
         let has_body_keys = matches!(self, Self::Key(_) | Self::Keys(_));
-        is_useful.then_some(FilterProbe { alternatives, has_body_keys })
+        let searches_values = matches!(self, Self::Text(text) if text.searches_values());
+        is_useful.then_some(FilterProbe { alternatives, has_body_keys, searches_values })
     }
 }
 
@@ -174,6 +207,7 @@ impl FilterProbe {
     /// Whether a page with these filters may have a matching row.
     pub fn may_match(&self, filters: &Filters<'_>) -> bool {
         self.has_body_keys && filters.lacks_body_keys
+            || self.searches_values && filters.has_attributes
             || self.alternatives.iter().any(|keys| filters.may_contain(keys))
     }
 

@@ -96,6 +96,6 @@ impl Page {
     /// [`base::ErrorKind::Corrupt`] if the filter has a wrong layout.
     pub fn may_match_words(&self, stored: &[u8], request: &ScanRequest) -> Result<bool> {
         let words = (!stored.is_empty()).then(|| Filter::read(stored)).transpose()?;
-        Ok(request.may_match(&Filters { words, ..Filters::default() }))
+        Ok(request.may_match(&Filters { words, ..self.unread_filters() }))
     }
 }

@@ -53,6 +53,8 @@ pub struct Key {
     pub hash: u64,
     /// A bit for each class in which it may be.
     pub classes: u8,
+    /// Whether the blocks that lack the key are meant.
+    pub is_absent: bool,
 }
 
 /// Alternative sets of keys. A matching block has all keys of at least one set.
@@ -74,12 +76,14 @@ enum Kind {
     Number = 9,
     /// A period in which a long span runs.
     Period = 10,
+    /// See [`attribute_marks`].
+    Mark = 11,
 }
 
 impl Kind {
     fn class(self) -> Class {
         match self {
-            Self::LabelName | Self::Label | Self::MetadataName => Class::Labels,
+            Self::LabelName | Self::Label | Self::MetadataName | Self::Mark => Class::Labels,
             Self::Word => Class::Words,
             Self::Metadata | Self::Body | Self::LongId => Class::Values,
             Self::ShortId => Class::ShortIds,
@@ -95,7 +99,7 @@ impl Kind {
     }
 
     fn wanted(self, hash: u64) -> Key {
-        Key { hash: self.key(hash), classes: self.class().bit() }
+        Key { hash: self.key(hash), classes: self.class().bit(), is_absent: false }
     }
 }
 
@@ -135,6 +139,12 @@ fn number_key(number: &[u8]) -> Key {
     Kind::Number.wanted(xxh3_64(&lowercase))
 }
 
+/// Keys that say that a block of logs has the keys of its searched metadata values as if these were lines. Earlier releases did not
+/// write those. There are two marks, because a block that has one by a collision of hashes would be left out wrongly.
+fn attribute_marks() -> [Key; 2] {
+    [0, 1].map(|number| Kind::Mark.wanted(number))
+}
+
 /// Conditions on the keys of a block with a matching row. It fulfils each of them.
 pub fn required_keys(
     signal: Signal,
@@ -150,7 +160,10 @@ pub fn required_keys(
         (Condition::Key(key), Signal::Span) => vec![body_key(key)],
         (Condition::Keys(keys), Signal::Span) => keys.iter().map(|key| body_key(key)).collect(),
         (Condition::Text(text), Signal::Line) if !text.negated => {
-            text.patterns.iter().flat_map(pattern_keys).collect()
+            let of_ids = text.id_keys().map(|pair| vec![Kind::Metadata.wanted(pair)]);
+            let marks = attribute_marks().into_iter().filter(|_| text.searches_values());
+            let unmarked = marks.map(|mark| vec![Key { is_absent: true, ..mark }]);
+            text.patterns.iter().flat_map(pattern_keys).chain(of_ids).chain(unmarked).collect()
         }
         _ => Vec::new(),
     });
@@ -173,7 +186,11 @@ pub fn field_keys(field: &FieldValue) -> Option<KeyCondition> {
 /// Condition on the keys of a block with a long span that runs at `ts_ns`. Blocks that an earlier release has indexed count as blocks
 /// without long spans, because each search would otherwise read all of them.
 pub fn running_keys(ts_ns: i64) -> KeyCondition {
-    PERIOD_BITS.map(|bits| vec![Key { hash: period_key(ts_ns, bits), classes: Class::Values.bit() }]).into()
+    PERIOD_BITS
+        .map(|bits| {
+            vec![Key { hash: period_key(ts_ns, bits), classes: Class::Values.bit(), is_absent: false }]
+        })
+        .into()
 }
 
 fn period_key(ts_ns: i64, bits: u32) -> u64 {
@@ -220,7 +237,8 @@ fn id_keys(texts: &[Vec<u8>]) -> Vec<Key> {
         gram::for_each_id(text, |id| {
             let minimizer = if id.len() < LONG.window_bytes { SHORT } else { LONG };
             let classes = minimizer.kind.class().bit();
-            minimizer.for_each_key(id, &mut hashes, |hash| keys.push(Key { hash, classes }));
+            minimizer
+                .for_each_key(id, &mut hashes, |hash| keys.push(Key { hash, classes, is_absent: false }));
         });
     }
     some_of(keys, ID_PROBES_MAX)

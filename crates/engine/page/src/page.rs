@@ -164,7 +164,7 @@ impl Page {
     /// # Errors
     /// [`base::ErrorKind::Corrupt`] if a filter has a wrong layout.
     pub fn may_match(&self, search: &[u8], request: &ScanRequest) -> Result<bool> {
-        let mut filters = Filters { lacks_body_keys: self.summary.is_some(), ..Filters::default() };
+        let mut filters = self.unread_filters();
         for section in self.search_sections(search) {
             let (section, bytes) = section?;
             if !request.can_use_filter(section.tag) {
@@ -177,6 +177,12 @@ impl Page {
             }
         }
         Ok(request.may_match(&filters))
+    }
+
+    /// Filters with only the facts that the directory entry has.
+    pub(crate) fn unread_filters<'a>(&self) -> Filters<'a> {
+        let has_attributes = rows::has_attributes(&self.sections);
+        Filters { lacks_body_keys: self.summary.is_some(), has_attributes, ..Filters::default() }
     }
 
     /// Compares the checksums of the page's part of the search region. Must be called once before [`Page::may_match`].

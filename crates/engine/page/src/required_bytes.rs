@@ -28,7 +28,8 @@ impl<'r> RequiredBytes<'r> {
     /// Bytes that each row contains that matches `condition`; `None` if there are none.
     pub(crate) fn new(condition: &'r Condition) -> Option<Self> {
         let (searcher, in_metadata) = match condition {
-            Condition::Text(text) if !text.negated => match text.patterns.as_slice() {
+            Condition::Text(text) if !text.negated && text.record.is_none() => match text.patterns.as_slice()
+            {
                 [TextPattern::Text(needle)] => (Searcher::one(needle.finder().as_ref()), false),
                 [TextPattern::Regex(regex)] => (Searcher::Any(regex.literals.as_ref()?), false),
                 _ => return None,

@@ -167,6 +167,19 @@ pub(crate) fn is_metadata(tag: Tag) -> bool {
     matches!(tag, SETS_TAG | NAMES_TAG | REST_TAG) || metadata_column(tag).is_some()
 }
 
+/// Whether a page with these sections may have other metadata than the detected level, which nearly every log line has. The
+/// directory entry tells, because a list of names that is this short is stored as it is.
+pub(crate) fn has_attributes(sections: &[crate::section::Section]) -> bool {
+    const ONLY_LEVEL: &[u8] = b"\x0edetected_level";
+    sections.iter().any(|section| match section.tag {
+        NAMES_TAG => {
+            section.raw_len as usize != ONLY_LEVEL.len()
+                || section.checksum != crate::section::checksum(ONLY_LEVEL)
+        }
+        tag => tag == REST_TAG,
+    })
+}
+
 /// Position of the metadata column that section `tag` has; `None` if it is another section.
 pub(crate) fn metadata_column(tag: Tag) -> Option<usize> {
     let first = if tag.number() < DICTIONARY_NUMBER { COLUMN_NUMBER } else { DICTIONARY_NUMBER };

@@ -319,12 +319,16 @@ impl ScanRequest {
 
     /// Whether a condition depends on metadata with this name.
     pub(crate) fn tests_metadata(&self, name: &str) -> bool {
-        self.conditions().iter().any(|c| matches!(c, Condition::Metadata(m) if m.name == name))
+        self.conditions().iter().any(|condition| match condition {
+            Condition::Metadata(matcher) => matcher.name == name,
+            other => other.record().is_some_and(|record| record.tests(name.as_bytes())),
+        })
     }
 
     /// Whether metadata is read, because it is returned or tested.
     pub(crate) fn reads_metadata(&self) -> bool {
         let returns_any = self.metadata_names().is_none_or(|names| !names.is_empty());
-        returns_any || self.conditions().iter().any(|c| matches!(c, Condition::Metadata(_)))
+        returns_any
+            || self.conditions().iter().any(|c| matches!(c, Condition::Metadata(_)) || c.record().is_some())
     }
 }

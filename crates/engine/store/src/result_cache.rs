@@ -76,7 +76,10 @@ impl ResultKey {
                 format!("{} {needles:?}", filter.negated)
             }
             Predicate::Metadata(condition) => matcher(condition),
-            // Only the two variants above hold compiled regular expressions, so the others can use their `Debug` form.
+            Predicate::Record(filter) => {
+                format!("{} {:?}", filter.text.negated, Vec::from_iter(filter.text.any.iter().map(needle)))
+            }
+            // Only the variants above hold compiled regular expressions, so the others can use their `Debug` form.
             other => format!("{other:?}"),
         };
         let matchers: Vec<String> = self.matchers.iter().map(matcher).collect();

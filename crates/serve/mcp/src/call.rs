@@ -93,13 +93,18 @@ impl<'a> Call<'a> {
     pub fn time(&self, name: &str) -> ToolResult<Option<i64>> {
         let wrong = |text: &str| {
             let (text, example) = (cut(text, 80), rfc3339(self.now_ns / SECOND_NS * SECOND_NS));
-            ToolError::invalid(format!("{name} is {text:?}, must be a time in RFC 3339; now is {example}"))
+            ToolError::invalid(format!(
+                "{name} is {text:?}, must be a time in RFC 3339 or such as now-1h; now is {example}"
+            ))
         };
-        match self.text(name) {
-            "" => Ok(None),
-            "now" => Ok(Some(self.now_ns)),
-            text => parse_rfc3339(text).ok().filter(|ns| *ns >= 0).map(Some).ok_or_else(|| wrong(text)),
-        }
+        let text = self.text(name);
+        let ts_ns = match (text, text.strip_prefix("now-")) {
+            ("", _) => return Ok(None),
+            ("now", _) => Some(self.now_ns),
+            (_, Some(ago)) => ago.parse::<Period>().ok().map(|ago| self.now_ns.saturating_sub(ago.ns())),
+            (_, None) => parse_rfc3339(text).ok(),
+        };
+        ts_ns.filter(|ns| *ns >= 0).map(Some).ok_or_else(|| wrong(text))
     }
 
     /// The argument `name` in nanoseconds.

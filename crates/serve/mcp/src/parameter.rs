@@ -41,8 +41,9 @@ pub const fn limit(default: u64, max: u64, description: &'static str) -> Paramet
 
 pub const SINCE: Parameter =
     optional("since", "Length of the range before its end, such as 15m or 2d. Default: 1h.");
-pub const START: Parameter = optional("start", "Start of the range in RFC 3339, instead of since.");
-pub const END: Parameter = optional("end", "End of the range in RFC 3339. Default: now.");
+pub const START: Parameter =
+    optional("start", "Start of the range in RFC 3339 or as now-1h, instead of since.");
+pub const END: Parameter = optional("end", "End of the range, in the same forms. Default: now.");
 pub const ENVIRONMENT: Parameter = optional("environment", "Only services of this environment.");
 pub const NAMESPACE: Parameter = optional("namespace", "Only services of this namespace.");
 pub const LANGUAGE: Parameter = Parameter {

@@ -73,7 +73,7 @@ fn example(language: Language) -> &'static str {
 
 /// A command that searches all lines for `text`.
 pub fn search_example(text: &str) -> String {
-    format!("trefoil query '{{service_name=~\".+\"}} |= \"{text}\"'")
+    format!("trefoil query '{{service_name=~\".+\"}} | search \"{text}\"'")
 }
 
 /// Adds an example to the error about a query that cannot be parsed.

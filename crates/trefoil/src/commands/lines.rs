@@ -2,6 +2,7 @@
 
 mod compact;
 
+use super::csv::LineColumns;
 use crate::args::OutputFormat;
 use crate::output;
 use crate::terminal::{Colors, local_time_text};
@@ -24,6 +25,13 @@ pub struct Line {
     pub parsed: Vec<String>,
     /// Text of the line.
     pub text: String,
+}
+
+impl Line {
+    /// The text for people: an event without a body shows its name.
+    fn shown_text(&self) -> &str {
+        if self.text.is_empty() { self.labels.get("event_name").unwrap_or_default() } else { &self.text }
+    }
 }
 
 /// Parses the lines in the `data` of a response.
@@ -97,6 +105,7 @@ pub struct LinePrinter {
     colors: Colors,
     /// Only a terminal has it, because scripts rely on rows with all labels.
     compact: Option<CompactLayout>,
+    csv: LineColumns,
 }
 
 /// Maximum width of the labels column. Longer labels shift the text of their line.
@@ -109,32 +118,35 @@ impl LinePrinter {
         let is_compact = matches!(format, OutputFormat::Default) && std::io::stdout().is_terminal();
         let compact =
             is_compact.then(|| CompactLayout::new(has_labels, colors, jiff::tz::TimeZone::system()));
-        Self { format, has_labels, labels_width: 0, colors, compact }
+        Self { format, has_labels, labels_width: 0, colors, compact, csv: LineColumns::new(has_labels) }
     }
 
     /// Prints the lines of one response.
     pub fn print(&mut self, lines: &[Line]) {
-        match &mut self.compact {
-            Some(layout) => layout.rows(lines).iter().for_each(|row| println!("{row}")),
-            None => lines.iter().for_each(|line| self.print_whole(line)),
+        match (self.format, &mut self.compact) {
+            (OutputFormat::Raw, _) => {
+                lines.iter().for_each(|line| output::print_as_is(&format!("{}\n", line.text)))
+            }
+            (OutputFormat::Jsonl, _) => {
+                lines.iter().for_each(|line| println!("{}", json_row(line, self.has_labels)))
+            }
+            (OutputFormat::Csv, _) => self.csv.rows(lines).iter().for_each(|row| println!("{row}")),
+            (OutputFormat::Default, Some(layout)) => {
+                layout.rows(lines).iter().for_each(|row| println!("{row}"))
+            }
+            (OutputFormat::Default, None) => lines.iter().for_each(|line| self.print_whole(line)),
         }
     }
 
     fn print_whole(&mut self, line: &Line) {
-        match self.format {
-            OutputFormat::Raw => output::print_as_is(&format!("{}\n", line.text)),
-            OutputFormat::Jsonl => println!("{}", json_row(line, self.has_labels)),
-            OutputFormat::Default => {
-                let time = self.colors.dim(&format!("{:<30}", local_time_text(line.ts_ns)));
-                if self.has_labels {
-                    let labels = line.labels.to_string();
-                    self.labels_width = self.labels_width.max(labels.chars().count().min(LABELS_WIDTH_MAX));
-                    let padded = format!("{labels:<width$}", width = self.labels_width);
-                    println!("{time} {} {}", self.colors.stream(&padded), line.text);
-                } else {
-                    println!("{time} {}", line.text);
-                }
-            }
+        let time = self.colors.dim(&format!("{:<30}", local_time_text(line.ts_ns)));
+        if self.has_labels {
+            let labels = line.labels.to_string();
+            self.labels_width = self.labels_width.max(labels.chars().count().min(LABELS_WIDTH_MAX));
+            let padded = format!("{labels:<width$}", width = self.labels_width);
+            println!("{time} {} {}", self.colors.stream(&padded), line.shown_text());
+        } else {
+            println!("{time} {}", line.shown_text());
         }
     }
 }

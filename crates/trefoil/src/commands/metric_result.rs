@@ -1,5 +1,6 @@
 //! Results of metric queries in all languages: as tables, plots or JSON.
 
+use super::csv::{self, LabelColumns};
 use super::lines::labels;
 use super::plot::TimeAxis;
 use crate::terminal::print_table;
@@ -78,7 +79,7 @@ pub fn number(value: &Value) -> Option<f64> {
     value.as_f64().or_else(|| value.as_str()?.parse().ok())
 }
 
-fn text(value: &Value) -> String {
+pub fn text(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
@@ -138,6 +139,21 @@ pub fn print_json(series: &[ResultSeries]) {
                 number(value).filter(|number| number.is_finite()).map_or_else(|| value.clone(), Value::from);
             let row = json!({"timestamp": model::time::rfc3339(*ts_ns), "labels": labels, "value": value});
             println!("{row}");
+        }
+    }
+}
+
+/// Prints each point as a record of CSV.
+pub fn print_csv(series: &[ResultSeries]) {
+    const OWN_TITLES: [&str; 2] = ["time", "value"];
+    let columns = LabelColumns::of(series.iter().map(|series| &series.labels));
+    csv::print_row(OWN_TITLES.map(str::to_owned).into_iter().chain(columns.titles(&OWN_TITLES)));
+    for ResultSeries { labels, points } in series {
+        for (ts_ns, value) in points {
+            // Protobuf's JSON leaves zeros out.
+            let value = if value.is_null() { "0".to_owned() } else { text(value) };
+            let own = [model::time::rfc3339(*ts_ns), value];
+            csv::print_row(own.iter().map(String::as_str).chain(columns.cells(labels)));
         }
     }
 }

@@ -1,6 +1,6 @@
 //! `trefoil query`, `trefoil context` and `trefoil instant`.
 
-use super::client::Client;
+use super::client::{Client, Rejection};
 use super::language;
 use super::lines::{LinePrinter, parse_lines};
 use super::metric_result::{self, ResultSeries};
@@ -29,7 +29,7 @@ pub async fn query(mut options: QueryOptions) -> Result<()> {
     let client = Client::new(&options.connection)?;
     let range_ns = options.time_range.resolve(base::Clock::System.now_ns())?;
     if is_search(&client, &options, range_ns).await {
-        options.query = words::to_query(&options.query);
+        options.query = search_query(&client, &options).await;
         if !options.quiet {
             eprintln!("{}", Colors::stderr().dim(&format!("searching {}", options.query)));
         }
@@ -79,6 +79,21 @@ async fn is_search(client: &Client, options: &QueryOptions, (start_ns, end_ns): 
         Some(Language::Logql) => words::is_words(text) && !language::is_valid(Language::Logql, text),
         _ => false,
     }
+}
+
+/// The query for the words of `options`, in a form that the server can parse.
+async fn search_query(client: &Client, options: &QueryOptions) -> String {
+    let query = words::to_query(&options.query);
+    let error = client.get("/loki/api/v1/format_query", &[("query", query.clone())]).await.err();
+    // Any other failure recurs in the search.
+    let rejection = error.as_ref().and_then(|error| error.downcast_ref::<Rejection>());
+    if !rejection.is_some_and(|rejection| matches!(rejection.status.as_u16(), 400 | 404)) {
+        return query;
+    }
+    if !options.quiet {
+        client.warn("the server lacks `| search`, so words are not found in structured metadata");
+    }
+    words::to_line_filters(&options.query)
 }
 
 /// Expands `$__interval` and its like, except in PromQL: there the server chooses windows that suit the samples.
@@ -185,6 +200,7 @@ async fn metrics(
     let gaps = step_gaps::warning(language, &options.query, step_ns);
     match options.output {
         OutputFormat::Jsonl => metric_result::print_json(&series),
+        OutputFormat::Csv => metric_result::print_csv(&series),
         // An empty table advises a longer range, which would widen the gaps.
         _ if series.is_empty() && gaps.is_some() => {
             eprintln!("{}", Colors::stderr().dim("no results at these steps"))
@@ -321,6 +337,7 @@ pub async fn instant(options: InstantOptions) -> Result<()> {
     check_word(options.lang, &options.query, &series)?;
     match options.output {
         OutputFormat::Jsonl => metric_result::print_json(&series),
+        OutputFormat::Csv => metric_result::print_csv(&series),
         _ => metric_result::print_values(&series),
     }
     Ok(())

@@ -1,6 +1,7 @@
 //! Tables of `| stats` in the terminal.
 
 use super::client::Client;
+use super::csv;
 use super::metric_result::{number, short};
 use super::query::print_stats;
 use super::whole_result;
@@ -18,7 +19,7 @@ pub fn is_table(query: &str) -> bool {
     matches!(query::logql::parse(query), Ok(Expr::Table(_)))
 }
 
-/// Asks for a table and prints it: aligned, with tabs (`raw`), or as one JSON object for each row.
+/// Asks for a table and prints it: aligned, with tabs (`raw`), as CSV, or as one JSON object for each row.
 pub async fn print(client: &Client, options: &QueryOptions, range_ns: (i64, i64)) -> Result<()> {
     let data = whole_result::fetch(client, options, range_ns, |data| read(data).1.len()).await?;
     let (heading, rows) = read(&data);
@@ -31,6 +32,11 @@ pub async fn print(client: &Client, options: &QueryOptions, range_ns: (i64, i64)
         }
         OutputFormat::Raw => {
             rows.iter().for_each(|row| println!("{}", row.iter().map(text).collect::<Vec<_>>().join("\t")));
+        }
+        OutputFormat::Csv => {
+            csv::print_row(&heading);
+            let cell = |cell: &Value| cell.as_str().map_or_else(|| text(cell), str::to_owned);
+            rows.iter().for_each(|row| csv::print_row(row.iter().map(cell)));
         }
         OutputFormat::Jsonl => {
             for row in rows {

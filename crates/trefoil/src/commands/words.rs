@@ -1,6 +1,7 @@
 //! Plain words as a search of all log lines, with the syntax of the UI: `timeout -health "card refused"`.
 
 use model::labels::GoQuoted;
+use query::logql::parse::ast::terms;
 use query::promql;
 
 /// Selects every stream that has a service, which is every stream.
@@ -33,24 +34,18 @@ pub fn metric_names(text: &str) -> Vec<&str> {
     }
 }
 
-/// The query for lines that contain all words in any case of letters, and none of those with a `-`.
+/// The query for these words in all log lines.
 pub fn to_query(text: &str) -> String {
-    let (mut query, mut rest) = (ALL_STREAMS.to_owned(), text.trim());
-    while !rest.is_empty() {
-        let excluded =
-            rest.strip_prefix('-').filter(|after| after.starts_with(|next: char| !next.is_whitespace()));
-        let term = excluded.unwrap_or(rest);
-        let phrase = term.strip_prefix('"').and_then(|quoted| quoted.split_once('"'));
-        let (word, after) = phrase.or_else(|| term.split_once(char::is_whitespace)).unwrap_or((term, ""));
-        let sign = if excluded.is_some() { '!' } else { '|' };
-        query += &if word.contains(|letter: char| letter.is_ascii_alphabetic()) {
-            format!(" {sign}~ {}", GoQuoted(&format!("(?i){}", regex::escape(word))))
-        } else {
-            format!(" {sign}= {}", GoQuoted(word))
-        };
-        rest = after.trim_start();
-    }
-    query
+    format!("{ALL_STREAMS} | search {}", GoQuoted(text.trim()))
+}
+
+/// Like [`to_query`], for Loki and earlier releases, which lack `| search`. It finds words only in the text of lines.
+pub fn to_line_filters(text: &str) -> String {
+    let filters = terms(text).into_iter().map(|term| {
+        let operator = if term.is_excluded { "!~" } else { "|~" };
+        format!(" {operator} {}", GoQuoted(&format!("(?i){}", regex::escape(term.text))))
+    });
+    std::iter::once(ALL_STREAMS.to_owned()).chain(filters).collect()
 }
 
 #[cfg(test)]

@@ -88,6 +88,7 @@ mod rule_import;
 mod rule_limits;
 mod rule_tools;
 mod sampling;
+mod search;
 mod security;
 mod senders;
 mod shop;

@@ -163,6 +163,11 @@ async fn answers_are_as_described(shop: &Shop) {
         "evidence.alerts.mutedBy",
         // The test of alerts about errors has services with the same name.
         "errors.errors.place",
+        // The test of searches has exceptions in attributes, and links.
+        "search.groups.exception",
+        "evidence.errors.exception",
+        "trace.lines.exception",
+        "trace.spans.link",
     ];
     let is_checked_here = |path: &&String| !elsewhere.iter().any(|start| path.starts_with(start));
     let missing: Vec<_> = all.difference(&seen).filter(is_missing).filter(is_checked_here).collect();

@@ -48,7 +48,7 @@
 
   const { language } = $derived(model)
   const operators = $derived.by((): Operator[] => {
-    if (filter?.origin === 'text') return [...MATCHERS, '|>', '!>']
+    if (filter?.origin === 'text') return [...MATCHERS, '|>', '!>', 'search']
     if (language !== 'traceql') return filter?.origin === 'label' ? MATCHERS : [...MATCHERS, ...COMPARISONS]
     if (filter?.name === 'duration') return COMPARISONS
     return filter?.name === 'status' || filter?.name === 'kind' ? ['=', '!='] : [...MATCHERS, ...COMPARISONS]

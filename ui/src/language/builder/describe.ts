@@ -37,6 +37,9 @@ const OPERATOR_WORDS: Partial<Record<Operator, string>> = {
   '!~': 'does not match',
   '|>': 'has the pattern',
   '!>': 'lacks the pattern',
+  search: 'has the words',
+  trace: 'has the trace id',
+  span: 'has the span id',
 }
 const TEXT_WORDS: typeof OPERATOR_WORDS = { ...OPERATOR_WORDS, '=': 'contains', '!=': 'does not contain' }
 const STATISTIC_WORDS: Partial<Record<Aggregation, string>> = {
@@ -111,7 +114,7 @@ function filterWords(filter: Filter, language: Language): string {
     return filter.operator === '='
       ? `with ${fieldWords(filter.name)} ${values}`
       : `where ${fieldWords(filter.name)} ${operatorWords(filter)} ${values}`
-  // A search for words is a regular expression that ignores case.
+  // A regular expression that ignores case stands for its words.
   const words = filter.operator.endsWith('~') ? alternatives(values.replace(/^\(\?i\)/, '')) : undefined
   return `${filter.operator.startsWith('!') ? 'without' : 'with'} “${words?.join('” or “') ?? values}”`
 }

@@ -1,6 +1,6 @@
 // Writes the builder's model as LogQL, and reads it back.
 
-import { ALL_MATCHER, DROP_ERRORS, onlyMatcher, stageName } from '../logql'
+import { ALL_MATCHER, DROP_ERRORS, onlyMatcher, SEARCH_STAGES, stageName } from '../logql'
 import { childrenOf, findAll, type SyntaxNode } from '../syntax'
 import { conditionText, groupedText, readMatcher, stringText } from './matchers'
 import {
@@ -18,7 +18,13 @@ import { groupsAndWindow, isEachRead, quantileShapes, shapeOf, statisticShapes, 
 /** LogQL has no quotes for names. */
 export const LOG_FIELD = /^[\p{L}_][\p{L}\d_]*$/u
 
-const LINE_OPERATORS: Partial<Record<Operator, string>> = { '=': '|=', '=~': '|~' }
+const LINE_OPERATORS: Partial<Record<Operator, string>> = {
+  '=': '|=',
+  '=~': '|~',
+  search: '| search',
+  trace: '| trace',
+  span: '| span',
+}
 
 const filterText = (filter: Filter) =>
   isComparison(filter.operator)
@@ -100,8 +106,10 @@ function readStages(stages: SyntaxNode[]) {
     const [sign, first, more] = stage.children
     const matcher = onlyMatcher(stage)
     const field = matcher && readMatcher(matcher, parser ? 'line' : 'metadata')
-    if (!sign || more) break
-    if (field) fields.push(field)
+    if (SEARCH_STAGES.includes(stageName(stage)) && stage.children.length === 3 && more?.kind === 'string')
+      texts.push({ name: '', origin: 'text', operator: stageName(stage) as Operator, values: [more.value] })
+    else if (!sign || more) break
+    else if (field) fields.push(field)
     else if (first?.kind === 'string') {
       const operator = ({ '|=': '=', '|~': '=~' }[sign.text] ?? sign.text) as Operator
       texts.push({ name: '', origin: 'text', operator, values: [first.value] })

@@ -3,8 +3,10 @@
 import type { Language } from '../joins'
 import type { FieldOrigin } from '../logql'
 
+/** The stages of LogQL that search a line together with its metadata. */
+type Search = 'search' | 'trace' | 'span'
 /** `|>` and `!>` compare a log line with a pattern. */
-export type Operator = '=' | '!=' | '=~' | '!~' | '>' | '>=' | '<' | '<=' | '|>' | '!>'
+export type Operator = '=' | '!=' | '=~' | '!~' | '>' | '>=' | '<' | '<=' | '|>' | '!>' | Search
 
 export interface Field {
   /** In TraceQL with its scope and quotes, such as `span."my key"`. Empty for the text of a log line. */

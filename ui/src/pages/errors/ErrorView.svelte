@@ -7,7 +7,7 @@
   import Spark from '../../components/Spark.svelte'
   import StackText from '../../components/StackText.svelte'
   import Waiting from '../../components/Waiting.svelte'
-  import { ALL_STREAMS } from '../../language/logql'
+  import { traceLinesQuery } from '../../language/logql'
   import { quoted } from '../../language/tokens'
   import { addShortcuts } from '../../state/keys.svelte'
   import { copyText } from '../../state/notice.svelte'
@@ -35,7 +35,7 @@
 
   function logsUrl(group: ErrorDetail, { timeMs, traceId }: ErrorDetail['occurrences'][number]): string {
     const selector = group.logSelector ?? `{service_name=${quoted(group.service)}}`
-    const q = traceId ? `${ALL_STREAMS} | trace_id=${quoted(traceId)}` : selector
+    const q = traceId ? traceLinesQuery([traceId]) : selector
     return href('logs', { q, from: Math.round(timeMs - MARGIN_MS), to: Math.round(timeMs + MARGIN_MS) })
   }
 

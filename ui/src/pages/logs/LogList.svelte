@@ -62,7 +62,7 @@
   function rowText(line: Line): string {
     const exception = exceptionOfLine(line)
     const summary = exception ? exceptionText(exception) : ''
-    return line.shown.includes(summary) ? line.shown : `${summary} · ${line.shown}`
+    return line.shown.includes(summary) ? line.shown : [summary, line.shown].filter(Boolean).join(' · ')
   }
 
   function measure(element: HTMLElement): void {

@@ -8,12 +8,11 @@
   import { untrack } from 'svelte'
   import { asApiError } from '../../api/client'
   import { findLine } from '../../api/lineId'
-  import { fetchLineCount, fetchLines, formatLogQuery, type Line } from '../../api/loki'
+  import { fetchLineCount, formatLogQuery, type Line } from '../../api/loki'
   import { ParsedQuery } from '../../api/parsedQuery'
   import { query as ask } from '../../api/query.svelte'
   import { keepRefreshing } from '../../api/refresh'
   import { parseQuery } from '../../api/syntax'
-  import { searchWords } from '../../api/wordSearch.svelte'
   import { exceptionOfLine } from '../../api/exceptions'
   import PageBuilder from '../../components/builder/PageBuilder.svelte'
   import Editor from '../../components/Editor.svelte'
@@ -22,12 +21,10 @@
   import {
     ALL_STREAMS,
     countQuery,
-    exceptionProbe,
     isWords,
     sortedBy,
     withLineFilter,
     withValue,
-    wordsToExceptionQuery,
     wordsToQuery,
     type FieldName,
   } from '../../language/logql'
@@ -129,17 +126,8 @@
     }
   })
 
-  const queryOf = searchWords({
-    plain: wordsToQuery,
-    withExceptions: wordsToExceptionQuery,
-    async probe(words, signal) {
-      const probe = exceptionProbe(words)
-      return probe !== '' && (await fetchLines(probe, route.range, { limit: 1, signal })).lines.length > 0
-    },
-  })
-
   function run(next: string = text): void {
-    const asked = queryOf(next.trim())
+    const asked = isWords(next) ? wordsToQuery(next) : next.trim()
     text = asked
     rememberQuery('logs', asked)
     route.refresh()

@@ -4,7 +4,7 @@
   import { ParsedQuery } from '../../api/parsedQuery'
   import { parseQuery } from '../../api/syntax'
   import NewestData from '../../components/NewestData.svelte'
-  import { countQuery, stageName, stagesOf } from '../../language/logql'
+  import { countQuery, SEARCH_STAGES, stageName, stagesOf } from '../../language/logql'
   import { query as ask } from '../../api/query.svelte'
   import NoData from '../../components/NoData.svelte'
   import { edited, firstSelector, removal } from '../../language/syntax'
@@ -18,7 +18,7 @@
   const without = ask(async (signal) => {
     const { startMs, endMs } = route.range
     const syntax = await parseQuery(query, 'logql')
-    const stages = stagesOf(syntax).filter((stage) => stageName(stage) === '')
+    const stages = stagesOf(syntax).filter((stage) => ['', ...SEARCH_STAGES].includes(stageName(stage)))
     const found = await Promise.all(
       stages.slice(0, 4).map(async (stage) => {
         const text = edited(syntax, [removal(syntax, stage)])

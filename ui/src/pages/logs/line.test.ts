@@ -35,7 +35,10 @@ test('the trace of a line', () => {
   const id = 'a'.repeat(32)
   expect(traceOf(line('x', { trace_id: id, span_id: 'b' }))).toEqual({ traceId: id, spanId: 'b' })
   expect(traceOf(line(`traceparent: 00-${id}-${'c'.repeat(16)}-01`))?.spanId).toBe('c'.repeat(16))
-  expect(traceOf(line('x'))).toBeUndefined()
+  const spanId = 'c'.repeat(16)
+  for (const text of [`[main] [${id}-${spanId}] ok`, `[TraceId: ${id}] [span_id=${spanId}]`])
+    expect(traceOf(line(text))).toEqual({ traceId: id, spanId })
+  expect(traceOf(line(`checksum [${id}]`))).toBeUndefined()
 })
 
 test('searched texts are marked in any case', () => {

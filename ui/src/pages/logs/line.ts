@@ -2,17 +2,23 @@
 
 import { indentedJson, isJson } from '../../api/jsonText'
 import type { Line } from '../../api/loki'
-import { SEARCHED_LABEL, stagesOf } from '../../language/logql'
+import { SEARCH_STAGES, stageName, stagesOf } from '../../language/logql'
 import { findAll, type Syntax } from '../../language/syntax'
+
+/** The words and phrases of a search that have no `-` before them. */
+const wantedTerms = (text: string) =>
+  (text.match(/-?"[^"]*"|\S+/g) ?? [])
+    .filter((term) => !term.startsWith('-'))
+    .map((term) => term.replace(/^"(.*)"$/, '$1'))
+    .filter((term) => term.length > 1)
 
 /** Texts for which a query filters, to mark them in the lines. */
 export function searchedTexts(syntax: Syntax): string[] {
   return stagesOf(syntax).flatMap((stage) => {
     const [operator, strings] = [stage.children[0]?.text, findAll(stage, 'string')]
-    if (stage.text.startsWith(`| ${SEARCHED_LABEL}=~`)) {
-      const word = /^\(\?is\)\.\*(.+)\.\*$/.exec(strings[0]?.value ?? '')?.[1]
-      return word ? [word.replace(/\\(.)/g, '$1')] : []
-    }
+    const name = stageName(stage)
+    if (name === 'search') return wantedTerms(strings[0]?.value ?? '')
+    if (SEARCH_STAGES.includes(name)) return strings.map(({ value }) => value)
     if (operator !== '|=' && operator !== '|~') return []
     return strings
       .map(({ value }) => value.replace(/^\(\?i\)/, ''))

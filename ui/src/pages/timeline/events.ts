@@ -6,7 +6,7 @@ import { traceOf } from '../../api/lineFields'
 import { fetchFields, fetchLines, type Level, type Line } from '../../api/loki'
 import { fetchTrace, searchTraces, type Span } from '../../api/tempo'
 import { fetchTags } from '../../api/tempoTags'
-import { ALL_STREAMS } from '../../language/logql'
+import { ALL_STREAMS, traceLinesQuery } from '../../language/logql'
 import { quoted } from '../../language/tokens'
 import { incomplete } from '../../state/incomplete.svelte'
 import type { TimeRange } from '../../state/time'
@@ -101,11 +101,12 @@ async function tracesWith(text: string, range: TimeRange, signal: AbortSignal): 
   return found.flat().map((trace) => trace.id.padStart(32, '0'))
 }
 
-async function linesOfTraces(ids: string[], range: TimeRange, signal: AbortSignal): Promise<Line[]> {
-  const any = quoted(ids.join('|'))
-  const queries = [`${ALL_STREAMS} | trace_id=~${any}`, `${ALL_STREAMS} |~ ${any}`]
-  const pages = queries.map(async (query) => (await fetchLines(query, range, { limit: LINES_MAX, signal })).lines)
-  return (await Promise.all(pages.map((page) => orNone(page, signal)))).flat()
+function linesOfTraces(ids: string[], range: TimeRange, signal: AbortSignal): Promise<Line[]> {
+  const page = fetchLines(traceLinesQuery(ids), range, { limit: LINES_MAX, signal })
+  return orNone(
+    page.then(({ lines }) => lines),
+    signal,
+  )
 }
 
 const lineKey = (line: Line) => `${line.ns} ${JSON.stringify(line.labels)} ${line.text}`

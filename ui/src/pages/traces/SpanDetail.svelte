@@ -6,6 +6,7 @@
   import ExceptionBox from '../../components/ExceptionBox.svelte'
   import FieldTable, { type FieldRow } from '../../components/FieldTable.svelte'
   import Icon from '../../components/Icon.svelte'
+  import { traceLinesQuery } from '../../language/logql'
   import { quoted } from '../../language/tokens'
   import { traceValue } from '../../language/traceql'
   import { href, open, route } from '../../state/route.svelte'
@@ -29,9 +30,10 @@
     Object.entries(labels).map(([name, value]): FieldRow<string> => ({ name, value, field: `${scope}.${name}` }))
   const exception = $derived(exceptionOfSpan(span, lines))
   const times = $derived({ from: Math.round(span.startMs - MARGIN_MS), to: Math.round(span.endMs + MARGIN_MS) })
-  const logsUrl = $derived(
-    href('logs', { q: `{service_name=${quoted(span.service)}} | trace_id=${quoted(traceId)}`, ...times }),
-  )
+  /** A collector of files may give the service another name than its spans have. */
+  const linesQuery = (line?: Line) =>
+    traceLinesQuery([traceId], `{service_name=${quoted(line?.labels.service_name ?? span.service)}}`)
+  const logsUrl = $derived(href('logs', { q: linesQuery(lines[0]), ...times }))
   const similarUrl = $derived(
     href('traces', {
       q: `{ resource.service.name = ${JSON.stringify(span.service)} && name = ${JSON.stringify(span.name)} }`,
@@ -74,7 +76,7 @@
           <li>
             <a
               href={href('logs', {
-                q: `{service_name=${quoted(span.service)}} | trace_id=${quoted(traceId)}`,
+                q: linesQuery(line),
                 open: line.id,
                 ...times,
               })}

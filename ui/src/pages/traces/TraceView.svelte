@@ -2,6 +2,7 @@
 <script lang="ts">
   import { tick, untrack } from 'svelte'
   import { exceptionOfSpan } from '../../api/exceptions'
+  import { spanOf } from '../../api/lineFields'
   import { withIds } from '../../api/lineId'
   import { fetchLines, type Line } from '../../api/loki'
   import { fetchTrace, isPlaceholder } from '../../api/tempo'
@@ -10,8 +11,7 @@
   import Icon from '../../components/Icon.svelte'
   import PinButton from '../../components/PinButton.svelte'
   import Waiting from '../../components/Waiting.svelte'
-  import { ALL_STREAMS } from '../../language/logql'
-  import { quoted } from '../../language/tokens'
+  import { traceLinesQuery } from '../../language/logql'
   import { addShortcuts } from '../../state/keys.svelte'
   import { incomplete } from '../../state/incomplete.svelte'
   import { copyText, download } from '../../state/notice.svelte'
@@ -40,14 +40,14 @@
   const trace = ask((signal) => fetchTrace(id, signal))
   const tree = $derived(trace.data && trace.data.spans.length > 0 ? treeOf(trace.data.spans) : undefined)
   const range = $derived(tree && { startMs: tree.startMs - MARGIN_MS, endMs: tree.endMs + MARGIN_MS })
-  const linesQuery = $derived(`${ALL_STREAMS} | trace_id=${quoted(id.padStart(32, '0'))}`)
+  const linesQuery = $derived(traceLinesQuery([id]))
   const lines = ask(async (signal) =>
     range ? withIds((await fetchLines(linesQuery, range, { limit: LINES_MAX, forward: true, signal })).lines) : [],
   )
   const linesBySpan = $derived.by(() => {
     const spans = new Map<string, Line[]>()
     for (const line of lines.data ?? []) {
-      const span = line.metadata.span_id ?? line.metadata.spanid ?? ''
+      const span = spanOf(line)
       spans.set(span, [...(spans.get(span) ?? []), line])
     }
     return spans

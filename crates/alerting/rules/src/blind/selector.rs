@@ -298,7 +298,9 @@ fn of_lines(log: &LogExpr, unwrapped: Option<&str>) -> Selector {
     for stage in &log.stages {
         match stage {
             Stage::Join(_) | Stage::Distinct(_) | Stage::Sort(_) => {}
-            Stage::LineFilter(_) => conditions.push(Condition::LineFilter(stage.to_string())),
+            Stage::LineFilter(_) | Stage::Search(_) => {
+                conditions.push(Condition::LineFilter(stage.to_string()))
+            }
             Stage::LabelFilter(filter) => add_label_filter(filter, &mut conditions),
             _ => conditions.push(Condition::Transformation(stage.to_string())),
         }

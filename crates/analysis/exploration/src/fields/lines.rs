@@ -52,7 +52,7 @@ pub async fn count(
 async fn matches_over_time(querier: &dyn Querier, lines: &LogExpr, sample: &Sample) -> Result<Vec<Series>> {
     let steps = sample.steps();
     // A line that a stage cannot parse would fail a metric query.
-    let can_fail = lines.stages.iter().any(|stage| !matches!(stage, Stage::LineFilter(_)));
+    let can_fail = lines.stages.iter().any(|stage| !matches!(stage, Stage::LineFilter(_) | Stage::Search(_)));
     let drop_errors = if can_fail { " | drop __error__, __error_details__" } else { "" };
     let query = RangeQuery {
         query: format!("sum(count_over_time({lines}{drop_errors} [{}ms]))", steps.step_ns / MS_NS),

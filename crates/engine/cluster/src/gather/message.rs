@@ -10,12 +10,13 @@ use model::filter::TimeSet;
 use model::go_regex::GoRegex;
 use model::{
     Batch, BatchBuilder, Completeness, Direction, LabelsRef, LineFilter, MatchOp, Matcher, Needle, Predicate,
-    Projection, RecentLogs, RecentPosition, RecentQuery, RecentRows, RecentSource, RecentStreams, Reduction,
-    RowRef, Run, RunRows, RunStats, ScanStats, ScannedRows, Selection, Signal, Stream, StreamQuery, Tenant,
-    TimeGrid, TimeRange, varint,
+    Projection, RecentLogs, RecentPosition, RecentQuery, RecentRows, RecentSource, RecentStreams,
+    RecordFilter, Reduction, RowRef, Run, RunRows, RunStats, ScanStats, ScannedRows, Selection, Signal,
+    Stream, StreamQuery, Tenant, TimeGrid, TimeRange, varint,
 };
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Operator and value of a matcher, after the name of its label.
@@ -48,8 +49,19 @@ struct QueryMessage {
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum PredicateMessage {
-    Line { negated: bool, any: Vec<NeedleMessage> },
+    Line {
+        negated: bool,
+        any: Vec<NeedleMessage>,
+    },
     Metadata(MatcherMessage),
+    /// Earlier releases reject it, which fails the query. Any form that they accept would give wrong rows.
+    Record {
+        negated: bool,
+        any: Vec<NeedleMessage>,
+        searches_values: bool,
+        id_names: Vec<String>,
+        ids: BTreeSet<String>,
+    },
     Key([u8; 16]),
     Times(Vec<i64>),
 }
@@ -321,6 +333,13 @@ fn predicate_message(predicate: &Predicate) -> PredicateMessage {
             PredicateMessage::Line { negated: *negated, any: any.iter().map(needle).collect() }
         }
         Predicate::Metadata(matcher) => PredicateMessage::Metadata(matcher_message(matcher)),
+        Predicate::Record(filter) => PredicateMessage::Record {
+            negated: filter.text.negated,
+            any: filter.text.any.iter().map(needle).collect(),
+            searches_values: filter.searches_values,
+            id_names: filter.id_names.clone(),
+            ids: filter.ids.clone(),
+        },
         Predicate::Key(key) => PredicateMessage::Key(*key),
         // Understood by all versions. Rows that contain a key elsewhere pass too, and the querying node drops
         // them.
@@ -343,6 +362,10 @@ fn predicate(message: PredicateMessage) -> Result<Predicate> {
             Predicate::Line(LineFilter { negated, any })
         }
         PredicateMessage::Metadata(message) => Predicate::Metadata(matcher(message)?),
+        PredicateMessage::Record { negated, any, searches_values, id_names, ids } => {
+            let text = LineFilter { negated, any: any.into_iter().map(needle).collect::<Result<_>>()? };
+            Predicate::Record(Arc::new(RecordFilter { text, searches_values, id_names, ids }))
+        }
         PredicateMessage::Key(key) => Predicate::Key(key),
         PredicateMessage::Times(times_ns) => Predicate::Times(TimeSet::new(times_ns)),
     })

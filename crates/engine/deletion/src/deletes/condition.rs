@@ -164,6 +164,12 @@ fn lines(query: &str) -> Result<(Vec<Matcher>, Condition, NamedValues)> {
     if log.stages.iter().any(|stage| matches!(stage, Stage::Distinct(_) | Stage::Sort(_))) {
         return Err(invalid("distinct and sort cannot select lines to delete; remove these stages"));
     }
+    // A search may match more in a later release, and it names no field whose value could be erased elsewhere.
+    if let Some(stage) = log.stages.iter().find(|stage| matches!(stage, Stage::Search(_))) {
+        return Err(invalid(&format!(
+            "`{stage}` cannot select lines to delete; name the text or the field, as in |= \"text\" or | user=\"7\""
+        )));
+    }
     let condition = match log.stages.as_slice() {
         [] => Condition::None,
         stages => Condition::Lines(Pipeline::compile(stages, PipelineOutput::Lines)?, stages.into()),

@@ -5,7 +5,8 @@ use super::tested_fields::stored_tests;
 use crate::masker::{LabelScope, Masker};
 use crate::{MASK, renaming, text};
 use model::{
-    FieldProjection, LineFilter, Matcher, Needle, Predicate, Projection, Reduction, Selection, Signal,
+    FieldProjection, LineFilter, Matcher, Needle, Predicate, Projection, RecordFilter, Reduction, Selection,
+    Signal,
 };
 use std::sync::Arc;
 
@@ -18,7 +19,7 @@ pub struct ReadPlan {
     /// The selection for the store. Its statistics are not the reader's.
     pub stored: Selection,
     /// Filters by which the store leaves out lines. A line that passes only by a hidden value must not count in statistics.
-    pub prefilters: Vec<LineFilter>,
+    pub prefilters: Vec<Predicate>,
     /// Predicates that are tested on masked rows.
     pub predicates: Vec<Predicate>,
 }
@@ -35,7 +36,8 @@ impl ReadPlan {
                 }
             }
         }
-        pushed.extend(prefilters.iter().cloned().map(Predicate::Line));
+        pushed.extend(prefilters.iter().cloned());
+        let tests_records = predicates.iter().any(|one| matches!(one, Predicate::Record(_)));
         // A reader without a reduction may sum the lengths of bodies, which masks change.
         let needs_lengths = wanted.reduction.is_none() && wanted.signal != Signal::Sample;
         let body = wanted.projection.body || needs_lengths || !predicates.is_empty();
@@ -43,11 +45,12 @@ impl ReadPlan {
             body,
             metadata: wanted.projection.metadata
                 || (body && masker.may_hide_lines())
+                || tests_records
                 || predicates.iter().any(|one| matches!(one, Predicate::Metadata(_))),
         };
         let keeps_all_rows = predicates.is_empty() && matchers.masked.is_empty();
-        let reduction =
-            wanted.reduction.as_ref().filter(|_| predicates.is_empty() || wanted.signal == Signal::Line);
+        let may_reduce = predicates.is_empty() || wanted.signal == Signal::Line && !tests_records;
+        let reduction = wanted.reduction.as_ref().filter(|_| may_reduce);
         // Every field is named, so that a new kind of pushdown needs a decision here.
         let stored = Selection {
             tenant: wanted.tenant.clone(),
@@ -81,7 +84,7 @@ fn stored_predicate(masker: &Masker, predicate: &Predicate) -> Option<Predicate>
     match predicate {
         Predicate::Times(_) => Some(predicate.clone()),
         Predicate::Key(_) | Predicate::Keys(_) => (masker.signal != Signal::Line).then(|| predicate.clone()),
-        Predicate::Line(_) => None,
+        Predicate::Line(_) | Predicate::Record(_) => None,
         Predicate::Metadata(matcher) if is_exact(masker, LabelScope::Row, matcher) => Some(predicate.clone()),
         Predicate::Metadata(matcher) => {
             // A span that lacks the label may get it from a masked number.
@@ -102,11 +105,20 @@ fn stored_predicate(masker: &Masker, predicate: &Predicate) -> Option<Predicate>
 
 /// Returns a filter on stored lines that keeps every line whose masked form passes `predicate`. It has only literal texts, and
 /// none that looks like a hidden value: the time of a query reveals a little about whether the store has found them.
-fn prefilter(masker: &Masker, predicate: &Predicate) -> Option<LineFilter> {
-    let (Predicate::Line(LineFilter { negated: false, any }), Signal::Line) = (predicate, masker.signal)
-    else {
-        return None;
-    };
+fn prefilter(masker: &Masker, predicate: &Predicate) -> Option<Predicate> {
+    let is_visible = |(name, id)| masker.visible_value(LabelScope::Row, name, id) == id;
+    match predicate {
+        Predicate::Line(filter) => text_prefilter(masker, filter).map(Predicate::Line),
+        Predicate::Record(filter) if filter.id_pairs().all(is_visible) => {
+            let text = text_prefilter(masker, &filter.text)?;
+            Some(Predicate::Record(Arc::new(RecordFilter { text, ..RecordFilter::clone(filter) })))
+        }
+        _ => None,
+    }
+}
+
+fn text_prefilter(masker: &Masker, filter: &LineFilter) -> Option<LineFilter> {
+    let (LineFilter { negated: false, any }, Signal::Line) = (filter, masker.signal) else { return None };
     let mut literals: Vec<&[u8]> = Vec::new();
     for needle in any {
         match needle {

@@ -110,7 +110,7 @@ impl ReadPlan {
             .stored
             .predicates
             .iter()
-            .any(|one| matches!(one, Predicate::Line(_) | Predicate::Metadata(_)))
+            .any(|one| matches!(one, Predicate::Line(_) | Predicate::Metadata(_) | Predicate::Record(_)))
         {
             wanted.blocks.fetch_add(stored.blocks.swap(0, Relaxed), Relaxed);
         }
@@ -176,7 +176,8 @@ impl ReadPlan {
                 body: body.as_deref().unwrap_or(stored.body),
                 metadata: metadata.as_ref().map_or(stored.metadata, Labels::as_ref),
             };
-            let is_scanned = body.is_none() || self.prefilters.iter().all(|filter| filter.matches(row.body));
+            let is_unchanged = body.is_none() && metadata.is_none();
+            let is_scanned = is_unchanged || self.prefilters.iter().all(|filter| filter.matches(&row));
             if is_scanned {
                 scanned_rows += 1;
                 scanned_bytes += row.body.len() + row.metadata.bytes().len();

@@ -86,6 +86,11 @@ fn predicate(random: &mut StdRng, signal: Signal) -> Predicate {
         }
     };
     match (signal, random.random_range(0..4)) {
+        (Signal::Line, 0) if random.random() => {
+            let word =
+                pick(random, &["secret", "SECRET@", "status", MASK, "7777", "77", "a", "10.77", "200"]);
+            Predicate::Record(Arc::new(model::RecordFilter::of_word(word, random.random_bool(0.3)).unwrap()))
+        }
         (Signal::Line, 0..3) => {
             let any = (0..random.random_range(1..3)).map(|_| needle(random)).collect();
             Predicate::Line(LineFilter { negated: random.random_bool(0.3), any })

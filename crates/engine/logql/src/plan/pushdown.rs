@@ -2,18 +2,21 @@
 
 use crate::reserved_labels::EXTRACTED_SUFFIX;
 use base::{Error, Result};
-use logql_syntax::ast::{LabelFilter, LineFilter, LineOp, LineOperand, NameOrMatcher, Stage};
+use logql_syntax::ast::{LabelFilter, LineFilter, LineOp, LineOperand, NameOrMatcher, Search, Stage, terms};
 use logql_syntax::capture::{Piece, pieces};
 use logql_syntax::properties::{Evaluation, LabelEffect, TextEffect};
 use model::filter::TimeSet;
 use model::go_regex::GoRegex;
-use model::{FieldValue, MatchOp, Matcher, Needle, Predicate};
+use model::{FieldValue, MatchOp, Matcher, Needle, Predicate, RecordFilter};
 use query_shared::join::{Join, trace_id};
 use std::sync::Arc;
 
 /// Maximum number of labels that pushed-down label filters may name. Each label doubles the number of selections, because streams
 /// that have the label and streams that lack it are read separately.
 const FILTERED_LABELS_MAX: usize = 2;
+
+/// Maximum number of searches for ids that are pushed down. Each doubles the number of selections too.
+const ID_SEARCHES_MAX: usize = 2;
 
 /// A pipeline divided between store and engine.
 #[derive(Debug)]
@@ -22,12 +25,25 @@ pub struct Pushdown {
     pub predicates: Vec<Predicate>,
     /// Conditions on labels. Where a stream lacks the label, they apply to the metadata of its rows.
     pub label_matchers: Vec<Matcher>,
+    /// Searches for the lines of traces or spans.
+    pub id_searches: Vec<IdSearch>,
     /// Values that filters after a parser ask for.
     pub fields: Vec<FieldValue>,
     /// Stages for the engine. They rely on the store having applied all conditions above.
     pub remaining_stages: Vec<Stage>,
     /// Place of evaluation of each stage, in the order of the query.
     pub placements: Vec<Placement>,
+}
+
+/// A search for ids, which divides the streams in two.
+#[derive(Debug)]
+pub struct IdSearch {
+    /// Matches the streams that have one of the ids as a label. All their lines pass.
+    pub with_id: Matcher,
+    /// Matches the other streams.
+    pub without_id: Matcher,
+    /// Condition on the lines of the other streams.
+    pub predicate: Predicate,
 }
 
 /// Place where a stage is evaluated.
@@ -54,6 +70,7 @@ impl Pushdown {
         let mut pushdown = Self {
             predicates: Vec::new(),
             label_matchers: Vec::new(),
+            id_searches: Vec::new(),
             fields: required_fields(stages),
             remaining_stages: Vec::new(),
             placements: Vec::with_capacity(stages.len()),
@@ -67,6 +84,7 @@ impl Pushdown {
                     .push_line_filter(filter)
                     .map_err(|reason| Error::invalid(format!("parse error : stage '{stage}' : {reason}")))?,
                 Evaluation::LabelFilter(filter) if follows_only_filters => pushdown.push_label_filter(filter),
+                Evaluation::Search(search) => pushdown.push_search(search)?,
                 Evaluation::Join(stage) if stage.join.passes_nothing() => {
                     pushdown.predicates.push(Predicate::Times(TimeSet::new(Vec::new())));
                     Placement::StoreAndEngine
@@ -101,6 +119,26 @@ impl Pushdown {
         let Some(necessary) = necessary_literal(filter) else { return Ok(Placement::Engine) };
         self.predicates.push(Predicate::Line(necessary));
         Ok(Placement::StoreAndEngine)
+    }
+
+    fn push_search(&mut self, search: &Search) -> Result<Placement> {
+        let (filters, id_label) = record_filters(search)?;
+        if id_label.is_some() && self.id_searches.len() >= ID_SEARCHES_MAX {
+            return Ok(Placement::Engine);
+        }
+        for filter in filters {
+            let with_id = id_label.map(|label| Matcher::any_of(label, filter.ids.iter().map(String::as_str)));
+            let predicate = Predicate::Record(Arc::new(filter));
+            match with_id.transpose()? {
+                Some(with_id) => {
+                    let op = if with_id.op == MatchOp::Equal { MatchOp::NotEqual } else { MatchOp::NotRegex };
+                    let without_id = Matcher::new(&with_id.name, op, &with_id.value)?;
+                    self.id_searches.push(IdSearch { with_id, without_id, predicate });
+                }
+                None => self.predicates.push(predicate),
+            }
+        }
+        Ok(Placement::Store)
     }
 
     /// Lets the store drop the rows whose metadata fails `join`. A row without it may get its value from the text.
@@ -141,6 +179,22 @@ impl Pushdown {
         self.label_matchers.extend(matchers.into_iter().cloned());
         Placement::Store
     }
+}
+
+/// The filters that a line must all pass for `search`. For ids, also the label with which a stream passes as a whole.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] for a word that is too long, or a text that is no id.
+pub fn record_filters(search: &Search) -> Result<(Vec<RecordFilter>, Option<&'static str>)> {
+    Ok(match search {
+        Search::Words(text) => {
+            let filters =
+                terms(text).into_iter().map(|term| RecordFilter::of_word(term.text, term.is_excluded));
+            (filters.collect::<Result<_>>()?, None)
+        }
+        Search::Traces(ids) => (vec![trace_id::lines_of_traces(ids)?], Some(trace_id::OTLP_LABEL)),
+        Search::Spans(ids) => (vec![trace_id::lines_of_spans(ids)?], Some(trace_id::SPAN_LABELS[0])),
+    })
 }
 
 /// Values that each line which passes `stages` has: those of `=` after `json` or `logfmt`, until another stage sets labels or text.

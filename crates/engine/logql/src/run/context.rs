@@ -4,7 +4,7 @@ use super::attempts::Attempt;
 use super::limits;
 use super::series_limit::SeriesLimit;
 use super::{PartialResults, QueryOutcome};
-use crate::plan::pushdown::Pushdown;
+use crate::plan::pushdown::{IdSearch, Pushdown};
 use crate::reserved_labels::METRIC_NAME_LABEL;
 use crate::run::LogEngine;
 use crate::volume::index_stats;
@@ -111,6 +111,10 @@ impl<'a> QueryContext<'a> {
         for same_label in label_matchers.chunk_by(|a, b| a.name == b.name) {
             selections =
                 selections.into_iter().flat_map(|selection| split_by_label(selection, same_label)).collect();
+        }
+        for search in &pushdown.id_searches {
+            selections =
+                selections.into_iter().flat_map(|selection| split_by_id_label(selection, search)).collect();
         }
         selections
     }
@@ -290,6 +294,15 @@ fn split_by_label(selection: Selection, conditions: &[&Matcher]) -> [Selection; 
     without_label.matchers.extend(compare_to_empty(MatchOp::Equal));
     without_label.predicates.extend(conditions.map(Predicate::Metadata));
     [with_label, without_label]
+}
+
+/// Splits a selection by whether streams have an id of `search` as a label.
+fn split_by_id_label(mut selection: Selection, search: &IdSearch) -> [Selection; 2] {
+    let mut with_id = selection.clone();
+    with_id.matchers.push(search.with_id.clone());
+    selection.matchers.push(search.without_id.clone());
+    selection.predicates.push(search.predicate.clone());
+    [with_id, selection]
 }
 
 /// Divides the `selections` that filter on an id, so that the store searches its text. This can separate lines of one stream and time.

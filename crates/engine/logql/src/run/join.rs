@@ -7,12 +7,12 @@ use super::pane_sums::PaneSum;
 use super::pipeline::{PipelineOutput, SampleValue, Scratch};
 use super::range_aggregation;
 use super::split_pipeline::SplitPipeline;
-use crate::plan::pushdown::Pushdown;
+use crate::plan::pushdown::{Pushdown, needle};
 use crate::plan::{Leaf, Plan};
 use crate::run::LogEngine;
 use base::pool::check_cancelled;
 use base::{ByteBudget, Error, Result};
-use logql_syntax::ast::{Grouping, LineJoin, LogExpr, Stage};
+use logql_syntax::ast::{Grouping, LineJoin, LineOp, LogExpr, Stage};
 use model::{
     BoxFuture, Limits, LineFilter, MatchOp, Matcher, Needle, Predicate, Projection, Reduction, Selection,
     Tenant, TimeGrid, TimeRange,
@@ -133,8 +133,9 @@ impl QueryContext<'_> {
         let Ok(pushdown) = Pushdown::new(stages) else { return Ok(false) };
         self.check_bytes_to_read(&log.matchers, range).await?;
         let mut selections = self.selections(&log.matchers, &pushdown, range);
+        let any = vec![Needle::text(trace_id::NAME_PART), needle(LineOp::Regex, trace_id::UNNAMED_IDS)?];
         for selection in &mut selections {
-            let name = LineFilter { negated: false, any: vec![Needle::text(trace_id::NAME_PART)] };
+            let name = LineFilter { negated: false, any: any.clone() };
             let lacks_id = Matcher::new(trace_id::OTLP_LABEL, MatchOp::Equal, "")?;
             selection.predicates.extend([Predicate::Metadata(lacks_id), Predicate::Line(name)]);
             selection.projection = Projection { body: true, metadata: false };

@@ -297,10 +297,8 @@ impl StreamPipeline {
         let mut current = self.row(labels, row.ts_ns);
         let mut has_new_text = false;
         for operator in &self.compiled.operators {
-            // A line belongs to the same trace however its text is formatted.
-            let input =
-                if has_new_text && !matches!(operator, Operator::Join(_)) { &**text } else { row.body };
-            match operator.run(input, &mut current, buffers, next_text) {
+            let input = if has_new_text { &**text } else { row.body };
+            match operator.run((row, input), &mut current, buffers, next_text) {
                 Outcome::Drop => return None,
                 Outcome::Pass => {}
                 Outcome::NewText => {

@@ -1,7 +1,7 @@
 //! Stages of a pipeline as they are written. Their `Display` is the canonical text, which parses back to the
 //! same stage.
 
-use super::LineJoin;
+use super::{LineJoin, Search};
 use crate::print::JoinedItems;
 use base::unit::go_duration_text;
 use model::labels::GoQuoted;
@@ -38,6 +38,8 @@ pub enum Stage {
     LabelFilter(LabelFilter),
     /// `| user in logql(…)`, `| trace.duration > 2s`.
     Join(Box<LineJoin>),
+    /// `| search "a -b"`, `| trace "ID"`, `| span "ID"`.
+    Search(Search),
     /// `| line_format "…"`.
     LineFormat(String),
     /// `| label_format a=b, c="…"`.
@@ -68,6 +70,7 @@ impl Display for Stage {
             Self::Decolorize => f.write_str("| decolorize"),
             Self::LabelFilter(filter) => write!(f, "| {filter}"),
             Self::Join(join) => write!(f, "| {join}"),
+            Self::Search(search) => write!(f, "| {search}"),
             Self::LineFormat(template) => write!(f, "| line_format {}", GoQuoted(template)),
             Self::LabelFormat(formats) => write!(f, "| label_format {}", JoinedItems(formats, ",")),
             Self::Drop(items) => write!(f, "| drop {}", JoinedItems(items, ",")),

@@ -2,11 +2,12 @@
 
 use super::Parser;
 use crate::ast::{
-    Extraction, LabelFormat, LineFilter, LineOp, LineOperand, NameOrMatcher, SortKey, Stage, VectorOp,
+    Extraction, LabelFormat, LineFilter, LineOp, LineOperand, NameOrMatcher, Search, SortKey, Stage, VectorOp,
 };
 use crate::capture;
 use crate::token::{Flag, Function, Token, Word};
 use base::Result;
+use query_shared::join::trace_id;
 use query_shared::syntax::concrete::Kind;
 use query_shared::syntax::{Position, parse_error};
 
@@ -60,6 +61,9 @@ impl<'t> Parser<'t> {
 
     /// Parses the stage after a `|`.
     pub fn stage(&mut self) -> Result<Stage> {
+        if let Some(search) = self.search()? {
+            return Ok(Stage::Search(search));
+        }
         if let Some(join) = self.join()? {
             return Ok(join);
         }
@@ -92,6 +96,31 @@ impl<'t> Parser<'t> {
         };
         self.next()?;
         stage(self)
+    }
+
+    /// Parses `search "a"`, `trace "ID"` or `span "ID"`, if one comes next. A label may have these names, so the following token decides.
+    fn search(&mut self) -> Result<Option<Search>> {
+        let Token::Identifier(name) = *self.peek()? else { return Ok(None) };
+        let keyword = ["search", "trace", "span"].into_iter().find(|one| one.eq_ignore_ascii_case(name));
+        if keyword.is_none() || !matches!(self.second_token(), Ok(Token::Text(_))) {
+            return Ok(None);
+        }
+        let position = self.lexer.position();
+        self.next()?;
+        let first = self.expect_text()?;
+        if keyword == Some("search") {
+            return Ok(Some(Search::Words(first)));
+        }
+        let mut ids = vec![first];
+        while self.take(Word::Or)? {
+            ids.push(self.expect_text()?);
+        }
+        let search = if keyword == Some("trace") {
+            trace_id::lines_of_traces(&ids).map(|_| Search::Traces(ids))
+        } else {
+            trace_id::lines_of_spans(&ids).map(|_| Search::Spans(ids))
+        };
+        search.map(Some).map_err(|error| parse_error(position, error.message()))
     }
 
     /// Whether `distinct a` comes next. A label may be called `distinct`, so the following token decides.

@@ -111,6 +111,10 @@ fn stage() -> impl Strategy<Value = Stage> {
         }),
         1 => select(vec!["<a> <_>", "x<b>"]).prop_map(|p| Stage::Pattern(p.to_owned())),
         1 => select(vec!["(?P<a>x)", "(?P<b>\\d+) \"`"]).prop_map(|r| Stage::Regexp(r.to_owned())),
+        1 => text().prop_map(|text| Stage::Search(Search::Words(text))),
+        1 => (prop::collection::vec("[0-9a-fA-F]{1,16}", 1..3), any::<bool>()).prop_map(|(ids, is_span)| {
+            Stage::Search(if is_span { Search::Spans(ids) } else { Search::Traces(ids) })
+        }),
         1 => Just(Stage::Unpack),
         1 => Just(Stage::Decolorize),
         1 => text().prop_map(Stage::LineFormat),

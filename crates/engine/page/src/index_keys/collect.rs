@@ -3,11 +3,12 @@
 use super::key_buckets::KeyBuckets;
 use super::number::{self, DIGITS_MIN};
 use super::runs::{ByteBitmaps, Lines};
-use super::{Class, Kind, LONG, PERIOD_BITS, SHORT, number_key, period_key};
+use super::{Class, Kind, LONG, PERIOD_BITS, SHORT, attribute_marks, number_key, period_key};
 use crate::RunSlice;
 use crate::filter::gram::{self, ID_BYTES_MIN};
 use crate::filter::{self, word::WordGrams};
 use model::Signal;
+use model::filter::is_searched;
 use model::span::{LONG_SPAN_NS, duration_ns_of, trace_id_of};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -65,6 +66,8 @@ pub struct BlockKeys {
     fractions: LimitedKeys,
     /// A bit for each class of which keys are missing.
     missing: u8,
+    /// Whether all searched values of metadata have their keys.
+    covers_attributes: bool,
     rows: u64,
     /// Buffers for the lines of a slice, an id in lower case, and the hashes of its grams.
     bitmaps: ByteBitmaps,
@@ -85,6 +88,7 @@ impl BlockKeys {
             numbers: LimitedKeys::new(Class::Numbers, BYTES_PER_NUMBER_KEY, size_bytes_max),
             fractions: LimitedKeys::new(Class::Fractions, BYTES_PER_FRACTION_KEY, size_bytes_max),
             missing: if signal == Signal::Span { 0 } else { Class::Periods.bit() },
+            covers_attributes: signal == Signal::Line,
             rows: 0,
             bitmaps: ByteBitmaps::default(),
             id: Vec::new(),
@@ -150,6 +154,7 @@ impl BlockKeys {
 
     fn add_metadata(&mut self, slices: &[RunSlice<'_>]) {
         let mut recent = RecentTexts::new();
+        let (mut values, mut ends) = (Vec::new(), Vec::new());
         for slice in slices {
             for row in slice.range.clone() {
                 let set = match slice.metadata {
@@ -162,9 +167,29 @@ impl BlockKeys {
                 for (name, value) in set.pairs() {
                     if self.keys.insert(Kind::Metadata.key(filter::value_key(name, value))) {
                         self.keys.insert(Kind::MetadataName.key(xxh3_64(name)));
+                        if self.covers_attributes && is_searched(name, value) {
+                            values.extend_from_slice(value);
+                            ends.push(values.len() as u32);
+                        }
                     }
                 }
             }
+        }
+        if let Some(values) = Lines::new(&values, &ends, 0..ends.len()) {
+            self.add_attributes(values);
+        }
+    }
+
+    /// Adds the keys that the metadata `values` would have as lines.
+    fn add_attributes(&mut self, values: Lines<'_>) {
+        let mut words = WordGrams::default();
+        values.iter().for_each(|value| words.add(value));
+        match words.keys() {
+            Some(grams) => {
+                grams.iter().for_each(|gram| _ = self.keys.insert(Kind::Word.key(*gram)));
+                self.add_lines(values, &mut RecentTexts::new());
+            }
+            None => self.covers_attributes = false,
         }
     }
 
@@ -209,7 +234,10 @@ impl BlockKeys {
     /// Returns the keys of a block of `size_bytes`, and a bit for each class of which there are none although the rows may have some.
     /// The keys ascend, and have only the 40 bits that an index stores.
     pub fn finish(self, size_bytes: u64) -> (Vec<u64>, u8) {
-        let Self { mut keys, part_keys, numbers, fractions, mut missing, .. } = self;
+        let Self { mut keys, part_keys, numbers, fractions, mut missing, covers_attributes, .. } = self;
+        if covers_attributes {
+            attribute_marks().iter().for_each(|mark| _ = keys.insert(mark.hash));
+        }
         keys.limit(KEYS_MAX);
         if !keys.is_complete() {
             return (Vec::new(), Self::ALL_CLASSES);

@@ -60,19 +60,34 @@ fn naive_keys<'r>(signal: Signal, rows: impl Iterator<Item = RowRef<'r>>) -> BTr
     keys
 }
 
+/// [`naive_keys`], and for logs those of the searched values of metadata, with the marks that say so.
+fn all_naive_keys<'r>(signal: Signal, rows: impl Iterator<Item = RowRef<'r>>) -> BTreeSet<u64> {
+    let rows = Vec::from_iter(rows);
+    let mut keys = naive_keys(signal, rows.iter().copied());
+    if signal == Signal::Line {
+        let pairs = rows.iter().flat_map(|row| row.metadata.pairs());
+        let values = pairs.filter(|(name, value)| model::filter::is_searched(name, value));
+        let as_line = |(_, body)| RowRef { ts_ns: 0, body, metadata: model::LabelsRef::EMPTY };
+        keys.extend(naive_keys(signal, values.map(as_line)));
+        keys.extend([0, 1].map(|number| Kind::Mark.key(number)));
+    }
+    keys
+}
+
 fn required(signal: Signal, predicate: Predicate) -> Vec<KeyCondition> {
     required_keys(signal, &[], Some(&ScanRequest::new(TimeRange::ALL, &[predicate], Projection::ALL)))
 }
 
 fn may_match(keys: &[u64], conditions: &[KeyCondition]) -> bool {
-    conditions.iter().all(|any| any.iter().any(|all| all.iter().all(|key| keys.contains(&stored(key.hash)))))
+    let holds = |key: &Key| keys.contains(&stored(key.hash)) != key.is_absent;
+    conditions.iter().all(|any| any.iter().any(|all| all.iter().all(holds)))
 }
 
 proptest! {
     /// Ids and numbers at the ends of neighbouring lines touch each other in the text of a page.
     #[test]
     fn a_page_has_the_keys_of_its_rows(
-        rows in prop::collection::vec(("([0-9]{1,9}|[0-9a-fZ_-]{10,70}|[a-zA-Z]{1,20}|[ ./:@`{\\[é]){0,6}", "[ab]{0,2}"), 1..12),
+        rows in prop::collection::vec(("([0-9]{1,9}|[0-9a-fZ_-]{10,70}|[a-zA-Z]{1,20}|[ ./:@`{\\[é]){0,6}", "[ab]{0,2}|[0-9]{6}[a-z]{0,12}"), 1..12),
         (skipped, cut) in (0..3usize, 0..12usize),
         signal in prop::sample::select(vec![Signal::Line, Signal::Span]),
     ) {
@@ -83,7 +98,7 @@ proptest! {
         }));
         let (skipped, end) = (skipped.min(rows.len()), rows.len());
         let slices = [skipped..cut.clamp(skipped, end), cut.clamp(skipped, end)..end].map(|range| RunSlice::new(&columns, range));
-        let expected: Vec<_> = naive_keys(signal, columns.rows().skip(skipped)).into_iter().map(stored).collect();
+        let expected: Vec<_> = all_naive_keys(signal, columns.rows().skip(skipped)).into_iter().map(stored).collect();
         prop_assert_eq!(collect(signal, &slices, 1 << 20), (expected, absent_classes(signal)));
     }
 
@@ -162,6 +177,22 @@ fn a_field_is_in_the_text_in_an_escape_in_a_label_or_in_metadata() {
 }
 
 #[test]
+fn a_word_rules_out_only_blocks_that_have_the_keys_of_their_attributes() {
+    let (line, metadata) =
+        (b"order failed", Labels::from_pairs([("exception_message", "Deadlock detected")]));
+    let may_have = |keys: &[u64], word: &str| {
+        let filter = model::RecordFilter::of_word(word, false).unwrap();
+        may_match(keys, &required(Signal::Line, Predicate::Record(filter.into())))
+    };
+    let keys = keys_of(Signal::Line, line, &metadata);
+    assert_eq!(["failed", "deadlock", "timeout"].map(|word| may_have(&keys, word)), [true, true, false]);
+    let row = RowRef { ts_ns: 0, body: line, metadata: metadata.as_ref() };
+    let of_earlier_release =
+        Vec::from_iter(naive_keys(Signal::Line, [row].into_iter()).into_iter().map(stored));
+    assert!(may_have(&of_earlier_release, "deadlock"));
+}
+
+#[test]
 fn too_many_fractions_leave_other_numbers_in_the_index() {
     let row =
         RowRef { ts_ns: 0, body: b"1.123456 2.234567 order 7654321", metadata: model::LabelsRef::EMPTY };
@@ -184,7 +215,7 @@ fn only_distinct_keys_count_for_the_limit_of_a_class() {
         let mut keys = BlockKeys::new(Signal::Line, 16 * 9000);
         keys.add_page(&[RunSlice::new(&rows, 0..lines.len())], None);
         let (keys, missing) = keys.finish(16 * 9000);
-        (keys.len(), missing & !Class::Periods.bit())
+        (keys.len() - attribute_marks().len(), missing & !Class::Periods.bit())
     };
     assert_eq!(missing_with(9000), (9000, 0));
     assert_eq!(missing_with(9001), (0, Class::Numbers.bit()));
@@ -210,7 +241,9 @@ fn keys_never_change() {
     let signals = [Signal::Line, Signal::Span];
     let keys: Vec<u64> =
         signals.into_iter().flat_map(|signal| naive_keys(signal, [row].into_iter())).collect();
-    let collected = signals.map(|signal| keys_of(signal, line, &metadata)).concat();
+    let mut collected = signals.map(|signal| keys_of(signal, line, &metadata)).concat();
+    let marks = [0u64, 1].map(|number| stored(xxh3_64_with_seed(&number.to_le_bytes(), 11) >> 2));
+    assert_eq!(collected.extract_if(.., |key| marks.contains(key)).count(), 2);
     assert!(keys.iter().copied().map(stored).eq(collected));
     let bytes: Vec<u8> = keys.iter().flat_map(|key| key.to_le_bytes()).collect();
     assert_eq!((keys.len(), xxh3_64(&bytes)), (18, 3_069_870_154_306_769_285));

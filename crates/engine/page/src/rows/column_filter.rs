@@ -21,14 +21,20 @@ pub struct ColumnFilter {
 }
 
 impl ColumnFilter {
-    /// Searches the columns of `lines`, if the request has only conditions on texts and `runs` contain enough rows.
+    /// Searches the columns of `lines`, if the request has only conditions on texts and `runs` contain enough rows. On a page
+    /// that `has_attributes`, a condition that metadata can fulfil is not one on texts alone.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
-    pub fn new(lines: &line::Reader<'_>, runs: &RunSelection<'_>, request: &ScanRequest) -> Result<Self> {
+    pub fn new(
+        lines: &line::Reader<'_>,
+        runs: &RunSelection<'_>,
+        request: &ScanRequest,
+        has_attributes: bool,
+    ) -> Result<Self> {
         let mut filter = Self::default();
         let texts = request.conditions().iter().map(|condition| match condition {
-            Condition::Text(text) => Some(text),
+            Condition::Text(text) if text.record.is_none() || !has_attributes => Some(text),
             _ => None,
         });
         let Some(texts) = texts.collect::<Option<Vec<&TextCondition>>>() else { return Ok(filter) };

@@ -9,7 +9,7 @@ use crate::value_ids::ValueIds;
 use base::{Error, Result};
 use hashbrown::HashSet;
 use model::span_columns::{AttributeColumns, OptionalTexts};
-use model::{LabelsRef, Matcher, varint};
+use model::{LabelsRef, Matcher, RecordFilter, varint};
 use std::iter::Peekable;
 use std::sync::Arc;
 
@@ -249,6 +249,25 @@ impl MetadataReader {
             }
         }
         numbers
+    }
+
+    /// Numbers of the sets that have a hit of `filter`, ascending.
+    pub fn sets_with_hit(&self, filter: &RecordFilter) -> Vec<u32> {
+        let rest = |index| LabelsRef::from_canonical(self.rest.get(index).unwrap_or(&[]));
+        let mut has_hit = Vec::from_iter((0..self.sets.count).map(|index| filter.has_hit(rest(index))));
+        let columns = self.names.iter().map(String::as_bytes).zip(&self.columns);
+        for (name, column) in columns.filter(|(name, _)| filter.tests(name)) {
+            // Most columns repeat one value, such as an attribute of the resource.
+            let mut last = (None, false);
+            for (index, has_hit) in has_hit.iter_mut().enumerate() {
+                let Some(value) = column.get(index) else { continue };
+                if last.0 != Some(value) {
+                    last = (Some(value), filter.is_hit(name, value));
+                }
+                *has_hit |= last.1;
+            }
+        }
+        (1..).zip(has_hit).filter_map(|(number, has_hit)| has_hit.then_some(number)).collect()
     }
 
     /// Number of distinct sets without the empty one.

@@ -5,7 +5,7 @@ use super::text_search::{self, TextBlock};
 use crate::bitmap::Bitmap;
 use crate::condition::Condition;
 use crate::scan_request::ScanRequest;
-use model::{LabelsRef, RowColumns, RowRef, RunStats, ScanStats, TimeRange};
+use model::{LabelsRef, RecordFilter, RowColumns, RowRef, RunStats, ScanStats, TimeRange};
 use std::sync::atomic::Ordering;
 
 /// Returns the rows that match `request`, complete and in the same order. `rows` may be in any order.
@@ -34,7 +34,16 @@ pub fn filter_rows(
         if let Condition::Text(text) = condition
             && matching.count() > 0
         {
+            let has_hit = |record: &RecordFilter| {
+                rows_with_metadata(rows, metadata, &matching, |set| record.has_hit(set))
+            };
+            let hits = text.record.as_deref().map(has_hit);
             text_search::filter_by_text(text, texts, std::slice::from_ref(&(0..rows.len())), &mut matching);
+            match hits {
+                Some(hits) if text.negated => matching.subtract(&hits),
+                Some(hits) => matching.union_with(&hits),
+                None => {}
+            }
         }
     }
     for condition in request.conditions() {
@@ -73,16 +82,26 @@ fn filter_by_metadata(
 ) {
     for condition in request.conditions() {
         if let Condition::Metadata(matcher) = condition {
-            let mut with_value = Bitmap::new(rows.len());
-            let sets = metadata.map(|sets| (sets, sets.map_sets(|set| matcher.matches_labels(set))));
-            let matches = |row: &usize| match &sets {
-                Some((sets, matching_sets)) => matching_sets.get(sets.number(*row)) == Some(&true),
-                None => matcher.matches_labels(rows.row(*row).metadata),
-            };
-            matching.iter(0..rows.len()).filter(matches).for_each(|row| with_value.insert(row));
-            matching.intersect_with(&with_value);
+            *matching = rows_with_metadata(rows, metadata, matching, |set| matcher.matches_labels(set));
         }
     }
+}
+
+/// The rows of `candidates` whose metadata passes `test`.
+fn rows_with_metadata(
+    rows: &RowColumns,
+    metadata: Option<&MetadataSets>,
+    candidates: &Bitmap,
+    test: impl Fn(LabelsRef<'_>) -> bool,
+) -> Bitmap {
+    let mut passing = Bitmap::new(rows.len());
+    let sets = metadata.map(|sets| (sets, sets.map_sets(&test)));
+    let passes = |row: &usize| match &sets {
+        Some((sets, passing_sets)) => passing_sets.get(sets.number(*row)) == Some(&true),
+        None => test(rows.row(*row).metadata),
+    };
+    candidates.iter(0..rows.len()).filter(passes).for_each(|row| passing.insert(row));
+    passing
 }
 
 /// Adds the rows of `in_range` and their bytes to `stats`. `covered` are the statistics of the run if the request's time range

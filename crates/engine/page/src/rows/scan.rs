@@ -60,7 +60,8 @@ pub fn scan(
         }
     }
     let lines = if request.reads_bodies() { bodies::open_lines(body)? } else { None };
-    let column_filter = lines.as_ref().map(|lines| ColumnFilter::new(lines, runs, request));
+    let has_attributes = super::has_attributes(body.sections);
+    let column_filter = lines.as_ref().map(|lines| ColumnFilter::new(lines, runs, request, has_attributes));
     let column_filter = column_filter.transpose()?.unwrap_or_default();
     if column_filter.rules_out_page() {
         return count_ruled_out_page(body, runs, request, stats).map(|()| Vec::new());
@@ -310,12 +311,27 @@ impl PageScan {
                 None if is_sparse => None,
                 None => bodies.search_columns(text)?,
             };
+            let hits = self.metadata_hits(text, matching);
             if let Some(matches) = &matches {
                 matches.filter(text.negated, matching);
             }
-            undecided.push((text, matches.map(|matches| matches.undecided)));
+            let mut rows = matches.map(|matches| matches.undecided);
+            if let Some(hits) = hits {
+                rows.get_or_insert_with(|| matching.clone()).subtract(&hits);
+                if text.negated { matching.subtract(&hits) } else { matching.union_with(&hits) }
+            }
+            undecided.push((text, rows));
         }
         Ok(undecided)
+    }
+
+    /// The rows of `matching` whose metadata decides `condition`; `None` if there are none.
+    fn metadata_hits(&self, condition: &TextCondition, matching: &Bitmap) -> Option<Bitmap> {
+        let (record, metadata) = (condition.record.as_ref()?, self.metadata.as_ref()?);
+        let sets = Some(metadata.sets_with_hit(record)).filter(|sets| !sets.is_empty())?;
+        let mut hits = Bitmap::of_numbers(metadata.row_numbers(), &sets, metadata.set_count() + 1);
+        hits.intersect_with(matching);
+        Some(hits)
     }
 
     /// Returned rows of one run, oldest first.

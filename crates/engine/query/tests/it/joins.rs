@@ -653,6 +653,15 @@ fn trace_ids_are_found_in_texts() {
     {
         assert_eq!(find(text), u128::from_str_radix(id, 16).ok(), "{text}");
     }
+    let unnamed = model::go_regex::GoRegex::new(trace_id::UNNAMED_IDS).unwrap();
+    for text in ["[main] [@-00f067aa0ba902b7] a", "[app,@,00f067aa0ba902b7]", "[app,@,00f067aa0ba902b7,true]"]
+    {
+        assert_eq!(find(text), u128::from_str_radix(id, 16).ok(), "{text}");
+        assert!(unnamed.is_match(text.as_bytes()), "{text}");
+    }
+    for text in ["[@]", "[0@-00f067aa0ba902b7]", "[@-00f067aa0ba902b]", "x@-00f067aa0ba902b7]"] {
+        assert_eq!(find(text), None, "{text}");
+    }
     assert_eq!(
         find("traceID=123456789abcdef"),
         Some(0x123_4567_89ab_cdef),

@@ -8,6 +8,7 @@ mod layout;
 mod logs;
 mod metrics;
 mod random;
+mod search;
 mod traces;
 
 use answer::Answer;

@@ -1,7 +1,10 @@
 //! Trace ids in lines: in labels, and in their text.
 
+use base::{Error, Result};
 use memchr::memmem::Finder;
 use model::span::TraceId;
+use model::{LineFilter, Needle, RecordFilter};
+use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 /// Label that stands for the trace of a line in a join, wherever the line names it.
@@ -13,8 +16,14 @@ pub const OTLP_LABEL: &str = "trace_id";
 /// Labels that hold trace ids. Of several, the first one counts.
 pub const LABELS: [&str; 6] = [OTLP_LABEL, "traceid", "traceID", "traceId", "TraceId", ANY_LABEL];
 
+/// Labels that hold span ids. The first is that of OTLP.
+pub const SPAN_LABELS: [&str; 5] = ["span_id", "spanid", "spanID", "spanId", "SpanId"];
+
 /// Part of each name after which [`find`] looks for an id.
 pub const NAME_PART: &[u8] = b"race";
+
+/// Matches each pair of ids without a name that [`find`] takes.
+pub const UNNAMED_IDS: &str = r"[-,][0-9a-f]{16}(?:,true|,false)?\]";
 
 /// Minimum number of digits of an id in a text. Jaeger's clients write ids of 16 digits without the zeros at their front.
 const DIGITS_MIN: usize = 12;
@@ -47,7 +56,7 @@ pub fn is_id(text: &str) -> bool {
 }
 
 /// Finds the first id after a name such as `trace_id=`, `"traceId": "` or `traceparent: 00-`. The end of a longer name, such as
-/// `parent_trace_id`, counts only if there is no other.
+/// `parent_trace_id`, counts only if there is no other. Without any name, [`find_unnamed`] decides.
 pub fn find(text: &[u8]) -> Option<TraceId> {
     let mut of_longer_name = None;
     for at in NAME_FINDER.find_iter(text) {
@@ -58,7 +67,60 @@ pub fn find(text: &[u8]) -> Option<TraceId> {
         }
         of_longer_name.get_or_insert(id);
     }
-    of_longer_name
+    of_longer_name.or_else(|| find_unnamed(text))
+}
+
+/// Finds the trace id in `[TRACE-SPAN]` of Spring Boot, or in `[app,TRACE,SPAN]` of Spring Cloud Sleuth, which may end with a flag.
+/// A single id without a name is not taken, because it may as well be a checksum.
+fn find_unnamed(text: &[u8]) -> Option<TraceId> {
+    memchr::memchr_iter(b']', text).find_map(|end| {
+        let ids = &text[..end];
+        let ids = ids.strip_suffix(b",true").or_else(|| ids.strip_suffix(b",false")).unwrap_or(ids);
+        let ([before @ .., b'-' | b','], span) = ids.split_last_chunk::<16>()? else { return None };
+        let is_digit = |byte: &u8| matches!(byte, b'0'..=b'9' | b'a'..=b'f');
+        let length = before.iter().rev().take(33).take_while(|byte| is_digit(byte)).count();
+        let ([.., b'[' | b','], trace) = before.split_at(before.len() - length) else { return None };
+        (matches!(length, 16 | 32) && span.iter().all(is_digit)).then(|| parse(trace))?
+    })
+}
+
+/// The filter for the log lines of the traces with these `ids`. It finds an id anywhere in the text, so it needs no name there.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] for a text that is no id.
+pub fn lines_of_traces<'i>(ids: impl IntoIterator<Item = &'i String>) -> Result<RecordFilter> {
+    lines_with_ids(("trace", 32), &LABELS, ids)
+}
+
+/// Like [`lines_of_traces`], for the ids of spans.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] for a text that is no id.
+pub fn lines_of_spans<'i>(ids: impl IntoIterator<Item = &'i String>) -> Result<RecordFilter> {
+    lines_with_ids(("span", 16), &SPAN_LABELS, ids)
+}
+
+fn lines_with_ids<'i>(
+    (kind, digits): (&str, usize),
+    labels: &[&str],
+    given: impl IntoIterator<Item = &'i String>,
+) -> Result<RecordFilter> {
+    let (mut ids, mut any) = (BTreeSet::new(), Vec::new());
+    for text in given {
+        if text.len() > digits || parse(text.as_bytes()).is_none() {
+            let rule = format!("it must have 1 to {digits} hexadecimal digits");
+            return Err(Error::invalid(format!("the {kind} id is {text:?}; {rule}")));
+        }
+        let whole = format!("{text:0>digits$}");
+        let forms = [whole.trim_start_matches('0'), whole.trim_start_matches("0000000000000000"), &whole];
+        let cased = |form: &str| BTreeSet::from([form.to_owned(), form.to_lowercase(), form.to_uppercase()]);
+        // The shortest form also finds the longer ones. Few significant digits would match the ids of other kinds.
+        let shortest = if is_id(forms[0]) { forms[0] } else { &whole };
+        any.extend(cased(shortest).iter().map(|form| Needle::text(form.as_bytes())));
+        ids.extend(forms.into_iter().chain([text.as_str()]).filter(|form| is_id(form)).flat_map(cased));
+    }
+    let id_names = labels.iter().copied().map(str::to_owned).collect();
+    Ok(RecordFilter { text: LineFilter { negated: false, any }, searches_values: false, id_names, ids })
 }
 
 /// The id in the text that follows the word `trace`.

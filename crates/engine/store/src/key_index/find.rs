@@ -232,7 +232,7 @@ impl Lookup<'_> {
         Ok(intersection(self.conditions.iter().map(|alternatives| union(alternatives.iter().map(with_all)))))
     }
 
-    /// Returns `key` and the blocks of `index` that may have it.
+    /// Returns `key` and the blocks of `index` that may have it, or that may lack it if it [is absent](Key::is_absent).
     async fn blocks_with(&self, index: &KeyIndex, key: Key) -> Result<(Key, Numbers)> {
         let (mut found, mut segment_count) = (Vec::new(), 0);
         let (cache, blocks) = (&self.engine.block_cache, index.manifest.blocks.len());
@@ -241,13 +241,17 @@ impl Lookup<'_> {
             let directory = cache.key_range(&name, part, part.directory_range(), self.stats).await?;
             let segments: Vec<_> = Directory::new(part, directory)?.segments_of(key.hash).collect();
             segment_count += segments.len();
-            if segment_count > SEGMENTS_MAX {
+            if segment_count > SEGMENTS_MAX && !key.is_absent {
                 return Ok((key, None));
             }
             for segment in segments {
                 let bytes = cache.key_range(&name, part, segment.range.clone(), self.stats).await?;
                 segment.find(&bytes, blocks, key.hash, &mut found)?;
             }
+        }
+        if key.is_absent {
+            found.sort_unstable();
+            found = (0..blocks as u32).filter(|number| found.binary_search(number).is_err()).collect();
         }
         let lacking = index.incomplete.iter().enumerate().filter(|(class, _)| key.classes >> class & 1 == 1);
         Ok((key, union(lacking.map(|(_, numbers)| Some(numbers.clone())).chain([Some(found)]))))

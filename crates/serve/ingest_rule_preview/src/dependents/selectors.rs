@@ -187,7 +187,7 @@ fn of_lines(lines: &LogExpr, mut needs: Needs, out: &mut Vec<Selector>) -> Resul
             Stage::Distinct(_) | Stage::Sort(_) => {}
             _ if !stage.to_string().contains(UNKNOWN) => stages.push(stage.clone()),
             Stage::LabelFilter(LabelFilter::Text(matcher)) => needs.named.push(matcher.name.clone()),
-            Stage::LineFilter(_) | Stage::LabelFilter(_) => {}
+            Stage::LineFilter(_) | Stage::LabelFilter(_) | Stage::Search(_) => {}
             // The input of later stages is unknown.
             _ => break,
         }

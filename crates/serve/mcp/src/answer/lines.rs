@@ -1,11 +1,16 @@
 //! Log lines.
 
-use super::{cut, fields, integer_of, items, labels, text_of, time_text};
+use super::{VALUE_CHARS_MAX, cut, fields, integer_of, items, labels, text_of, time_text};
 use crate::schema::{self, object, text};
-use serde_json::{Value, json};
+use exceptions::Exception;
+use serde_json::{Map, Value, json};
 
 /// Maximum number of characters of a line.
 const LINE_CHARS_MAX: usize = 400;
+
+/// Starts of the names that OpenTelemetry's SDKs and Collector give to the attributes of the sender.
+const SENDER_PREFIXES: [&str; 9] =
+    ["cloud_", "container_", "deployment_", "host_", "k8s_", "os_", "process_", "service_", "telemetry_"];
 
 /// A line in an answer of the API.
 pub struct Line<'a> {
@@ -42,16 +47,44 @@ impl Line<'_> {
         text_of(self.stream.get(name).unwrap_or(&self.categories["structuredMetadata"][name]))
     }
 
-    pub fn short_text(&self) -> String {
-        cut(self.text, LINE_CHARS_MAX)
+    /// The text, or the name of an event that has no body.
+    pub fn shown_text(&self) -> &str {
+        if self.text.is_empty() { self.label("event_name") } else { self.text }
     }
 
-    /// Leaves out the parsed labels whose values the shown text has.
+    pub fn short_text(&self) -> String {
+        cut(self.shown_text(), LINE_CHARS_MAX)
+    }
+
+    /// The exception that the attributes report.
+    pub fn exception(&self) -> Option<Exception> {
+        let metadata = fields(&self.categories["structuredMetadata"]);
+        Exception::from_attributes(metadata.map(|(name, value)| (name, text_of(value))))
+    }
+
+    /// Adds the type and message of [`Line::exception`] to the `json` about this line.
+    pub fn with_exception(&self, mut json: Value) -> Value {
+        if let Some(Exception { kind, message, .. }) = self.exception() {
+            let parts = Vec::from_iter([kind, message].into_iter().filter(|part| !part.is_empty()));
+            json["exception"] = cut(&parts.join(": "), 2 * VALUE_CHARS_MAX).into();
+        }
+        json
+    }
+
+    /// Leaves out the parsed labels whose values the shown text has. If the labels are too many, those about the sender go first.
     pub fn json(&self) -> Value {
         let text = self.short_text();
         let metadata = fields(&self.categories["structuredMetadata"]);
         let parsed = fields(&self.categories["parsed"]).filter(|(_, value)| !text.contains(text_of(value)));
-        let labels = labels(fields(self.stream).chain(metadata).chain(parsed));
+        let mut pairs = Vec::from_iter(parsed.chain(metadata).chain(fields(self.stream)));
+        pairs.sort_by_key(|(name, _)| match *name {
+            "service_name" | "trace_id" | "span_id" | model::DETECTED_LEVEL => 0,
+            _ if self.stream.get(name).is_some() => 2,
+            _ if SENDER_PREFIXES.iter().any(|prefix| name.starts_with(prefix)) => 3,
+            _ if model::filter::is_searched(name.as_bytes(), b"") => 1,
+            _ => 3,
+        });
+        let labels = labels(pairs);
         json!({"time": time_text(self.ts_ns), "text": text, "labels": labels})
     }
 }
@@ -62,11 +95,15 @@ pub fn with_common_labels(lines: &[Line<'_>]) -> (Vec<Value>, Value) {
     let first = lines.first().map_or(&Value::Null, |line| &line["labels"]);
     let common =
         fields(first).filter(|(name, value)| lines.iter().all(|line| line["labels"][name] == **value));
-    let common = labels(common);
+    let common = Map::from_iter(common.map(|(name, value)| (name.to_owned(), value.clone())));
     for own in lines.iter_mut().filter_map(|line| line["labels"].as_object_mut()) {
         own.retain(|name, _| !common.contains_key(name));
     }
     (lines, common.into())
+}
+
+pub fn exception_schema() -> Value {
+    text("Type and message of the exception in the attributes of the line.")
 }
 
 pub fn schema() -> Value {

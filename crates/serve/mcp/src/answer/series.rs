@@ -185,6 +185,7 @@ pub fn schema() -> Value {
         ("max", value()),
         ("maxAt?", text("First time of the maximum.")),
         ("mean", value()),
+        ("total?", schema::number("Number of spans in the whole range, for count_over_time() of TraceQL.")),
         (
             "values",
             list(value(), "Means of twelve equal parts of the range; null for a part without values."),

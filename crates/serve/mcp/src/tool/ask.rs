@@ -9,6 +9,7 @@ use crate::schema::{self, list, object, text};
 use logql_syntax::ast::{Expr, Stage};
 use model::TimeRange;
 use serde_json::{Value, json};
+use traceql_syntax::ast::{self as spans, FirstStage, MetricsExpr, RangeFunction};
 
 /// Label with the column of a cell of a table.
 const STATISTIC: &str = "__statistic__";
@@ -47,7 +48,21 @@ fn answer_fields() -> Fields {
 
 /// Whether a query of TraceQL finds traces, and computes no numbers.
 pub fn finds_traces(query: &str) -> bool {
-    !matches!(traceql_syntax::parse(query), Ok(query) if matches!(query.expr, traceql_syntax::ast::Expr::Metrics(_)))
+    !matches!(traceql_syntax::parse(query), Ok(query) if matches!(query.expr, spans::Expr::Metrics(_)))
+}
+
+/// Whether a query of TraceQL counts spans, so that its values add up.
+fn counts_spans(query: &str) -> bool {
+    let Ok(spans::Expr::Metrics(expr)) = traceql_syntax::parse(query).map(|query| query.expr) else {
+        return false;
+    };
+    matches!(expr, MetricsExpr::Aggregate(one) if matches!(one.stage, FirstStage::Range { function: RangeFunction::Count, .. }))
+}
+
+/// The series of a count of spans with one value for the whole range. The steps of a range query reach beyond its ends.
+async fn totals(call: &Call<'_>, query: &str, range: TimeRange) -> ToolResult<Vec<series::Series>> {
+    let answer = call.get_in("/tempo/api/metrics/query", range, &[("q", query.to_owned())]).await;
+    Ok(series::read(&call.part("the totals", answer)?))
 }
 
 /// Whether a LogQL query has a stage `sort by`.
@@ -90,7 +105,16 @@ async fn run(call: &Call<'_>) -> ToolResult {
             answer["stepSeconds"] = steps.step_seconds.into();
             all.sort_by(|a, b| b.size().total_cmp(&a.size()));
             call.keep(&mut all, call.limit(), "series (those with the largest values)");
-            ("series", all.iter().map(|one| one.json(steps)).collect())
+            let has_totals = language == Language::Traceql && counts_spans(query);
+            let totals = if has_totals { totals(call, query, range).await? } else { Vec::new() };
+            let json = |one: &series::Series| {
+                let mut json = one.json(steps);
+                if let Some(total) = totals.iter().find(|total| total.id == one.id) {
+                    json["total"] = rounded(total.size());
+                }
+                json
+            };
+            ("series", all.iter().map(json).collect())
         }
     };
     if found.is_empty() {

@@ -43,7 +43,10 @@ pub const TOOL: Tool = Tool {
     description: "Searches log lines without a query language. Groups the newest 1000 that match by their message, and gives \
         the count and the newest line of each group.",
     parameters: &[
-        optional("text", "Text that lines contain, in any case."),
+        optional(
+            "text",
+            "Words that the text or attributes of a line have, in any case: timeout -health \"card refused\".",
+        ),
         optional("service", "Only lines of this service."),
         Parameter {
             name: "level",
@@ -74,6 +77,7 @@ pub fn group_schema() -> Value {
         ("first", text("Time of the oldest line that was grouped.")),
         ("last", text("")),
         ("text", text("The newest line.")),
+        ("exception?", lines::exception_schema()),
         ("traceId?", text("Trace of this line.")),
     ])
 }
@@ -98,7 +102,7 @@ pub fn selector(service: &str, text: &str) -> String {
         name => format!("{{service_name={}}}", GoQuoted(name)),
     };
     if !text.is_empty() {
-        query += &format!(" |~ {}", GoQuoted(&format!("(?i){}", regex::escape(text))));
+        query += &format!(" | search {}", GoQuoted(text));
     }
     query
 }
@@ -168,7 +172,11 @@ pub async fn groups(
     lines.sort_by_key(|line| std::cmp::Reverse(line.ts_ns));
     let mut groups = HashMap::<_, Vec<&Line<'_>>>::new();
     for line in &lines {
-        groups.entry((line.label("service_name"), message_words(line.text))).or_default().push(line);
+        let exception = line.exception().map(|exception| exception.kind);
+        groups
+            .entry((line.label("service_name"), message_words(line.shown_text()), exception))
+            .or_default()
+            .push(line);
     }
     let mut groups: Vec<_> = groups.into_values().collect();
     groups.sort_by_key(|group| std::cmp::Reverse((group.len(), group[0].ts_ns, group[0].text)));
@@ -235,7 +243,7 @@ fn group_json(group: &[&Line<'_>]) -> Value {
     if !newest.label("trace_id").is_empty() {
         json["traceId"] = cut(newest.label("trace_id"), VALUE_CHARS_MAX).into();
     }
-    json
+    newest.with_exception(json)
 }
 
 #[cfg(test)]

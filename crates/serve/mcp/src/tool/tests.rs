@@ -245,6 +245,40 @@ async fn a_cut_chain_of_failures_keeps_its_deepest_spans() {
     assert_eq!(column(&answer["spans"], "name"), json!(["c", "d"]));
 }
 
+fn java_record() -> Value {
+    let of_sender = (0..25).map(|at| (format!("os_{at}"), Value::from("x")));
+    let mut metadata = Map::from_iter(of_sender);
+    let own =
+        [("trace_id", "1a"), ("user", "7"), ("event_name", "order.failed"), ("exception_type", "Deadlock")];
+    metadata.extend(own.map(|(name, value)| (name.to_owned(), value.into())));
+    let stream = json!({"stream": {"zone": "a"}, "values": [["1", "", {"structuredMetadata": metadata}]]});
+    json!({"data": {"resultType": "streams", "result": [stream]}})
+}
+
+#[tokio::test]
+async fn a_record_shows_its_own_attributes_before_those_of_its_sender() {
+    let answer = call("ask", json!({"query": "{a=\"b\"}"}), |_, _| java_record()).await;
+    let labels = &answer["commonLabels"];
+    assert_eq!(
+        json!([labels["trace_id"], labels["user"], labels["zone"]]),
+        json!(["1a", "7", "a"]),
+        "{answer}"
+    );
+    assert_eq!(answer["lines"][0]["text"], "order.failed");
+    let group = &call("search", json!({}), |_, _| java_record()).await["groups"][0];
+    assert_eq!(json!([group["text"], group["exception"]]), json!(["order.failed", "Deadlock"]));
+}
+
+#[tokio::test]
+async fn times_may_be_relative() {
+    let answer =
+        call("ask", json!({"query": "up", "start": "now-2h", "end": "now-90m"}), |_, _| Value::Null).await;
+    assert_eq!(
+        json!([answer["start"], answer["end"]]),
+        json!(["2027-01-15T06:00:07Z", "2027-01-15T06:30:07Z"])
+    );
+}
+
 /// `trefoil mcp` gives clients its own schemas with the answers of a server that may be newer.
 #[test]
 fn the_schemas_of_answers_allow_new_fields_and_values() {

@@ -7,12 +7,16 @@ use crate::call::{Call, ToolError, ToolResult};
 use crate::parameter::{limit, required};
 use crate::schema::{self, integer, list, number, object, text};
 use base::unit::MINUTE_NS;
+use base64::Engine as _;
 use model::TimeRange;
 use serde_json::{Value, json};
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap};
 
 const LINES_MAX: usize = 15;
+
+/// Most linked traces that are listed for a span. A batch consumer can have thousands.
+const LINKS_MAX: usize = 5;
 
 /// Time before and after a trace in which its log lines are searched, as in a join.
 const MARGIN_NS: i64 = 5 * MINUTE_NS;
@@ -39,8 +43,20 @@ fn answer_fields() -> Fields {
         ("durationMs", number("")),
         ("error?", text("Message of a span that failed.")),
         ("attributes?", schema::labels("Only of spans that failed.")),
+        (
+            "linkedTraces?",
+            schema::texts(
+                "Ids of the first traces that the span links to, such as those of consumed messages.",
+            ),
+        ),
+        ("linkCount?", integer("Number of all its links.")),
     ]);
-    let line = object([("time", text("")), ("service", text("")), ("text", text(""))]);
+    let line = object([
+        ("time", text("")),
+        ("service", text("")),
+        ("text", text("")),
+        ("exception?", lines::exception_schema()),
+    ]);
     vec![
         ("start", text("")),
         ("durationMs", number("")),
@@ -82,8 +98,20 @@ impl Span<'_> {
             all.extend(exception.into_iter().flat_map(|event| attributes(&event["attributes"])));
             span["attributes"] = all.into();
         }
+        let links = items(&self.json["links"]);
+        if !links.is_empty() {
+            let mut seen = BTreeSet::new();
+            let ids = links.iter().map(|link| text_of(&link["traceId"])).filter(|id| seen.insert(*id));
+            span["linkedTraces"] = ids.filter_map(hex_id).take(LINKS_MAX).collect();
+            span["linkCount"] = links.len().into();
+        }
         span
     }
+}
+
+/// An id in hexadecimal digits. Tempo's API writes it in Base64.
+fn hex_id(id: &str) -> Option<String> {
+    base64::engine::general_purpose::STANDARD.decode(id).ok().map(|bytes| base::hex::encode(&bytes))
 }
 
 fn milliseconds(start_ns: i64, end_ns: i64) -> Value {
@@ -210,7 +238,7 @@ fn shown_spans(tree: &[(usize, &Span<'_>)], limit: usize, trace_start_ns: i64) -
 }
 
 async fn lines_of(call: &Call<'_>, id: &str, range: TimeRange) -> ToolResult<Vec<Value>> {
-    let query = format!("{{service_name=~\".+\"}} | trace.id = \"{id:0>32}\"");
+    let query = format!("{{service_name=~\".+\"}} | trace \"{id:0>32}\"");
     let params = [("query", query), ("limit", LINES_MAX.to_string())];
     let answer = call.get_in("/loki/api/v1/query_range", range, &params).await?;
     let lines = lines::newest_first(&answer["data"]["result"]);
@@ -219,7 +247,9 @@ async fn lines_of(call: &Call<'_>, id: &str, range: TimeRange) -> ToolResult<Vec
     }
     let short = lines.iter().rev().map(|line| {
         let service = cut(line.label("service_name"), VALUE_CHARS_MAX);
-        json!({"time": time_text(line.ts_ns), "service": service, "text": line.short_text()})
+        line.with_exception(
+            json!({"time": time_text(line.ts_ns), "service": service, "text": line.short_text()}),
+        )
     });
     Ok(short.collect())
 }

@@ -63,8 +63,18 @@ impl CompactLayout {
         };
         // A line that a stage could not read passes all filters after it, which the reader must know.
         let error = line.labels.get("__error__").map(|error| self.colors.warning(&format!("[{error}] ")));
-        format!("{} {level} {labels}{}{}", self.colors.dim(&time), error.unwrap_or_default(), line.text)
+        let exception = exception_of(line).map(|text| self.colors.error(&format!(" {text}")));
+        let [error, exception] = [error, exception].map(Option::unwrap_or_default);
+        format!("{} {level} {labels}{error}{}{exception}", self.colors.dim(&time), line.shown_text())
     }
+}
+
+/// Type and first line of the message of an exception in the attributes, which this layout does not show otherwise.
+fn exception_of(line: &Line) -> Option<String> {
+    let parts = ["exception_type", "exception_message"].into_iter();
+    let parts = parts.filter_map(|name| line.labels.get(name)?.lines().next());
+    let parts = Vec::from_iter(parts.filter(|part| !line.text.contains(part)));
+    (!parts.is_empty()).then(|| parts.join(": "))
 }
 
 fn level_of(line: &Line) -> &str {
@@ -114,5 +124,8 @@ mod tests {
         );
         let mut bare = CompactLayout::new(false, Colors::none(), TimeZone::UTC);
         assert_eq!(bare.rows(&[line("a", "x"), line("b", "x")]), ["1970-01-01 00:00:01.500 WARN  slow"; 2]);
+        let pairs = [("event_name", "pay"), ("exception_type", "Timeout"), ("exception_message", "a\nb")];
+        let event = Line { labels: Labels::from_pairs(pairs), text: String::new(), ..line("a", "x") };
+        assert_eq!(bare.rows(&[event]), ["1970-01-01 00:00:01.500 -     pay Timeout: a"]);
     }
 }

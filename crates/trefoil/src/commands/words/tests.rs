@@ -1,10 +1,15 @@
 use super::*;
 
 #[test]
-fn words_become_line_filters() {
+fn words_become_a_search() {
+    assert_eq!(to_query(r#" a.b -"5 0" "#), r#"{service_name=~".+"} | search "a.b -\"5 0\"""#);
+}
+
+#[test]
+fn words_become_line_filters_for_other_servers() {
     assert_eq!(
-        to_query(r#" a.b -health "card refused" -"5 0" - "#),
-        r#"{service_name=~".+"} |~ "(?i)a\\.b" !~ "(?i)health" |~ "(?i)card refused" != "5 0" |= "-""#
+        to_line_filters(r#" a.b -health "card refused" -"5 0" "" / "#),
+        r#"{service_name=~".+"} |~ "(?i)a\\.b" !~ "(?i)health" |~ "(?i)card refused" !~ "(?i)5 0" |~ "(?i)/""#
     );
 }
 

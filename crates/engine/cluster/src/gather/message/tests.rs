@@ -13,6 +13,7 @@ fn query() -> RecentQuery {
         predicates: vec![
             Predicate::Line(LineFilter { negated: true, any: vec![text, regex] }),
             Predicate::Metadata(Matcher::new("level", MatchOp::Equal, "error").unwrap()),
+            Predicate::Record(Arc::new(RecordFilter::of_word("00f067aa0ba902b7", true).unwrap())),
             Predicate::Key([7; 16]),
             Predicate::Times(TimeSet::new(vec![3, -1])),
         ],

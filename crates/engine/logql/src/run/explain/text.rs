@@ -40,6 +40,9 @@ pub fn stages(stages: &[Stage], placements: &[Placement]) -> Vec<ExplainedStage>
             Evaluation::LineFilter(filter) => line_filter(filter, *placement, text_stage),
             Evaluation::LabelFilter(filter) => label_filter(filter, *placement, label_stage),
             Evaluation::Join(stage) => join(&stage.join),
+            Evaluation::Search(_) => "searched in the stored text and the structured metadata; \
+                key indexes skip blocks without its words and ids"
+                .to_owned(),
             Evaluation::Engine { explanation } => explanation.to_owned(),
             Evaluation::WholeResult(_) => {
                 "looks at the whole answer: no limit ends the reading early".to_owned()

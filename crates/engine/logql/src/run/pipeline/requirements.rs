@@ -82,7 +82,7 @@ fn prefilter_reduction(stages: &[CompiledStage<'_>]) -> Option<Reduction> {
         .iter()
         .rposition(|stage| is_join(stage) || matches!(stage.operator, Operator::LabelFilter(_)))?;
     let (filtering, rest) = stages.split_at(last + 1);
-    if rest.iter().any(|stage| stage.properties.is_line_filter()) {
+    if rest.iter().any(|stage| stage.properties.is_filter()) {
         return None;
     }
     let mut names = Vec::new();

@@ -19,6 +19,7 @@ mod path_expression;
 mod pattern;
 mod regexp;
 mod sanitize;
+mod search;
 mod unpack;
 
 pub(super) use json::JsonScratch;
@@ -36,11 +37,12 @@ use line_filter::LineMatcher;
 use logfmt::Flags;
 use logql_syntax::ast::Stage;
 use logql_syntax::properties::StageProperties;
-use model::FieldProjection;
 use model::fields::LineFormat;
+use model::{FieldProjection, RowRef};
 use pattern::PatternParser;
 use query_shared::go;
 use regexp::RegexpParser;
+use search::SearchFilter;
 
 /// A compiled stage with its properties.
 pub(super) struct CompiledStage<'s> {
@@ -54,6 +56,7 @@ pub(super) enum Operator {
     LineFilter(LineMatcher),
     LabelFilter(Condition),
     Join(JoinFilter),
+    Search(SearchFilter),
     Json,
     JsonExtractions(JsonExtractor),
     Logfmt(Flags),
@@ -105,6 +108,7 @@ impl Operator {
             Stage::LineFilter(filter) => Self::LineFilter(LineMatcher::compile(filter).map_err(in_stage)?),
             Stage::LabelFilter(filter) => Self::LabelFilter(Condition::compile(filter).map_err(in_stage)?),
             Stage::Join(join) => Self::Join(JoinFilter::compile(join)?),
+            Stage::Search(search) => Self::Search(SearchFilter::compile(search).map_err(in_stage)?),
             Stage::Json(extractions) if extractions.is_empty() => Self::Json,
             Stage::Json(extractions) => {
                 Self::JsonExtractions(JsonExtractor::compile(extractions).map_err(in_stage)?)
@@ -146,6 +150,7 @@ impl Operator {
             Self::LineFormat(template) => names.extend(template.label_names()),
             Self::LabelFormat(templates) => names.extend(templates.label_names()),
             Self::LineFilter(_)
+            | Self::Search(_)
             | Self::Json
             | Self::JsonExtractions(_)
             | Self::Logfmt(_)
@@ -177,6 +182,7 @@ impl Operator {
             | Self::LineFilter(_)
             | Self::LabelFilter(_)
             | Self::Join(_)
+            | Self::Search(_)
             | Self::Unpack
             | Self::Decolorize
             | Self::LineFormat(_)
@@ -187,10 +193,10 @@ impl Operator {
         Some(FieldProjection::new(format, names))
     }
 
-    /// Evaluates the operator on a line. A new text goes to `output`.
+    /// Evaluates the operator on the `stored` line, which has `text` by now. A new text goes to `output`.
     pub(super) fn run(
         &self,
-        text: &[u8],
+        (stored, text): (&RowRef<'_>, &[u8]),
         row: &mut Row<'_>,
         buffers: &mut Buffers,
         output: &mut Vec<u8>,
@@ -199,7 +205,9 @@ impl Operator {
         match self {
             Self::LineFilter(matcher) => matcher.matches(text).into(),
             Self::LabelFilter(condition) => condition.holds(row).into(),
-            Self::Join(join) => join.holds(text, row).into(),
+            // A line belongs to the same trace however its text is formatted.
+            Self::Join(join) => join.holds(stored.body, row).into(),
+            Self::Search(search) => search.holds(stored, row.stream).into(),
             Self::Json => json::parse(&go::decode_utf8(text), row, &mut buffers.json).into(),
             Self::JsonExtractions(extractor) => extractor.parse(&go::decode_utf8(text), row).into(),
             Self::Logfmt(flags) => {

@@ -117,6 +117,12 @@ async fn a_search_opens_only_the_blocks_with_its_keys() {
     assert_eq!(cost(&store, containing(&[&id(7, 0)[..16]], false)).await, (1, 1 + DAYS as u64 / 3));
     assert_eq!(cost(&store, containing(&["QuotaQuota"], false)).await, (1, 1));
     assert_eq!(cost(&store, with_metadata("name2", MatchOp::Equal, &id(7, 4))).await, (lines(7).len(), 1));
+    let search = |word: &str| {
+        let filter = model::RecordFilter::of_word(word, false).unwrap();
+        Selection { predicates: vec![Predicate::Record(filter.into())], ..selection(Direction::Backward) }
+    };
+    assert_eq!(cost(&store, search("quotaquota")).await, (1, 1));
+    assert_eq!(cost(&store, search(&id(7, 4))).await, (lines(7).len(), 1));
     assert_eq!(cost(&store, with_metadata("name4", MatchOp::Regex, ".+")).await.1, 4);
     assert_eq!(cost(&store, containing(&["order=7000003 "], false)).await, (1, 1));
     let fields = vec![FieldValue { name: "order".to_owned(), value: "7000003".to_owned() }];

@@ -186,7 +186,7 @@ fn query_type(query: &str) -> &'static str {
 }
 
 fn is_filter(stage: &Stage) -> bool {
-    matches!(stage, Stage::LineFilter(_) | Stage::LabelFilter(_))
+    matches!(stage, Stage::LineFilter(_) | Stage::LabelFilter(_) | Stage::Search(_))
 }
 
 fn go_text(duration: Duration) -> String {

@@ -39,8 +39,9 @@ fn line_count(mut lines: logs::LogExpr, by: &[String]) -> String {
     if lines.stages.last().is_some_and(|stage| stage.to_string() == "| drop __error__,__error_details__") {
         lines.stages.pop();
     }
-    let is_safe =
-        |stage: &Stage| matches!(stage, Stage::LineFilter(_) | Stage::LabelFilter(LabelFilter::Text(_)));
+    let is_safe = |stage: &Stage| {
+        matches!(stage, Stage::LineFilter(_) | Stage::Search(_) | Stage::LabelFilter(LabelFilter::Text(_)))
+    };
     let errors = if lines.stages.iter().all(is_safe) { "" } else { DROP_ERRORS };
     let grouping = if by.is_empty() { String::new() } else { format!(" by ({}) ", by.join(", ")) };
     format!("sum{grouping}(count_over_time({lines}{errors} [5m]))")

@@ -1,0 +1,133 @@
+//! `| search`, `| trace` and `| span` find what a look at each record finds, however the records are stored.
+
+use super::layout::{Layouts, Row, sort_by_arrival};
+use super::random::Random;
+use super::{NOW_NS, START_NS, limits};
+use base::unit::SECOND_NS;
+use model::{Direction, Labels, QueryResult, Signal, Tenant};
+use query::join::Stores;
+use query::logql::run::RangeQuery;
+
+const WORDS: &str = "deadlock;Timeout;ЗАКАЗ;502;card refused;a.b;order-7f3a9c2e41d8b6057;error";
+const TRACES: &str =
+    "4bf92f3577b34da6a3ce929d0e0e4736;0af7651916cd43dd8448eb211c80319c;000000000000000080f198ee56343ba8";
+const SPANS: &str = "00f067aa0ba902b7;b7ad6b7169203331";
+const COUNT: i64 = 400;
+
+/// A row, and what a search has to find in it.
+struct Record {
+    row: Row,
+    words: Vec<&'static str>,
+    ids: Option<[&'static str; 2]>,
+}
+
+/// Records of the stream `plain` have no attributes, so that some pages have none.
+fn record(random: &Random, number: i64) -> Record {
+    let app = if number < COUNT / 2 { "plain" } else { random.text("plain;otlp;otlp") };
+    let (mut text, mut stream) = (format!("line n{}", number % 100), vec![("app", app)]);
+    let (mut metadata, mut words) = (vec![("detected_level", "error".to_owned())], Vec::new());
+    for name in ["exception_message", "user", "event_name"].into_iter().filter(|_| random.one_in(8)) {
+        let word = random.text(WORDS);
+        words.push(word);
+        match app {
+            "otlp" if !random.one_in(3) => metadata.push((name, format!("x{word}\n\tat y"))),
+            _ => text += &format!(" {word},"),
+        }
+    }
+    metadata.extend((app == "otlp").then(|| ("observed_timestamp", "1750200".to_owned())));
+    let ids = random.one_in(6).then(|| [random.text(TRACES), random.text(SPANS)]);
+    if let Some([whole, span]) = ids {
+        let trace =
+            random.pick(&[whole.to_owned(), whole.to_uppercase(), whole.trim_start_matches('0').to_owned()]);
+        match random.below(if app == "otlp" { 7 } else { 4 }) {
+            0 => text = format!(r#"{{"msg":"{text}","traceId":"{trace}","spanId":"{span}"}}"#),
+            1 => text += &format!(" trace_id={trace} span_id={span}"),
+            2 => text += &format!(" [{trace}-{span}]"),
+            3 => stream.extend([("trace_id", whole), ("span_id", span)]),
+            4 => metadata.extend([("traceID", trace), ("spanID", span.to_owned())]),
+            _ => metadata.extend([("trace_id", trace), ("span_id", span.to_owned())]),
+        }
+    }
+    let metadata = Labels::from_pairs(metadata.iter().map(|(name, value)| (*name, value.as_str())));
+    let (stream, ts_ns) = (Labels::from_pairs(stream), START_NS + (number + 1) * SECOND_NS);
+    Record { row: Row { stream, ts_ns, body: text.into_bytes(), metadata }, words, ids }
+}
+
+/// A stage, and the records that pass it.
+fn stage(random: &Random, records: &[Record]) -> (String, Vec<bool>) {
+    if random.one_in(3) {
+        let (at, keyword, ids) = random.pick(&[(0, "trace", TRACES), (1, "span", SPANS)]);
+        let ids = Vec::from_iter((0..random.between(1, 2)).map(|_| random.text(ids)));
+        let texts = Vec::from_iter(ids.iter().map(|id| format!("{id:?}")));
+        let passes = records.iter().map(|one| one.ids.is_some_and(|own| ids.contains(&own[at])));
+        return (format!("| {keyword} {}", texts.join(" or ")), passes.collect());
+    }
+    let terms =
+        Vec::from_iter((0..random.between(1, 2)).map(|at| (random.text(WORDS), random.one_in(4 - 2 * at))));
+    let typed = terms.iter().map(|(word, is_excluded)| {
+        let word = random.pick(&[word.to_lowercase(), word.to_uppercase()]);
+        format!("{}\"{word}\"", if *is_excluded { "-" } else { "" })
+    });
+    let passes =
+        |one: &Record| terms.iter().all(|(word, is_excluded)| one.words.contains(word) != *is_excluded);
+    (format!("| search `{}`", Vec::from_iter(typed).join(" ")), records.iter().map(passes).collect())
+}
+
+async fn result(stores: &Stores, query: String, limit: usize) -> QueryResult {
+    let end_ns = START_NS + (COUNT + 1) * SECOND_NS;
+    let request = RangeQuery {
+        tenants: vec![Tenant::single()],
+        start_ns: if query.starts_with('{') { START_NS } else { end_ns },
+        query,
+        end_ns,
+        step_ns: SECOND_NS,
+        interval_ns: 0,
+        limit,
+        direction: Direction::Forward,
+        categorize: false,
+        align: false,
+        cursor: None,
+        partial: None,
+        now_ns: NOW_NS,
+    };
+    stores.logs().range(request, &limits(1 << 30)).await.unwrap().answer
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn searches_find_the_records_with_their_words_and_ids() {
+    let mut found_count = 0;
+    for seed in 0..testkit::campaign(5, 12) {
+        let random = &Random::new(seed);
+        let records = Vec::from_iter((0..COUNT).map(|number| record(random, number)));
+        let mut rows = Vec::from_iter(records.iter().map(|one| one.row.clone()));
+        sort_by_arrival(&mut rows, |row| row.ts_ns, random);
+        let layouts = Layouts::new(Signal::Line, &rows, &rows[..1], random).await;
+        for _ in 0..25 {
+            let (stage, passes) = stage(random, &records);
+            let passing = records.iter().zip(passes).filter(|(_, passes)| *passes);
+            let expected = Vec::from_iter(passing.map(|(one, _)| one.row.ts_ns));
+            // The engine evaluates a third search for ids, which the repetition thus reaches.
+            let stages = match random.below(4) {
+                0 => format!(r#"| line_format "x" | drop user, trace_id {stage} {stage} {stage}"#),
+                1 => format!(r#"{stage} |= "line""#),
+                _ => stage,
+            };
+            let (query, limit) = (format!(r#"{{app=~".+"}} {stages}"#), random.pick(&[3, 1000]));
+            for stores in [&layouts.plain, &layouts.stored, &layouts.crowded] {
+                let QueryResult::Streams(streams) = result(stores, query.clone(), limit).await else {
+                    panic!()
+                };
+                let mut found =
+                    Vec::from_iter(streams.iter().flat_map(|one| &one.lines).map(|line| line.ts_ns));
+                found.sort_unstable();
+                assert_eq!(found, expected[..expected.len().min(limit)], "seed {seed}: {query}");
+                let count = format!("sum(count_over_time({query} [1h]))");
+                let QueryResult::Matrix(series) = result(stores, count, limit).await else { panic!() };
+                let count: f64 = series.iter().flat_map(|one| &one.points).map(|point| point.1).sum();
+                assert_eq!(count as usize, expected.len(), "seed {seed}: the count of {query}");
+            }
+            found_count += usize::from(!expected.is_empty());
+        }
+    }
+    assert!(found_count > 80, "{found_count}");
+}
