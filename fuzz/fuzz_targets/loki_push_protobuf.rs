@@ -8,7 +8,7 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
         Ok(labels) => entry_count += stream.into_push(labels).entry_count(),
         Err(_) => has_invalid_labels = true,
     });
-    assert_eq!(push.is_ok(), streams.is_ok() && !has_invalid_labels);
+    assert_eq!(push.is_ok(), streams.is_ok() && (entry_count > 0 || !has_invalid_labels));
     if let Ok(push) = push {
         assert_eq!(push.entry_count(), entry_count);
     }

@@ -198,3 +198,15 @@ test('the steps for exporters lead to the dashboard of Redis', async () => {
   expect(await statText(page, 'Status')).toBe('Up')
   expectNoErrors(page)
 })
+
+test('rejected data is listed with an example', async () => {
+  const { url } = await startServer()
+  const logRecords = [{ body: { stringValue: 'stored' } }, { flags: 'sampled' }, { flags: 'sampled' }]
+  const body = JSON.stringify({ resourceLogs: [{ scopeLogs: [{ logRecords }] }] })
+  await fetch(`${url}/v1/logs`, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body })
+  const page = await openPage(`${url}/ui/add-data`)
+  const text = await page.getByRole('region', { name: 'Rejected data' }).getByRole('listitem').innerText()
+  expect(text).toContain('2 log lines: invalid record')
+  expect(text).toContain('"sampled"')
+  expectNoErrors(page)
+})

@@ -87,7 +87,6 @@ impl Event {
     }
 
     fn set(&mut self, name: &str, value: &str) {
-        // A server rejects the whole push for a name that it cannot normalize.
         let name = wire::label_name::normalize(name.as_bytes()).unwrap_or("tag".into());
         self.metadata.insert(name.into_owned(), value.to_owned());
     }

@@ -45,6 +45,46 @@ impl WireError {
     }
 }
 
+/// The log records or spans of a request that cannot be decoded. Each costs only itself.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct InvalidItems {
+    /// Their number.
+    pub count: u64,
+    /// `None` if the whole request is valid.
+    pub first_error: Option<WireError>,
+}
+
+impl InvalidItems {
+    /// Notes `count` items that `error` is about.
+    ///
+    /// # Errors
+    /// `error` itself if it is about the size of the request.
+    pub fn add(&mut self, count: u64, error: WireError) -> Result<()> {
+        if error.kind == ErrorKind::Limit {
+            return Err(error);
+        }
+        self.count += count;
+        self.first_error.get_or_insert(error);
+        Ok(())
+    }
+
+    /// Returns the decoded item, or notes its error.
+    ///
+    /// # Errors
+    /// The errors of [`InvalidItems::add`].
+    pub fn check<T>(&mut self, item: Result<T>) -> Result<Option<T>> {
+        item.map(Some).or_else(|error| self.add(1, error).map(|()| None))
+    }
+
+    /// Ends a request, which may also have valid items.
+    ///
+    /// # Errors
+    /// The first error if no item is valid. Such a request is likely to have another signal or format.
+    pub fn finish(&self, has_valid_items: bool) -> Result<()> {
+        self.first_error.clone().filter(|_| !has_valid_items).map_or(Ok(()), Err)
+    }
+}
+
 impl fmt::Display for WireError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&String::from_utf8_lossy(&self.text))

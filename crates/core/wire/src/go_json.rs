@@ -100,6 +100,23 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// Reads a value with `decode`. If that fails, the value is skipped, and the inner result has the error.
+    ///
+    /// # Errors
+    /// The error of `decode` if the value is not valid JSON.
+    pub fn attempt<T>(
+        &mut self,
+        decode: impl FnOnce(&mut Self) -> Result<T, WireError>,
+    ) -> Result<Result<T, WireError>, WireError> {
+        let start = self.at;
+        let error = match decode(self) {
+            Ok(value) => return Ok(Ok(value)),
+            Err(error) => error,
+        };
+        (self.at, self.is_at_end) = (start, false);
+        if self.skip().is_ok() { Ok(Err(error)) } else { Err(error) }
+    }
+
     /// Makes an error about the input before the current position. `operation` is the function of `jsoniter` that would
     /// report it.
     pub fn error(&self, operation: &str, message: impl AsRef<[u8]>) -> WireError {

@@ -4,6 +4,7 @@
 use base::{Error, Result};
 use model::labels::GoQuoted;
 use std::borrow::Cow;
+use std::fmt::Write as _;
 
 /// Converts `name` into a label name: each run of characters other than ASCII letters and digits becomes one `_`, and a
 /// leading digit gets the prefix `key_`. Names like `__reserved__` keep their double underscores.
@@ -23,7 +24,7 @@ pub fn normalize(name: &[u8]) -> Result<Cow<'_, str>> {
 ///
 /// # Errors
 /// The errors of [`normalize`]; `out` may then hold a part of the name.
-pub fn put_normalized(out: &mut Vec<u8>, name: &[u8]) -> Result<()> {
+fn put_normalized(out: &mut Vec<u8>, name: &[u8]) -> Result<()> {
     if as_label_name(name).is_some() {
         out.extend_from_slice(name);
         return Ok(());
@@ -56,6 +57,44 @@ pub fn put_normalized(out: &mut Vec<u8>, name: &[u8]) -> Result<()> {
         )));
     }
     Ok(())
+}
+
+/// The first character that is escaped. Those before it are Latin letters, and a name stays recognizable without a few of them.
+const FIRST_ESCAPED: char = '\u{250}';
+
+/// Like [`normalize`], but gives every name a label name. A character of another script becomes a word with its code point, so that
+/// `用户.id` is `u7528_u6237_id` and differs from `订单.id`. So does each character of a name of which nothing else would remain.
+pub fn escape(name: &[u8]) -> String {
+    let mut out = Vec::with_capacity(name.len() + 4);
+    put_escaped(&mut out, name);
+    String::from_utf8(out).unwrap_or_default()
+}
+
+/// Like [`escape`], but appends the label name to `out`.
+pub fn put_escaped(out: &mut Vec<u8>, name: &[u8]) {
+    let start = out.len();
+    if name.is_ascii() && put_normalized(out, name).is_ok() {
+        return;
+    }
+    out.truncate(start);
+    let text = String::from_utf8_lossy(name);
+    let is_usable = text.contains(|letter: char| letter.is_ascii_alphanumeric() || letter >= FIRST_ESCAPED);
+    let (mut words, mut follows_escape) = (String::new(), false);
+    for letter in text.chars() {
+        let is_escaped = letter >= FIRST_ESCAPED || !is_usable;
+        if (is_escaped || follows_escape) && !words.is_empty() {
+            words.push('_');
+        }
+        if is_escaped {
+            let _ = write!(words, "u{:04x}", u32::from(letter));
+        } else {
+            words.push(letter);
+        }
+        follows_escape = is_escaped;
+    }
+    if put_normalized(out, words.as_bytes()).is_err() {
+        out.extend_from_slice(b"empty_name");
+    }
 }
 
 /// `name` as text if it is a normalized label name already, as most are.

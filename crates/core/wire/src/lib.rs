@@ -29,5 +29,5 @@ pub mod targets;
 pub mod thrift;
 pub mod zipkin;
 
-pub use error::WireError;
+pub use error::{InvalidItems, WireError};
 pub use push::Push;

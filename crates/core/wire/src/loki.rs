@@ -14,7 +14,7 @@ pub mod label_set;
 pub mod legacy_json;
 pub mod proto;
 
-use crate::error::WireError;
+use crate::error::{InvalidItems, WireError};
 use crate::go_json::Reader;
 use crate::push::{LabelPairs, Push, PushBuilder};
 use std::borrow::Cow;
@@ -22,22 +22,25 @@ use std::borrow::Cow;
 /// Maximum length of a stream's labels as text.
 pub const LABELS_TEXT_BYTES_MAX: usize = 1 << 24;
 
-/// Builds a [`Push`] and reports invalid labels last: when a body has invalid labels and is also damaged, Loki reports the
-/// damage.
+/// Builds a [`Push`] without its invalid streams and entries. Of their errors, Loki reports one in the labels last.
 #[derive(Default)]
 struct StreamsBuilder<'a> {
     push: PushBuilder<'a>,
-    /// Error in the labels of the first stream that has one.
-    labels_error: Option<WireError>,
+    invalid_entries: InvalidItems,
+    invalid_labels: InvalidItems,
 }
 
 impl<'a> StreamsBuilder<'a> {
     /// Ends a stream. `labels` may be the error from parsing them.
-    fn end_stream(&mut self, labels: Result<LabelPairs<'a>, WireError>) {
+    fn end_stream(&mut self, labels: Result<LabelPairs<'a>, WireError>) -> Result<(), WireError> {
         match labels {
             Ok(labels) => self.push.end_stream(labels),
-            Err(error) => drop(self.labels_error.get_or_insert(error)),
+            Err(error) => {
+                self.invalid_labels.add(self.push.entry_count() as u64, error)?;
+                self.push.clear_entries();
+            }
         }
+        Ok(())
     }
 
     /// Decodes a JSON document whose field `streams` is a list. `types` are the Go type names of the document and of the list,
@@ -69,10 +72,13 @@ impl<'a> StreamsBuilder<'a> {
     }
 
     fn build(self) -> Result<Push<'a>, WireError> {
-        match self.labels_error {
-            Some(error) => Err(error),
-            None => Ok(self.push.build()),
-        }
+        let mut push = self.push.build();
+        push.invalid = InvalidItems {
+            count: self.invalid_entries.count + self.invalid_labels.count,
+            first_error: self.invalid_entries.first_error.or(self.invalid_labels.first_error),
+        };
+        push.invalid.finish(push.entry_count() > 0)?;
+        Ok(push)
     }
 }
 

@@ -16,6 +16,7 @@ pub mod traces;
 pub mod translate;
 pub mod value;
 
+use crate::error::InvalidItems;
 use crate::json_text::{put_key, put_string};
 use crate::protobuf::{FieldReader, FieldValue, put_bytes, put_varint};
 use std::borrow::Cow;
@@ -27,6 +28,8 @@ use value::{AnyValue, KeyValue};
 pub struct LogsData<'a> {
     /// Logs grouped by resource.
     pub resources: Vec<ResourceLogs<'a>>,
+    /// Records that cannot be decoded.
+    pub invalid: InvalidItems,
 }
 
 /// Logs of one resource.
@@ -89,7 +92,25 @@ pub struct LogRecord<'a> {
     pub event_name: Cow<'a, [u8]>,
 }
 
+impl<'a> LogRecord<'a> {
+    /// Keeps an id that is not valid as the attribute `name`. OTLP asks receivers to treat such a record as one without a trace.
+    fn keep_invalid_id(&mut self, name: &'static str, text: Cow<'a, [u8]>) {
+        self.attributes.push(KeyValue { key: name.as_bytes().into(), value: AnyValue::String(text) });
+    }
+}
+
 impl LogsData<'_> {
+    /// Whether the records are lines that an agent has encoded with [`encode_logs`].
+    pub fn is_from_agent(&self) -> bool {
+        self.resources.iter().all(|resource| *resource.schema_url == *encode_logs::LABELS.as_bytes())
+    }
+
+    /// Whether each record has a time. The others get their time of arrival.
+    pub fn has_all_times(&self) -> bool {
+        let scopes = self.resources.iter().flat_map(|resource| &resource.scopes);
+        scopes.flat_map(|scope| &scope.records).all(|record| (record.time_ns, record.observed_ns) != (0, 0))
+    }
+
     /// Number of log records.
     pub fn record_count(&self) -> usize {
         self.resources.iter().flat_map(|resource| &resource.scopes).map(|scope| scope.records.len()).sum()

@@ -32,7 +32,7 @@ pub enum Protocol {
     /// Loki's push over gRPC.
     LokiGrpc,
     /// OTLP as Loki takes it below `/otlp`: answers and rejections are those of Loki, which differ from the
-    /// specification.
+    /// specification, except for a partial success.
     LokiOtlp,
     /// Remote write of Prometheus.
     RemoteWrite,

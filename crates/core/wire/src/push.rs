@@ -3,6 +3,7 @@
 //! Texts are borrowed from the body of the request wherever it holds them unescaped. Streams, entries and metadata are kept in
 //! three flat lists, so that decoding allocates a few times per push and not for each line.
 
+use crate::error::InvalidItems;
 use std::borrow::Cow;
 use std::ops::Range;
 
@@ -21,6 +22,8 @@ pub struct Push<'a> {
     streams: Vec<PushStream<'a>>,
     entries: Vec<Entry<'a>>,
     metadata: Vec<MetadataPair<'a>>,
+    /// Entries that the decoder has left out. The sender must learn of them.
+    pub invalid: InvalidItems,
 }
 
 /// A stream of a push.
@@ -153,9 +156,19 @@ impl<'a> PushBuilder<'a> {
         self.push.entries.truncate(self.stream_start);
     }
 
+    /// Removes the metadata of the current entry.
+    pub(crate) fn clear_metadata(&mut self) {
+        self.push.metadata.truncate(self.entry_start);
+    }
+
+    /// Number of entries in the current stream.
+    pub(crate) fn entry_count(&self) -> usize {
+        self.push.entries.len() - self.stream_start
+    }
+
     /// Whether the current stream has entries.
     pub fn has_entries(&self) -> bool {
-        self.push.entries.len() > self.stream_start
+        self.entry_count() > 0
     }
 
     /// Ends the current stream. It may have no entries.

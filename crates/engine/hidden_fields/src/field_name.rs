@@ -12,13 +12,7 @@ pub struct FieldName(Vec<Vec<u8>>);
 
 impl FieldName {
     pub fn new(name: &str) -> Result<Self> {
-        let (bytes, mut words) = (name.as_bytes(), Vec::<Vec<u8>>::new());
-        for (at, byte) in bytes.iter().enumerate().filter(|(_, byte)| is_word_byte(**byte)) {
-            match words.last_mut() {
-                Some(word) if !is_boundary(bytes, at) => word.push(byte.to_ascii_lowercase()),
-                _ => words.push(vec![byte.to_ascii_lowercase()]),
-            }
-        }
+        let words = words(name.as_bytes());
         if words.is_empty() || name.len() > NAME_BYTES_MAX || name.contains(['*', '?', '|', ',']) {
             return Err(Error::invalid(format!(
                 "{name:?} is not a field name; write one name of 1 to {NAME_BYTES_MAX} bytes without wildcards, such as user.email"
@@ -33,6 +27,23 @@ impl FieldName {
         let parts = self.0.iter().flat_map(|word| word.split(|byte| !byte.is_ascii()));
         let words: Vec<_> = parts.filter(|part| !part.is_empty()).map(<[u8]>::to_vec).collect();
         (words != self.0 && self.0.iter().all(|word| word.iter().any(u8::is_ascii))).then_some(Self(words))
+    }
+
+    /// The name as admission escapes it in structured metadata: a character of another script than Latin is a word with its code
+    /// point, and so is each character of a name without ASCII. `None` if nothing is escaped.
+    pub fn as_escaped(&self) -> Option<Self> {
+        let name = String::from_utf8(self.0.join(&b'_')).ok()?;
+        let is_foreign = |letter: char| letter >= '\u{250}';
+        let is_latin = !name.contains(is_foreign);
+        if is_latin && name.contains(|letter: char| letter.is_ascii_alphanumeric()) {
+            return None;
+        }
+        let escape = |letter: char| match letter {
+            _ if letter.is_ascii() => letter.to_string(),
+            _ if is_latin || is_foreign(letter) => format!("_u{:04x}_", u32::from(letter)),
+            _ => "_".to_owned(),
+        };
+        Some(Self(words(name.chars().map(escape).collect::<String>().as_bytes())))
     }
 
     /// Whether this is only `name` or `id`, with which the names of many unrelated fields end.
@@ -72,6 +83,18 @@ impl FieldName {
         }
         is_boundary(path, at).then_some(at)
     }
+}
+
+/// The words of `name` in lower case.
+fn words(name: &[u8]) -> Vec<Vec<u8>> {
+    let mut words = Vec::<Vec<u8>>::new();
+    for (at, byte) in name.iter().enumerate().filter(|(_, byte)| is_word_byte(**byte)) {
+        match words.last_mut() {
+            Some(word) if !is_boundary(name, at) => word.push(byte.to_ascii_lowercase()),
+            _ => words.push(vec![byte.to_ascii_lowercase()]),
+        }
+    }
+    words
 }
 
 /// Whether `byte` belongs to a letter or digit. All characters beyond ASCII count as letters.

@@ -101,7 +101,8 @@ impl Rule {
             )));
         }
         let mut fields = source.fields.iter().map(|name| FieldName::new(name)).collect::<Result<Vec<_>>>()?;
-        fields.extend(fields.iter().filter_map(FieldName::as_label).collect::<Vec<_>>());
+        let stored_forms = fields.iter().flat_map(|name| [name.as_label(), name.as_escaped()]);
+        fields.extend(stored_forms.flatten().collect::<Vec<_>>());
         let patterns = source.patterns.iter().map(|text| pattern(text)).collect::<Result<Vec<_>>>()?;
         let is_local_pattern =
             |regex: &GoRegex| regex_syntax::parse(regex.compiled().as_str()).is_ok_and(|hir| is_local(&hir));

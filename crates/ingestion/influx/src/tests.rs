@@ -123,13 +123,6 @@ fn a_point_is_json_unless_message_and_metadata_can_hold_it() {
 }
 
 #[test]
-fn equal_points_are_a_nanosecond_apart() {
-    let found = rows(&"m msg=\"a\" 1700000000\nm msg=\"b\" 1700000000\n".repeat(1000), options());
-    assert_eq!(found.lines.len(), 2000);
-    assert!(found.lines[1998].ends_with("a @999"));
-}
-
-#[test]
 fn an_invalid_line_costs_only_itself() {
     let large = [
         format!("m{} v=1", (0..257).map(|at| format!(",t{at}=a")).collect::<String>()),

@@ -220,14 +220,10 @@ impl Write {
         message: &[u8],
         visit: &mut dyn FnMut(&Push<'_>) -> Result<(), WireError>,
     ) -> Result<(), WireError> {
-        let (mut push, mut bytes, mut repeats) = (PushBuilder::default(), 0, HashMap::new());
+        let (mut push, mut bytes) = (PushBuilder::default(), 0);
         for offset in &self.logged {
             let line = point::first_line(message.get(*offset..).unwrap_or_default()).trim_ascii_end();
-            let mut point = Point::parse(line, &self.options).map_err(WireError::invalid)?;
-            // The store deduplicates equal lines with the same time, so shift each repeat by a nanosecond. A retry gets the same
-            // shifts, and so still adds nothing.
-            let shift_ns = repeats.entry(line).and_modify(|count| *count += 1).or_insert(0);
-            point.ts_ns = point.ts_ns.saturating_add(*shift_ns);
+            let point = Point::parse(line, &self.options).map_err(WireError::invalid)?;
             log_line::add(&point, &self.options, &mut push);
             bytes += line.len() + ENTRY_BYTES;
             if bytes >= PART_BYTES {

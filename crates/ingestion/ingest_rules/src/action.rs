@@ -31,8 +31,6 @@ pub struct CompiledRule {
     pub signal: Signal,
     pub selector: Selector,
     pub action: Action,
-    /// Whether the action is `mask`, which gives different values the same text.
-    pub is_mask: bool,
 }
 
 pub enum Action {
@@ -102,14 +100,7 @@ impl CompiledRule {
             }
             (other, _) => return Err(Error::bug(format!("the action {other} has no implementation"))),
         };
-        Ok(Self {
-            position,
-            name: rule.name.clone(),
-            signal,
-            selector,
-            action,
-            is_mask: rule.action == "mask",
-        })
+        Ok(Self { position, name: rule.name.clone(), signal, selector, action })
     }
 
     /// Whether the labels of a stream do not decide alone. The only texts in rows of metrics are those of exemplars.

@@ -3,7 +3,7 @@
 use crate::action::{Action, CompiledRule, RowChange, RowContext};
 use crate::checks::{self, LabelMeasures};
 use crate::plan::{Plan, PlanEnd};
-use crate::spacing::{Claim, LineSpacer, PushedLine, StreamSpacer};
+use crate::spacing::{ChangedLine, Claim, LineSpacer, PushedLine, StreamHasher};
 use base::pool::check_cancelled;
 use base::{Error, Result};
 use hidden_fields::renaming::Renaming;
@@ -12,6 +12,7 @@ use model::batch::BatchStream;
 use model::row::RowColumnsBuilder;
 use model::span::{Origin, Span};
 use model::{Batch, BatchBuilder, Labels, LabelsRef, Limits, RowRef, Signal, SpanWeights};
+use push_admission::lines::Repeats;
 use push_admission::spans::AttributeTruncater;
 use std::collections::VecDeque;
 
@@ -62,7 +63,7 @@ struct Progress {
 /// The origin of some rows on their way through the rules.
 #[derive(Clone, Copy)]
 struct RowOrigins<'p> {
-    stream: StreamSpacer<'p>,
+    stream: StreamHasher<'p>,
     /// An entry for each row; empty as long as no rule has changed one.
     lines: &'p [Option<PushedLine>],
 }
@@ -86,7 +87,9 @@ pub struct Evaluation<'a> {
     weights: SpanWeights,
     effects: Vec<RuleEffect>,
     rejected: RejectedRows,
-    claims: Vec<Claim>,
+    changed: Vec<ChangedLine>,
+    /// Number of rows in the result.
+    kept_rows: usize,
     /// `None` as long as the result is the first `unchanged_streams` of `batch`.
     output: Option<BatchBuilder>,
     unchanged_streams: usize,
@@ -123,7 +126,8 @@ impl<'a> Evaluation<'a> {
             weights: SpanWeights::new(limits),
             effects: vec![RuleEffect::default(); rule_count],
             rejected: RejectedRows::default(),
-            claims: Vec::new(),
+            changed: Vec::new(),
+            kept_rows: 0,
             output: None,
             unchanged_streams: 0,
             pending: VecDeque::new(),
@@ -131,14 +135,17 @@ impl<'a> Evaluation<'a> {
         }
     }
 
-    pub fn finish(self) -> RuleOutcome {
+    /// The result, in which equal lines have different times.
+    pub fn finish(self, repeats: Repeats) -> RuleOutcome {
         let batch = self.output.map_or_else(|| self.batch.clone(), BatchBuilder::build);
-        RuleOutcome { batch, effects: self.effects, rejected: self.rejected, claims: self.claims }
+        let (batch, claims) = self.spacer.space(batch, &self.changed, repeats);
+        RuleOutcome { batch, effects: self.effects, rejected: self.rejected, claims }
     }
 
     /// Takes the next stream of the batch as it is.
     #[inline]
     pub fn keep(&mut self, stream: &BatchStream<'_>) {
+        self.kept_rows += stream.row_count as usize;
         match &mut self.output {
             Some(output) => output.copy_stream(stream),
             None => self.unchanged_streams += 1,
@@ -221,21 +228,18 @@ impl<'a> Evaluation<'a> {
         }
     }
 
-    /// Takes the rows of `stream` with `labels` into the result. Lines that have become equal get different times. Spans have their ids,
+    /// Takes the rows of `stream` with `labels` into the result, and notes the lines that may have become equal. Spans have their ids,
     /// and a series has one sample for each time.
     fn keep_changed(&mut self, pushed: RowOrigins<'_>, stream: &BatchStream<'_>, labels: LabelsRef<'_>) {
-        let loses_labels = self.batch.signal() == Signal::Line && pushed.stream.loses_labels(labels);
-        if !loses_labels && pushed.lines.iter().all(Option::is_none) {
-            self.output().copy_stream_as(stream, labels);
-            return;
+        let first = self.kept_rows;
+        if self.batch.signal() == Signal::Line && pushed.stream.loses_labels(labels) {
+            let line = |(at, row)| (first + at, pushed.line(at).unwrap_or_else(|| pushed.stream.pushed(row)));
+            self.changed.extend(stream.rows().enumerate().map(line));
+        } else {
+            self.changed.extend((first..).zip(pushed.lines).filter_map(|(at, line)| Some((at, (*line)?))));
         }
-        let mut claims = std::mem::take(&mut self.claims);
-        let rows = stream.rows().enumerate().map(|(at, row)| RowRef {
-            ts_ns: pushed.stream.time_ns((labels, loses_labels), row, pushed.line(at), &mut claims),
-            ..row
-        });
-        self.output().add_rows(labels, rows);
-        self.claims = claims;
+        self.kept_rows += stream.row_count as usize;
+        self.output().copy_stream_as(stream, labels);
     }
 
     /// Applies one rule to each row. Returns whether it had an effect, in which case the remaining rows are pending.
@@ -275,7 +279,7 @@ impl<'a> Evaluation<'a> {
             let Some(change) = change else { continue };
             let changed = change.apply(row);
             let line = (rule.signal == Signal::Line)
-                .then(|| pushed.stream.note_change(pushed.line(at), row, changed, rule.is_mask));
+                .then(|| pushed.stream.note_change(pushed.line(at), row, changed));
             match change.labels.as_ref().or((rate.is_some() && change.body.is_some()).then_some(&labels)) {
                 None => {
                     staying.add_row(changed);

@@ -10,7 +10,7 @@ use base::{Pool, Result};
 use foldhash::HashSet;
 use hidden_fields::renaming::{OTLP_METRICS, Renaming};
 use model::{Ack, Append, Batch, BatchBuilder, LabelsRef, Limits, Signal, Tenant};
-use push_admission::lines::AdmittedLines;
+use push_admission::lines::{AdmittedLines, Repeats};
 use push_admission::samples::AdmittedSamples;
 use push_admission::spans::AdmittedSpans;
 use std::sync::Arc;
@@ -18,11 +18,20 @@ use std::sync::Arc;
 /// Rows that have passed the checks of their signal.
 pub trait CheckedRows {
     fn batch(&self) -> &Batch;
+
+    /// The meaning of equal rows.
+    fn repeats(&self) -> Repeats {
+        Repeats::Copies
+    }
 }
 
 impl CheckedRows for AdmittedLines {
     fn batch(&self) -> &Batch {
         &self.batch
+    }
+
+    fn repeats(&self) -> Repeats {
+        self.repeats
     }
 }
 
@@ -56,12 +65,15 @@ pub struct Arrival {
     pub is_import: bool,
     /// The protocol is OTLP, whose series get labels from attributes with other names.
     pub is_otlp: bool,
+    /// The rows are those of several requests, which a second attempt may join in another way.
+    pub is_joined: bool,
 }
 
 /// Admits the rows of one tenant and signal, under the rules that were in force when it was opened. The default has no rules.
 #[derive(Clone, Default)]
 pub struct Intake {
     rules: Option<Arc<ActiveRules>>,
+    spacer: Arc<LineSpacer>,
 }
 
 impl Intake {
@@ -73,7 +85,7 @@ impl Intake {
         signal: Signal,
         limits: &Arc<Limits>,
     ) -> Result<Self> {
-        Ok(Self { rules: rules.get(tenant, signal, limits).await? })
+        Ok(Self { rules: rules.get(tenant, signal, limits).await?, spacer: rules.spacer.clone() })
     }
 
     /// The tenant's rules, if it has any for the signal.
@@ -96,26 +108,24 @@ impl Intake {
         self.rules().is_some_and(|rules| rules.set().repairs_series(tenant, labels, limits))
     }
 
-    /// Takes `rows` through the rules, and checks those that change against `limits` again. Without rules nothing is copied.
+    /// Takes `rows` through the rules, and checks those that change against `limits` again. Equal lines get different times.
+    /// Without rules and repeats nothing is copied.
     ///
     /// # Errors
     /// The errors of [`crate::RuleSet::apply`].
     pub fn admit(&self, rows: &impl CheckedRows, arrival: Arrival, limits: &Limits) -> Result<AdmittedBatch> {
         let batch = rows.batch().clone();
-        let Some(rules) = self.rules() else {
-            let outcome = RuleOutcome {
-                batch,
-                effects: Vec::new(),
-                rejected: crate::RejectedRows::default(),
-                claims: Vec::new(),
-            };
-            return Ok(AdmittedBatch { outcome, arrival, spacer: None });
+        let repeats = if arrival.is_joined { rows.repeats().min(Repeats::InRequest) } else { rows.repeats() };
+        let outcome = if let Some(rules) = self.rules() {
+            let renamings: &[Renaming<'_>] =
+                if arrival.is_otlp && batch.signal() == Signal::Sample { &OTLP_METRICS } else { &[] };
+            let batch = if arrival.is_backfill { batch.into_backfill() } else { batch };
+            rules.apply(&batch, renamings, limits, &self.spacer, repeats)?
+        } else {
+            let (batch, claims) = self.spacer.space(batch, &[], repeats);
+            RuleOutcome { batch, effects: Vec::new(), rejected: crate::RejectedRows::default(), claims }
         };
-        let renamings: &[Renaming<'_>] =
-            if arrival.is_otlp && batch.signal() == Signal::Sample { &OTLP_METRICS } else { &[] };
-        let batch = if arrival.is_backfill { batch.into_backfill() } else { batch };
-        let outcome = rules.apply(&batch, renamings, limits)?;
-        let spacer = (!outcome.claims.is_empty()).then(|| rules.spacer.clone());
+        let spacer = (!outcome.claims.is_empty()).then(|| self.spacer.clone());
         Ok(AdmittedBatch { outcome, arrival, spacer })
     }
 

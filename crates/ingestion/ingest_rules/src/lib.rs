@@ -1,7 +1,7 @@
 //! Ingest rules: drop or change the rows of a tenant before they are stored.
 //!
-//! A [`RuleSet`] is a pure function of a batch, so a repeated push gives the same rows on any node; only lines that rules make
-//! equal are moved apart by nanoseconds. [`TenantRules`] keeps the
+//! A [`RuleSet`] is a pure function of a batch, so a repeated push gives the same rows on any node; only equal
+//! lines are moved apart by nanoseconds. [`TenantRules`] keeps the
 //! compiled rules of each tenant, and counts their effects. All rows from outside enter a store through an [`Intake`].
 //! `docs/internals/design/ingest-rules.md` has the reasons.
 

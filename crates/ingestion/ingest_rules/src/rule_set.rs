@@ -10,6 +10,7 @@ use crate::spacing::LineSpacer;
 use base::Result;
 use hidden_fields::renaming::Renaming;
 use model::{Batch, LabelsRef, Limits, PerSignal, Signal, Tenant};
+use push_admission::lines::Repeats;
 use std::sync::atomic::{AtomicU64, Ordering};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -72,7 +73,7 @@ impl RuleSet {
         for stream in batch.streams() {
             evaluation.add(&stream, &evaluation.plan(0, stream.labels, &stream))?;
         }
-        Ok(evaluation.finish())
+        Ok(evaluation.finish(Repeats::Copies))
     }
 
     /// Like [`RuleSet::apply`], but reuses the plans and the line times of earlier batches. The cache key records only whether
@@ -84,6 +85,7 @@ impl RuleSet {
         limits: &Limits,
         cache: &PlanCache,
         spacer: &LineSpacer,
+        repeats: Repeats,
     ) -> Result<RuleOutcome> {
         let signal = batch.signal();
         let seed = self.id << 9 | u64::from(renamings.is_empty()) << 8 | u64::from(signal.tag());
@@ -93,7 +95,7 @@ impl RuleSet {
         let mut evaluation =
             Evaluation::new(&self.rules[signal], self.count, batch, renamings, limits, spacer);
         if !untouched.contains(&false) {
-            return Ok(evaluation.finish());
+            return Ok(evaluation.finish(repeats));
         }
         for (stream, is_untouched) in batch.streams().zip(untouched) {
             if is_untouched {
@@ -104,7 +106,7 @@ impl RuleSet {
             let plan = cache.plan(key, || evaluation.plan(0, stream.labels, &stream));
             evaluation.add(&stream, &plan)?;
         }
-        Ok(evaluation.finish())
+        Ok(evaluation.finish(repeats))
     }
 
     /// Whether the rules drop a series whose `labels` exceed the limits, or bring it within them. Mimir, too, checks the labels only

@@ -13,6 +13,7 @@ use config::Config;
 use config::storage::Secret;
 use hidden_fields::renaming::Renaming;
 use model::{Batch, BoxFuture, Limits, Signal, Tenant};
+use push_admission::lines::Repeats;
 use quick_cache::sync::Cache;
 use std::sync::{Arc, OnceLock};
 
@@ -63,7 +64,7 @@ pub struct TenantRules {
     tenants: Cache<Tenant, Arc<Compilation>>,
     /// Allocated for the first tenant with rules.
     plans: OnceLock<Arc<PlanCache>>,
-    spacer: Arc<LineSpacer>,
+    pub(crate) spacer: Arc<LineSpacer>,
 }
 
 /// The rules of a tenant with their sources. A failure is kept, too, so that it is not repeated for each push.
@@ -78,7 +79,6 @@ pub struct ActiveRules {
     set: RuleSet,
     sample_rules: SampleRules,
     plans: Arc<PlanCache>,
-    pub(crate) spacer: Arc<LineSpacer>,
     /// Signal and name of each rule.
     names: Vec<(String, String)>,
     counters: Vec<[Counter; 4]>,
@@ -175,7 +175,6 @@ impl TenantRules {
             set: RuleSet::compile(&rules, &self.key.for_tenant(tenant))?,
             sample_rules: SampleRules::new(&rules, self.key.for_tenant(tenant)),
             plans: self.plans.get_or_init(Arc::default).clone(),
-            spacer: self.spacer.clone(),
             pool: OnceLock::new(),
             counters: rules.iter().map(counters).collect(),
             names: rules.into_iter().map(|rule| (rule.signal, rule.name)).collect(),
@@ -228,8 +227,10 @@ impl ActiveRules {
         batch: &Batch,
         renamings: &[Renaming<'_>],
         limits: &Limits,
+        spacer: &LineSpacer,
+        repeats: Repeats,
     ) -> Result<RuleOutcome> {
-        self.set.apply_cached(batch, renamings, limits, &self.plans, &self.spacer)
+        self.set.apply_cached(batch, renamings, limits, &self.plans, spacer, repeats)
     }
 
     pub(crate) fn count(&self, effects: &[RuleEffect]) {

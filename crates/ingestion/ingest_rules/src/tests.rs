@@ -400,7 +400,8 @@ async fn stored_rules_follow_those_of_the_limits_and_fail_closed() {
         batch(Signal::Sample, &[("__name__=a k8s.pod-id=1", "1", ""), ("__name__=b k8s_pod-id=1", "1", "")]);
     let push = async || {
         let rules = all.get(&tenant, Signal::Sample, &limits).await.map_err(|error| error.kind())?.unwrap();
-        let outcome = rules.apply(&input, &[], &limits).unwrap();
+        let outcome =
+            rules.apply(&input, &[], &limits, &spacing::LineSpacer::default(), Default::default()).unwrap();
         rules.count(&outcome.effects);
         Ok(outcome.batch.row_count())
     };
@@ -506,7 +507,7 @@ proptest! {
         expected.sort();
         let set = compile(signal, &texts).unwrap();
         for _ in 0..2 {
-            let outcome = set.apply_cached(&batch(signal, &input), &[], &limits, &CACHE, &spacing::LineSpacer::default()).unwrap();
+            let outcome = set.apply_cached(&batch(signal, &input), &[], &limits, &CACHE, &spacing::LineSpacer::default(), Default::default()).unwrap();
             prop_assert_eq!(&rows(&outcome.batch), &expected);
             let found: Vec<_> = outcome.effects.iter().map(|effect| (effect.dropped_rows, effect.changed_rows)).collect();
             prop_assert_eq!(&found, &counts);

@@ -11,6 +11,7 @@ impl AdmissionState {
         holders.add_cache(StateKind::AdmissionCaches, move |tenant| {
             for_caches.streams.forget_tenant(tenant);
             for_caches.standby.forget_tenant(tenant);
+            for_caches.discards.forget_tenant(tenant);
         });
         holders.add_cache(StateKind::MetricMetadata, move |tenant| {
             for_metadata.metric_metadata.forget_tenant(tenant);

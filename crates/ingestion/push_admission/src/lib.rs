@@ -5,6 +5,7 @@
 
 mod delta;
 pub mod delta_sums;
+mod discards;
 mod holders;
 pub mod lines;
 pub mod otlp_senders;
@@ -13,8 +14,10 @@ mod rate_reserve;
 pub mod samples;
 mod sender_clock;
 pub mod spans;
+mod truncation;
 mod usage;
 
+pub use discards::{Discard, Discards};
 pub use rate_limiter::{RateLimit, RateLimiter};
 pub use rate_reserve::RateReserve;
 pub use sender_clock::SenderClock;
@@ -47,6 +50,8 @@ pub struct AdmissionState {
     pub sender_clock: SenderClock,
     /// Bytes of the traces that are being received.
     pub trace_sizes: spans::TraceSizes,
+    /// Recent rejections.
+    pub discards: Discards,
 }
 
 impl AdmissionState {

@@ -20,19 +20,31 @@ pub use rejections::{LineRejectReason, LineRejections, LineTotals, RejectionList
 pub use stream_cache::{StreamCache, StreamLookup};
 
 use crate::RateLimit;
-use base::{Error, ErrorKind, Result};
+use base::{Error, ErrorKind};
 use model::time::rfc3339;
 use model::{Ack, Batch, BatchBuilder, IngestionPolicies, Limits, RejectReason, Signal, Tenant};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use stream::StreamAdmission;
-use wire::Push;
+use wire::{InvalidItems, Push};
 
 /// Approximate bytes of a line in a batch besides its text: time, lengths and level.
 const ROW_BYTES: usize = 40;
 
 /// Approximate bytes of a stream's labels in a batch.
 const STREAM_BYTES: usize = 128;
+
+/// The meaning of equal lines with the same time, which depends on the protocol.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Repeats {
+    /// They are copies of one line.
+    #[default]
+    Copies,
+    /// Within a request they are different lines. A sender may put its retries into other batches.
+    InRequest,
+    /// Like [`Repeats::InRequest`], but a retry repeats the batch. So a run of equal lines can go on in the next request.
+    AcrossRequests,
+}
 
 /// A push after admission.
 #[derive(Debug)]
@@ -49,6 +61,9 @@ pub struct AdmittedLines {
     pub rejections: LineRejections,
     /// Lines that were truncated, and the bytes that were removed from them.
     pub truncated: LineTotals,
+    /// Lines whose metadata was truncated, and the bytes that were removed from it.
+    pub truncated_metadata: LineTotals,
+    pub repeats: Repeats,
 }
 
 /// Contents of a push.
@@ -89,14 +104,10 @@ pub struct AdmissionContext<'a> {
 }
 
 /// Admits a push that is decoded as a whole.
-///
-/// # Errors
-/// [`ErrorKind::Invalid`] for metadata with a name that cannot become a label name. It rejects the whole push.
-pub fn admit(push: &Push<'_>, context: AdmissionContext<'_>) -> Result<AdmittedLines> {
-    let lines_bytes = push.line_bytes() + ROW_BYTES * push.entry_count();
-    let mut admission = LineAdmission::new(context, lines_bytes + STREAM_BYTES * push.streams().len());
-    admission.add(push, None)?;
-    Ok(admission.finish())
+pub fn admit(push: &Push<'_>, context: AdmissionContext<'_>) -> AdmittedLines {
+    let mut admission = LineAdmission::for_push(push, context);
+    admission.add(push, None);
+    admission.finish()
 }
 
 /// Admits a push that is decoded stream by stream.
@@ -114,29 +125,42 @@ impl<'a> LineAdmission<'a> {
         Self { admission: StreamAdmission::new(context), batch, streams: 0 }
     }
 
+    fn for_push(push: &Push<'_>, context: AdmissionContext<'a>) -> Self {
+        Self::new(
+            context,
+            push.line_bytes() + ROW_BYTES * push.entry_count() + STREAM_BYTES * push.streams().len(),
+        )
+    }
+
+    /// Sets the meaning of equal lines in this push.
+    pub fn set_repeats(&mut self, repeats: Repeats) {
+        self.admission.repeats = repeats;
+    }
+
     /// Admits the streams of `push`. With `lookup` there is one, whose labels were looked up in the cache.
-    ///
-    /// # Errors
-    /// Errors of [`admit`].
-    pub fn add(&mut self, push: &Push<'_>, lookup: Option<&StreamLookup<'_>>) -> Result<()> {
-        self.add_reporting(push, lookup, &mut |_, _, _| ())
+    pub fn add(&mut self, push: &Push<'_>, lookup: Option<&StreamLookup<'_>>) {
+        self.add_reporting(push, lookup, &mut |_, _, _| ());
     }
 
     /// Like [`LineAdmission::add`], for protocols that answer with a status for each line.
-    ///
-    /// # Errors
-    /// Errors of [`admit`].
     pub fn add_reporting(
         &mut self,
         push: &Push<'_>,
         lookup: Option<&StreamLookup<'_>>,
         on_rejected: RejectionListener<'_>,
-    ) -> Result<()> {
+    ) {
         for stream in push.streams() {
             self.streams += 1;
-            self.admission.stream(push, stream, lookup, &mut self.batch, on_rejected)?;
+            self.admission.stream(push, stream, lookup, &mut self.batch, on_rejected);
         }
-        Ok(())
+        self.reject_invalid(&push.invalid);
+    }
+
+    /// Counts the lines that a decoder has left out.
+    fn reject_invalid(&mut self, invalid: &InvalidItems) {
+        if let Some(error) = &invalid.first_error {
+            self.admission.reject_invalid(invalid.count, error.to_string());
+        }
     }
 
     /// Ends the push.

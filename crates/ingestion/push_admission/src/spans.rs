@@ -26,6 +26,8 @@ pub struct AdmittedSpans {
     pub invalid: u64,
     /// Number of spans of traces that are too large.
     pub too_large: u64,
+    /// Error text of the first of those.
+    pub too_large_text: String,
     /// All rejected spans, with the error text of the first.
     pub rejected: RejectedSpans,
     /// Number of truncated attribute names and values.
@@ -40,7 +42,7 @@ pub fn admit(
     sizes: &TraceSizes,
     now_ns: i64,
 ) -> AdmittedSpans {
-    let DecodedTraces { scopes, rejected } = export;
+    let DecodedTraces { scopes, mut rejected } = export;
     let mut truncater = AttributeTruncater::new(limits.ingestion_max_attribute_bytes);
     let mut streams: IndexMap<Labels, Vec<Span>> = IndexMap::new();
     for mut scope in scopes {
@@ -54,7 +56,7 @@ pub fn admit(
         sizes,
         now_ns,
         truncater,
-        rejected,
+        too_large: RejectedSpans::default(),
         bytes: 0,
         batch: BatchBuilder::new(tenant.clone(), Signal::Span, now_ns),
     };
@@ -64,10 +66,20 @@ pub fn admit(
         spans.into_iter().for_each(|span| admission.add(span));
         admission.batch.end_stream(labels.as_ref());
     }
-    let SpanAdmission { truncater, rejected, bytes, batch, .. } = admission;
-    let too_large = rejected.count - invalid;
+    let SpanAdmission { truncater, too_large, bytes, batch, .. } = admission;
+    let RejectedSpans { count: too_large, reason: too_large_text } = too_large;
+    (0..too_large).for_each(|_| rejected.add(|| too_large_text.clone()));
     let truncated = truncater.count;
-    AdmittedSpans { batch: batch.build(), bytes, received, invalid, too_large, rejected, truncated }
+    AdmittedSpans {
+        batch: batch.build(),
+        bytes,
+        received,
+        invalid,
+        too_large,
+        too_large_text,
+        rejected,
+        truncated,
+    }
 }
 
 struct SpanAdmission<'a> {
@@ -76,7 +88,7 @@ struct SpanAdmission<'a> {
     sizes: &'a TraceSizes,
     now_ns: i64,
     truncater: AttributeTruncater,
-    rejected: RejectedSpans,
+    too_large: RejectedSpans,
     bytes: u64,
     batch: BatchBuilder,
 }
@@ -89,7 +101,7 @@ impl SpanAdmission<'_> {
         let bytes = (body.len() + metadata.bytes().len()) as u64;
         let bytes_max = self.limits.max_bytes_per_trace.0;
         if bytes_max > 0 && !self.sizes.try_add(self.tenant, span.trace_id, bytes, bytes_max, self.now_ns) {
-            self.rejected.add(|| {
+            self.too_large.add(|| {
                 format!(
                     "TRACE_TOO_LARGE: trace {} has reached max_bytes_per_trace ({bytes_max} bytes), a span of {bytes} \
                      bytes was rejected; send fewer or smaller spans or raise the limit",
@@ -137,7 +149,10 @@ impl AttributeTruncater {
 
     fn attributes(&mut self, attributes: &mut Attributes) {
         for (name, value) in attributes {
-            self.text(name, self.bytes_max);
+            if name.len() > self.bytes_max {
+                name.truncate(name.floor_char_boundary(self.bytes_max));
+                self.count += 1;
+            }
             match value {
                 Value::String(text) if name == "exception.stacktrace" => {
                     self.text(text, self.stack_trace_bytes_max);
@@ -159,7 +174,9 @@ impl AttributeTruncater {
 
     fn text(&mut self, text: &mut String, bytes_max: usize) {
         if text.len() > bytes_max {
-            text.truncate(text.floor_char_boundary(bytes_max));
+            let (start, mark) = crate::truncation::cut(text.as_bytes(), bytes_max);
+            text.truncate(start.len());
+            text.push_str(mark);
             self.count += 1;
         }
     }

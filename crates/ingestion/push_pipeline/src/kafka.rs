@@ -1,6 +1,7 @@
 //! Records from topics of Kafka. They go the way of a push, with the limits of their tenant.
 
 use crate::context::PushContext;
+use crate::push::Push;
 use crate::{body, lines, store};
 use config::TextMap;
 use http::StatusCode;
@@ -47,8 +48,10 @@ impl Handler for KafkaReceiver {
             loop {
                 let format = BodyFormat { compression: None, message: message.clone() };
                 let body = body::complete(context, bytes.clone())?;
-                let outcome =
-                    store::store(context, delivery.signal, &tenant, format, body, is_backfill, None).await?;
+                let push = Push::new(context, delivery.signal, &tenant, format, None).await?;
+                let push =
+                    Push { input_bytes: bytes.len(), body: body.bytes, is_backfill, is_joined: true, ..push };
+                let outcome = store::store_push(context, delivery.signal, push, body.lease).await?;
                 // An agent resends rejected old lines as a backfill, but no rejection reaches it through Kafka. So the consumer
                 // does that in its place.
                 let reason = outcome.error.as_ref().and_then(|error| error.reason);

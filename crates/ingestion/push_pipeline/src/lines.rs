@@ -16,7 +16,9 @@ use push_admission::lines::{
 use wire::port::{PushError, PushErrorReason, PushOutcome};
 
 /// Counts the lines of a push that exceeds a rate limit.
-pub(crate) fn count_rate_limited(context: &PushContext, push: &Push, batch: &Batch) {
+pub(crate) fn count_rate_limited(context: &PushContext, push: &Push, batch: &Batch, error: &base::Error) {
+    let reason = LineRejectReason::RateLimited.as_str();
+    push.note_discard(context, Signal::Line, reason, batch.row_count(), error.message());
     context.note_rejection(&push.tenant, Signal::Line, LimitKind::Rate);
     for (policy, totals) in totals_by_policy(batch, &push.policies) {
         count_discarded(context.registry(), &push.tenant, policy, LineRejectReason::RateLimited, totals);
@@ -95,6 +97,15 @@ impl AdmittedRows for AdmittedLines {
 
     fn count(&self, context: &PushContext, push: &Push) {
         metrics::count(context.registry(), &push.tenant, self);
+        for (_, reason, totals) in self.rejections.discarded() {
+            push.note_discard(
+                context,
+                Signal::Line,
+                reason.as_str(),
+                totals.lines,
+                self.rejections.example(reason),
+            );
+        }
     }
 
     fn rate(&self, limits: &Limits) -> Option<(RateLimit, u64)> {
@@ -102,8 +113,9 @@ impl AdmittedRows for AdmittedLines {
     }
 
     fn above_rate(&self, context: &PushContext, push: &Push) -> PushError {
-        count_rate_limited(context, push, &self.batch);
-        PushError::from(rate_limit_error(&push.tenant, &push.limits, self))
+        let error = rate_limit_error(&push.tenant, &push.limits, self);
+        count_rate_limited(context, push, &self.batch, &error);
+        PushError::from(error)
     }
 
     async fn finish(self, context: &PushContext, push: &Push, ack: &Ack) -> Result<PushOutcome, PushError> {
@@ -131,11 +143,13 @@ impl AdmittedRows for AdmittedLines {
             };
             let totals = LineTotals { lines: stream.row_count, bytes: stream.row_bytes() };
             count_discarded(context.registry(), &push.tenant, &policy.name, reason, totals);
-            let limit = if reason == LineRejectReason::StreamLimit {
-                LimitKind::Cardinality
+            let (limit, setting) = if reason == LineRejectReason::StreamLimit {
+                (LimitKind::Cardinality, "max_global_streams_per_user")
             } else {
-                LimitKind::Rate
+                (LimitKind::Rate, "per_stream_rate_limit")
             };
+            let example = format!("the stream {} exceeds {setting}", stream.labels);
+            push.note_discard(context, Signal::Line, reason.as_str(), totals.lines, &example);
             context.note_rejection(&push.tenant, Signal::Line, limit);
             stored -= stream.row_count;
         }

@@ -5,6 +5,7 @@ use crate::deleted_rows::DeletedRows;
 use bytes::Bytes;
 use ingest_rules::{AdmittedBatch, Arrival, CheckedRows, Intake};
 use model::{IngestionPolicies, Limits, Signal, Tenant};
+use push_admission::Discard;
 use push_admission::lines::LineAdmission;
 use std::sync::Arc;
 use wire::WireError;
@@ -49,6 +50,8 @@ pub struct Push {
     pub is_backfill: bool,
     /// Whether the rows come from the storage of another system.
     pub is_import: bool,
+    /// See [`Arrival::is_joined`].
+    pub is_joined: bool,
     /// Rows that an import must not bring back.
     pub deleted_rows: Option<Arc<DeletedRows>>,
 }
@@ -86,6 +89,7 @@ impl Push {
             received_ns: context.clock().now_ns(),
             is_backfill: false,
             is_import: false,
+            is_joined: false,
             deleted_rows: None,
         })
     }
@@ -99,12 +103,34 @@ impl Push {
         // The store exempts imports from its limits, which needs the permission to backfill. Without it, they get the room
         // that live series leave.
         let is_import = self.is_import && self.is_backfill;
-        let arrival = Arrival { is_backfill: self.is_backfill || self.is_import, is_import, is_otlp };
+        let arrival = Arrival {
+            is_backfill: self.is_backfill || self.is_import,
+            is_import,
+            is_otlp,
+            is_joined: self.is_joined,
+        };
         let admitted = self.intake.admit(rows, arrival, &self.limits)?;
         Ok(match &self.deleted_rows {
             Some(deleted) => admitted.narrowed(|batch| deleted.remove_from(batch)),
             None => admitted,
         })
+    }
+
+    /// Notes for the UI that `count` rows were rejected. An `example` may quote values that ingest rules would have removed, so it
+    /// is kept only if the tenant has none.
+    pub fn note_discard(
+        &self,
+        context: &PushContext,
+        signal: Signal,
+        reason: &str,
+        count: u64,
+        example: &str,
+    ) {
+        if count > 0 {
+            let example = self.intake.rules().is_none().then_some(example);
+            let discard = Discard::new(signal, reason, count, self.received_ns, example);
+            context.admission().discards.add(&self.tenant, discard);
+        }
     }
 
     /// Whether [`Push::admit`] returns the rows as they are.

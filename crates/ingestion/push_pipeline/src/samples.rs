@@ -49,6 +49,14 @@ impl DecodedSamples {
     }
 }
 
+/// Counts `samples` that are not stored.
+fn discard(context: &PushContext, push: &Push, reason: SampleRejectReason, samples: u64, example: &str) {
+    if samples > 0 {
+        count_discarded(context.registry(), &push.tenant, reason, samples);
+        push.note_discard(context, Signal::Sample, &reason.label(), samples, example);
+    }
+}
+
 impl CheckedRows for DecodedSamples {
     fn batch(&self) -> &Batch {
         &self.admitted.batch
@@ -89,10 +97,10 @@ impl AdmittedRows for DecodedSamples {
             registry.counter(&SAMPLES_DEDUPLICATED, &labels).add(admitted.duplicates.total() as f64);
         }
         for (reason, samples) in admitted.rejections.samples() {
-            count_discarded(registry, tenant, reason, samples);
+            discard(context, push, reason, samples, admitted.rejections.example(reason));
         }
-        let untranslatable = SampleRejectReason::Untranslatable;
-        count_discarded(registry, tenant, untranslatable, self.untranslatable.count);
+        let example = self.untranslatable.reasons.first().map_or("", String::as_str);
+        discard(context, push, SampleRejectReason::Untranslatable, self.untranslatable.count, example);
         context.admission().sample_usage.add(tenant, received.total(), push.received_ns);
     }
 
@@ -102,7 +110,6 @@ impl AdmittedRows for DecodedSamples {
 
     fn above_rate(&self, context: &PushContext, push: &Push) -> PushError {
         let (samples, reason) = (self.remaining(), SampleRejectReason::RateLimited);
-        count_discarded(context.registry(), &push.tenant, reason, samples);
         context.note_rejection(&push.tenant, Signal::Sample, LimitKind::Rate);
         let text = format!(
             "a request with {samples} samples exceeds the rate limit of tenant {} (ingestion_rate: {} per second, \
@@ -112,6 +119,7 @@ impl AdmittedRows for DecodedSamples {
             push.limits.ingestion_burst_size,
             reason.id()
         );
+        discard(context, push, reason, samples, &text);
         PushError::new(StatusCode::TOO_MANY_REQUESTS, text)
     }
 
@@ -127,11 +135,11 @@ impl AdmittedRows for DecodedSamples {
         for (reason, part) in SampleRejectReason::divide(ack) {
             context.note_rejection(&push.tenant, Signal::Sample, LimitKind::Cardinality);
             let (series, samples) = (part.rejected.len(), rejected_samples(&batch, &part).total());
-            count_discarded(context.registry(), &push.tenant, reason, samples);
             rejections.add(reason, samples, || {
                 let why = part.series_text(&batch).unwrap_or_default();
                 format!("{series} new series were rejected: {why}; send fewer series or raise the limit")
             });
+            discard(context, push, reason, samples, rejections.example(reason));
         }
         // Only a body can be held and decoded later.
         match replica.filter(|_| push.decoder.is_none()) {

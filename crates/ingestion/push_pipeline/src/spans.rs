@@ -4,9 +4,9 @@ use crate::body::BodyLease;
 use crate::context::{LimitKind, PushContext};
 use crate::push::{INLINE_BYTES_MAX, Push};
 use crate::rows::{AdmittedRows, scaled_bytes};
-use base::metrics::{Metric, Registry};
+use base::metrics::Metric;
 use http::StatusCode;
-use model::{Ack, Batch, Limits, RejectReason, Signal, Tenant};
+use model::{Ack, Batch, Limits, RejectReason, Signal};
 use push_admission::RateLimit;
 use push_admission::samples::{CachedMetadata, MetadataByMetric};
 use push_admission::spans::{AdmittedSpans, admit};
@@ -55,8 +55,8 @@ impl AdmittedRows for AdmittedSpans {
         if self.truncated > 0 {
             registry.counter(&ATTRIBUTES_TRUNCATED, &labels).add(self.truncated as f64);
         }
-        count_discarded(registry, &push.tenant, "invalid_span", self.invalid);
-        count_discarded(registry, &push.tenant, "trace_too_large", self.too_large);
+        count_discarded(context, push, "invalid_span", self.invalid, &self.rejected.reason);
+        count_discarded(context, push, "trace_too_large", self.too_large, &self.too_large_text);
     }
 
     fn rate(&self, limits: &Limits) -> Option<(RateLimit, u64)> {
@@ -67,7 +67,6 @@ impl AdmittedRows for AdmittedSpans {
 
     fn above_rate(&self, context: &PushContext, push: &Push) -> PushError {
         let (spans, limits) = (self.batch.row_count(), &push.limits);
-        count_discarded(context.registry(), &push.tenant, "rate_limited", spans);
         context.note_rejection(&push.tenant, Signal::Span, LimitKind::Rate);
         let text = format!(
             "RATE_LIMITED: ingestion rate limit (ingestion_rate_limit_bytes: {} bytes per second, \
@@ -75,6 +74,7 @@ impl AdmittedRows for AdmittedSpans {
              send fewer spans or raise the limit",
             limits.ingestion_rate_limit_bytes.0, limits.ingestion_burst_size_bytes.0, self.bytes, push.tenant
         );
+        count_discarded(context, push, "rate_limited", spans, &text);
         PushError::new(StatusCode::TOO_MANY_REQUESTS, text)
     }
 
@@ -99,12 +99,10 @@ impl AdmittedRows for AdmittedSpans {
                     ("rate_limited", format!("{limit_bytes} bytes per second"))
                 }
             };
-            count_discarded(context.registry(), &push.tenant, reason, stream.row_count);
+            let text = format!("the store rejected spans of {}, its limit is {limit}", stream.labels);
+            count_discarded(context, push, reason, stream.row_count, &text);
             stored -= stream.row_count;
-            (0..stream.row_count).for_each(|_| {
-                let labels = stream.labels;
-                rejected.add(|| format!("the store rejected spans of {labels}, its limit is {limit}"));
-            });
+            (0..stream.row_count).for_each(|_| rejected.add(|| text.clone()));
         }
         let error = (rejected.count > 0).then(|| PushError::bad_request(rejected.reason));
         Ok(PushOutcome { stored, rejected: rejected.count, error, ..PushOutcome::default() })
@@ -137,8 +135,9 @@ fn metric_metadata() -> MetadataByMetric {
     counters.into_iter().chain(histograms).map(metadata).collect()
 }
 
-fn count_discarded(registry: &Registry, tenant: &Tenant, reason: &str, spans: u64) {
+fn count_discarded(context: &PushContext, push: &Push, reason: &str, spans: u64, example: &str) {
     if spans > 0 {
-        registry.counter(&DISCARDED, &[reason, tenant.as_str()]).add(spans as f64);
+        context.registry().counter(&DISCARDED, &[reason, push.tenant.as_str()]).add(spans as f64);
+        push.note_discard(context, Signal::Span, reason, spans, example);
     }
 }

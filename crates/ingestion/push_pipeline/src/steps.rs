@@ -7,9 +7,10 @@ use crate::rows::AdmittedRows;
 use base::Warning;
 use base::metrics::Metric;
 use base::unit::Period;
+use http::StatusCode;
 use ingest_rules::{AdmittedBatch, RuleOutcome};
 use model::Batch;
-use push_admission::RateLimit;
+use push_admission::{Discard, RateLimit};
 use std::sync::Arc;
 use wire::port::{PushError, PushOutcome};
 
@@ -31,6 +32,18 @@ pub struct DecodedPush<R> {
 
 /// Takes `push` through all steps.
 pub async fn store_rows<R: AdmittedRows>(
+    context: &PushContext,
+    push: Arc<Push>,
+    lease: BodyLease,
+) -> Result<PushOutcome, PushError> {
+    take_steps::<R>(context, push.clone(), lease).await.inspect_err(|error| {
+        if error.status.is_client_error() && error.status != StatusCode::TOO_MANY_REQUESTS {
+            push.note_discard(context, R::SIGNAL, Discard::INVALID_REQUEST, 1, &error.message());
+        }
+    })
+}
+
+async fn take_steps<R: AdmittedRows>(
     context: &PushContext,
     push: Arc<Push>,
     lease: BodyLease,
@@ -122,6 +135,7 @@ pub async fn append<R: AdmittedRows>(
     push.intake.count(effects);
     outcome.stored += effects.iter().map(|effect| effect.dropped_rows).sum::<u64>();
     if rejected.rows > 0 {
+        push.note_discard(context, R::SIGNAL, "ingest_rule_result", rejected.rows, &rejected.reason);
         outcome.rejected += rejected.rows;
         outcome.samples.samples = outcome.samples.samples.saturating_sub(rejected.rows);
         outcome.error.get_or_insert(PushError::bad_request(rejected.reason.clone()));
@@ -145,7 +159,7 @@ async fn append_within_rate<R: AdmittedRows>(
         && let Some((limit, size)) = rows.rate(&push.limits)
     {
         let refused = streams_above_rate(context, push, batch, limit, size).map_err(|error| {
-            crate::lines::count_rate_limited(context, push, batch);
+            crate::lines::count_rate_limited(context, push, batch, &error);
             PushError::from(error)
         })?;
         if !refused.is_empty() {

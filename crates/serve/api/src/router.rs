@@ -474,6 +474,7 @@ fn web_endpoints() -> Table {
         .route("/dashboards/f/{uid}/{slug}", get(web::folder_page).public(WithSignIn))
         .route("/trefoil/api/v1/syntax", get_or_post(trefoil::syntax::tree))
         .route("/trefoil/api/v1/start", get(trefoil::start::start))
+        .route("/trefoil/api/v1/discards", get(trefoil::discards::list))
         .route("/trefoil/api/v1/slow-queries", get(trefoil::slow_queries::list))
         .route("/trefoil/api/v1/agents/configurations/{name}", get(trefoil::agents::configuration))
         .route("/trefoil/api/v1/documents/{kind}", get(documents::list))

@@ -68,6 +68,7 @@ mod mcp_tools;
 mod metrics;
 mod object_flood;
 mod object_stores;
+mod otlp_conservation;
 mod otlp_metrics;
 mod own_changes;
 mod own_streams;

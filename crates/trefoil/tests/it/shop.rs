@@ -16,10 +16,6 @@ const NESTED_REPORTS: KnownDifference = (
     "orders: exceptions of the type OutOfMemoryError",
     "the reports of nested spans fall into different groups",
 );
-const EQUAL_RECORDS: KnownDifference = (
-    r#"worker: calls without an entry: {"skipped a recipient without consent"}"#,
-    "the server stores equal OTLP records of one millisecond once",
-);
 
 /// A process that crashes has not sent the spans and metrics of its last interval of export.
 const UNSENT_SPANS_MS: i64 = 6000;
@@ -58,7 +54,7 @@ async fn the_answers_equal_the_ledger() {
 
 #[tokio::test]
 async fn the_answers_equal_the_ledger_if_otlp_goes_directly_to_the_server() {
-    compare(OtlpTarget::Server, &[KNOWN_DIFFERENCES, &[EQUAL_RECORDS]].concat()).await;
+    compare(OtlpTarget::Server, KNOWN_DIFFERENCES).await;
 }
 
 async fn compare(otlp_target: OtlpTarget, known: &[KnownDifference]) {

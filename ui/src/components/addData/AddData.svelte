@@ -7,6 +7,7 @@
   import ArrivalCard from './ArrivalCard.svelte'
   import { Arrivals, SIGNALS } from './arrivals.svelte'
   import Instructions from './Instructions.svelte'
+  import RejectedData from './RejectedData.svelte'
 
   const arrivals = new Arrivals()
   const others = $derived(arrivals.integrations.filter(({ isRecognised }) => !isRecognised))
@@ -36,6 +37,7 @@
     </ul>
     {#if arrivals.error}<p class="level-error" role="alert">The last check failed: {arrivals.error.message}</p>{/if}
     <DashboardButtons integrations={arrivals.integrations} isPrimary />
+    <RejectedData rejected={arrivals.rejected} nowMs={arrivals.checkedMs} />
   </section>
   {#if others.length > 0}
     <section class="others" aria-label="Other integrations">

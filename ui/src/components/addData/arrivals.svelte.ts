@@ -1,7 +1,8 @@
-// Watches which data arrives, and which integrations the server recognises in it.
+// Watches which data arrives or is rejected, and which integrations the server recognises in it.
 
 import { untrack } from 'svelte'
 import { asApiError, type ApiError } from '../../api/client'
+import { fetchDiscards, type Discards } from '../../api/discards'
 import { server } from '../../api/info.svelte'
 import { fetchIntegrations, type Integration } from '../../api/integrations'
 import { fetchLabelValues } from '../../api/loki'
@@ -53,6 +54,7 @@ export class Arrivals {
   /** Null for a signal without data, and missing while that is unknown. */
   bySignal = $state<Partial<Record<SignalName, Arrival | null>>>({})
   integrations = $state.raw<Integration[]>([])
+  rejected = $state.raw<Discards>({ discards: [], isPartial: false })
   checkedMs = $state(0)
   error = $state.raw<ApiError>()
 
@@ -85,6 +87,7 @@ export class Arrivals {
         this.checkedMs = Date.now()
       }),
       fetchIntegrations(signal).then((all) => (this.integrations = all)),
+      fetchDiscards(signal).then((rejected) => (this.rejected = rejected)),
     ])
     const failure = results.find((result) => result.status === 'rejected')
     this.error = failure && asApiError(failure.reason)

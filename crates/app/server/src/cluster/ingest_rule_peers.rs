@@ -1,4 +1,4 @@
-//! Nodes agree on the times of log lines that rules have changed. Nodes of earlier releases ask for the stored ingest rules
+//! Nodes agree on the times of equal log lines. Nodes of earlier releases ask for the stored ingest rules
 //! while the bucket is down.
 
 use super::ClusterNode;
@@ -24,10 +24,10 @@ impl ClusterNode {
         network.services.add(OPERATION, Arc::new(RuleService(store.clone())));
     }
 
-    /// Lets `rules` keep lines apart that they make equal on different nodes.
+    /// Lets `rules` keep equal lines apart that arrive at different nodes.
     pub fn share_line_times(&self, rules: TenantRules, config: &Config, clock: &Clock) -> Arc<TenantRules> {
         let Some(network) = &self.network else { return Arc::new(rules) };
-        let risk = "log lines that ingest rules make equal can be stored as one";
+        let risk = "equal log lines of different pushes can be stored as one";
         let relay = Relay::new(LINE_TIMES, risk, self.members.clone(), network.client.clone());
         let rules = Arc::new(rules.in_cluster(config, Arc::new(TimeRelay(relay))));
         network.services.add(LINE_TIMES, Arc::new(TimeService(rules.clone(), clock.clone())));

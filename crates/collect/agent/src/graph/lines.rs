@@ -37,7 +37,12 @@ pub fn as_loki_stores(body: &[u8], tenant: Option<&Tenant>, now_ns: i64) -> Vec<
     let budget = DecodeBudget::new(body.len());
     let push = proto::logs(body).and_then(|logs| to_push(logs, rules, &[], now_ns, &budget));
     match push {
-        Ok(push) => of_push(&push, tenant, now_ns),
+        Ok(push) => {
+            if let Some(error) = &push.invalid.first_error {
+                tracing::error!(%error, count = push.invalid.count, "log records are invalid, and are lost");
+            }
+            of_push(&push, tenant, now_ns)
+        }
         Err(error) => {
             tracing::error!(%error, "log records cannot be converted to log lines, and are lost");
             Vec::new()

@@ -7,6 +7,7 @@ mod http;
 mod kafka;
 mod packets;
 mod requests;
+mod retries;
 
 use super::job::Job;
 use super::push::lines::LineReceiver;
@@ -27,6 +28,7 @@ use axum::response::Response;
 use base::{Error, Result};
 use group::{AgentGroup, GROUP_HEADER, RESOLVE_INTERVAL};
 use model::Signal;
+use retries::StoredRequests;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -49,6 +51,7 @@ const SAMPLING_INTERVAL: Duration = Duration::from_secs(1);
 struct OtlpReceiver {
     job: Arc<Job>,
     lines: LineReceiver,
+    stored_requests: StoredRequests,
     /// Tail sampler, which buffers traces until it decides on them; `None` if all traces are sent.
     sampler: Option<Sampling>,
     /// Other agents, each of which decides on some of the traces.
@@ -83,6 +86,7 @@ pub async fn run(config: OtlpReceiverConfig, job: Arc<Job>, stop: Stop) -> Resul
     let lines = LineReceiver::new(&job.name, job.clone())?;
     let receiver = Arc::new(OtlpReceiver {
         lines,
+        stored_requests: StoredRequests::default(),
         sampler,
         group,
         graph_input,
@@ -190,6 +194,18 @@ impl Receiver for OtlpReceiver {
         if self.config.discarded_signals.iter().any(|name| name == signal.name()) {
             return Ok(PushOutcome::default());
         }
+        let Some(hash) = StoredRequests::hash(&push) else { return self.accept(push).await };
+        if self.stored_requests.has(hash, &push) {
+            return Ok(PushOutcome::default());
+        }
+        self.accept(push).await.inspect(|_| self.stored_requests.add(hash))
+    }
+}
+
+impl OtlpReceiver {
+    /// Stores a push that is neither discarded nor a retry.
+    async fn accept(&self, mut push: Push) -> std::result::Result<PushOutcome, PushError> {
+        let signal = push.protocol.signal();
         // OTLP logs with a route stay in OTLP, which the steps need. All other logs are converted to lines here.
         let is_otlp = matches!(push.format, MessageFormat::OtlpProto | MessageFormat::OtlpJson);
         if signal == Signal::Line && !(is_otlp && self.graph_input.has_route()) {
@@ -212,9 +228,7 @@ impl Receiver for OtlpReceiver {
         }
         Ok(outcome)
     }
-}
 
-impl OtlpReceiver {
     /// Looks up the agents of the group, until `stop` is set.
     async fn find_group(&self, mut stop: Stop) {
         let Some(group) = &self.group else { return };

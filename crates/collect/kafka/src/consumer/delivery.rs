@@ -8,6 +8,7 @@ use base::unit::SECOND_NS;
 use bytes::Bytes;
 use config::TextMap;
 use model::{LabelsBuilder, Signal, Tenant};
+use std::collections::HashSet;
 use wire::WireError;
 use wire::decompress::Encoding as Compression;
 use wire::otlp::metrics::json_to_proto;
@@ -79,8 +80,14 @@ impl Delivery<'_> {
             return Ok((format, self.part(record)?));
         }
         let mut message = Vec::with_capacity(self.records.iter().map(|record| record.value.len()).sum());
+        // A producer resends records that may not have arrived. In one request of OTLP, the copies would count as further log records.
+        let (is_otlp_logs, mut parts) =
+            (self.signal == Signal::Line && format == MessageFormat::OtlpProto, HashSet::new());
         for record in self.records {
-            message.extend_from_slice(&self.part(record)?);
+            let part = self.part(record)?;
+            if !is_otlp_logs || parts.insert(part.clone()) {
+                message.extend_from_slice(&part);
+            }
             if message.len() as u64 > MESSAGE_BYTES_MAX {
                 return Err(WireError::too_large("the records are too large together").into());
             }

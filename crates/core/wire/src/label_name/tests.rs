@@ -25,7 +25,28 @@ fn names_become_identifiers() {
     assert!(normal("_").is_err() && normal("____").is_err());
 }
 
+#[test]
+fn other_scripts_and_unusable_names_are_escaped() {
+    for (name, expected) in [
+        ("k8s.pod", "k8s_pod"),
+        ("ünï", "_n_"),
+        ("用户.id", "u7528_u6237_id"),
+        ("user.имя2", "user_u0438_u043c_u044f_2"),
+        ("ü", "u00fc"),
+        ("_.", "u005f_u002e"),
+        ("", "empty_name"),
+    ] {
+        assert_eq!(escape(name.as_bytes()), expected);
+    }
+}
+
 proptest! {
+    #[test]
+    fn an_escaped_name_is_normal(name in prop_oneof![".{0,4}", "[_.1aüя]{0,6}"]) {
+        let escaped = escape(name.as_bytes());
+        prop_assert_eq!(normalize(escaped.as_bytes()).ok(), Some(Cow::Borrowed(escaped.as_str())));
+    }
+
     #[test]
     fn a_normal_name_stays(name in proptest::collection::vec(any::<u8>(), 0..12)) {
         if let Ok(once) = normalize(&name) {

@@ -5,8 +5,8 @@
 //! makes one pass with the same result. Errors of the first pass end it at once. The error of the second pass, a
 //! `ContentError`, is reported at the end of the stream, since an error of the first pass within the stream comes first.
 //!
-//! One difference is intended: escape sequences in the values of structured metadata are decoded. Loki stores them as they
-//! are.
+//! Two differences are intended. A `ContentError` costs only its entry or stream, and not the push. Escape sequences in the values
+//! of structured metadata are decoded, whereas Loki stores them as they are.
 
 use crate::error::WireError;
 use crate::go_json::{Reader, ValueKind, unescape, unescape_lossy};
@@ -18,6 +18,9 @@ use std::collections::BTreeMap;
 
 /// Error text of `jsonparser`, the second pass.
 type ContentError = &'static str;
+
+/// Names of the document and of its list in Loki's error texts.
+const TYPES: [&str; 2] = ["loghttp.PushRequest", "[]loghttp.LogProtoStream"];
 
 const STRING_ERROR: ContentError = "Value is string, but can't find closing '\"' symbol";
 const OBJECT_ERROR: ContentError = "Value looks like object, but can't find closing '}' symbol";
@@ -33,47 +36,51 @@ const ESCAPE_ERROR: ContentError = "Encountered an invalid escape sequence in a 
 /// # Errors
 /// [`base::ErrorKind::Invalid`] with the text of Loki, [`base::ErrorKind::Limit`] when the body would take too much memory.
 pub fn push(body: &[u8], end_error: Option<WireError>) -> Result<Push<'_>, WireError> {
-    StreamsBuilder::read_json(body, end_error, ["loghttp.PushRequest", "[]loghttp.LogProtoStream"], stream)
+    StreamsBuilder::read_json(body, end_error, TYPES, stream)
 }
 
 /// Decodes a stream.
 fn stream<'a>(reader: &mut Reader<'a>, streams: &mut StreamsBuilder<'a>) -> Result<(), WireError> {
-    let mut labels = Ok(LabelPairs::new());
-    let mut error: Option<ContentError> = None;
+    let (mut labels, mut invalid_count) = (Ok(LabelPairs::new()), 0);
+    let (mut error, mut entry_error): (Option<ContentError>, _) = (None, None);
     if reader.peek_token() != b'{' {
         reader.skip()?;
         error = Some(OBJECT_ERROR);
     } else {
         let mut next = reader.next_member(true)?;
         while let Some(name) = next {
-            let name = unescape(name);
-            match name.as_deref() {
-                _ if error.is_some() => drop(reader.skip()?),
+            match unescape(name).as_deref() {
                 Some(b"stream") => match stream_labels(reader)? {
                     Ok(parsed) => labels = parsed,
-                    Err(content_error) => error = Some(content_error),
+                    Err(content_error) => error = error.or(Some(content_error)),
                 },
                 Some(b"values") => {
                     // A repeated field replaces the earlier one.
                     streams.push.clear_entries();
-                    error = values(reader, &mut streams.push)?.err();
+                    (invalid_count, entry_error) = values(reader, &mut streams.push)?;
                 }
                 Some(_) => drop(reader.skip()?),
                 None => {
                     reader.skip()?;
-                    error = Some(ESCAPE_ERROR);
+                    error = error.or(Some(ESCAPE_ERROR));
                 }
             }
             next = reader.next_member(false)?;
         }
     }
-    match error {
-        Some(error) => Err(reader.error("unmarshalerDecoder", error)),
-        None => {
-            streams.end_stream(labels);
-            Ok(())
+    if error.is_some() {
+        invalid_count += streams.push.entry_count() as u64;
+        streams.push.clear_entries();
+    }
+    if let Some(error) = error.or(entry_error) {
+        let path = format!("{}.Streams: {}: ", TYPES[0], TYPES[1]);
+        let error = reader.error("unmarshalerDecoder", error).with_prefix(&path);
+        streams.invalid_entries.add(invalid_count, error)?;
+        if !streams.push.has_entries() {
+            return Ok(());
         }
     }
+    streams.end_stream(labels)
 }
 
 /// Labels of a stream, an error of the label parser, or an error of the second pass.
@@ -123,30 +130,29 @@ fn check_names<'a>(pairs: BTreeMap<Cow<'a, str>, Cow<'a, str>>) -> Result<LabelP
     parse_labels(text.as_bytes()).map(into_owned)
 }
 
-/// Decodes the entries of a stream.
+/// Decodes the entries of a stream. Returns the number of invalid ones, and the error of the first.
 fn values<'a>(
     reader: &mut Reader<'a>,
     builder: &mut PushBuilder<'a>,
-) -> Result<Result<(), ContentError>, WireError> {
+) -> Result<(u64, Option<ContentError>), WireError> {
     match reader.peek_token() {
         b'[' => {}
-        b'n' => return reader.skip().map(|_| Ok(())),
-        _ => return reader.skip().map(|_| Err(ARRAY_ERROR)),
+        b'n' => return reader.skip().map(|_| (0, None)),
+        _ => return reader.skip().map(|_| (1, Some(ARRAY_ERROR))),
     }
-    let mut result = Ok(());
+    let (mut invalid_count, mut first_error) = (0, None);
     let mut has_item = reader.next_item(true)?;
     while has_item {
-        match reader.peek_token() {
-            b'[' if result.is_ok() => result = entry(reader, builder)?,
-            b'[' | b'n' => drop(reader.skip()?),
-            _ => {
-                reader.skip()?;
-                result = result.and(Err(ARRAY_ERROR));
-            }
-        }
+        let result = match reader.peek_token() {
+            b'[' => entry(reader, builder)?,
+            b'n' => reader.skip().map(|_| Ok(()))?,
+            _ => reader.skip().map(|_| Err(ARRAY_ERROR))?,
+        };
+        invalid_count += u64::from(result.is_err());
+        first_error = first_error.or(result.err());
         has_item = reader.next_item(false)?;
     }
-    Ok(result)
+    Ok((invalid_count, first_error))
 }
 
 /// Decodes an entry `["<ns>","<line>",{…}]`.
@@ -182,7 +188,10 @@ fn entry<'a>(
         has_item = reader.next_item(false)?;
     }
     reader.budget.take(ENTRY_BYTES)?;
-    builder.end_entry(ts_ns, line);
+    match result {
+        Ok(()) => builder.end_entry(ts_ns, line),
+        Err(_) => builder.clear_metadata(),
+    }
     Ok(result)
 }
 

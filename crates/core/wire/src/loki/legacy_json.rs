@@ -34,7 +34,6 @@ fn stream<'a>(reader: &mut Reader<'a>, streams: &mut StreamsBuilder<'a>) -> Resu
         Cow::Borrowed(text) => streams.end_stream(parse_labels(text)),
         Cow::Owned(text) => streams.end_stream(parse_labels(&text).map(into_owned)),
     }
-    Ok(())
 }
 
 fn entry<'a>(reader: &mut Reader<'a>, builder: &mut PushBuilder<'a>) -> Result<(), WireError> {

@@ -21,7 +21,7 @@ pub fn push(body: &[u8]) -> Result<Push<'_>, WireError> {
     let mut fields = FieldReader::new(body, "PushRequest");
     while let Some(field) = fields.next_field()? {
         if let Some(labels) = request_field(field, &budget, &mut streams.push)? {
-            streams.end_stream(parse_labels(labels));
+            streams.end_stream(parse_labels(labels))?;
         }
     }
     streams.build()
@@ -39,10 +39,14 @@ impl<'p, 'a> RawStream<'p, 'a> {
     /// Parses the labels.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Invalid`] with the text of Prometheus' label parser. The caller reports it only after
-    /// [`each_stream`] has succeeded: when the body is also damaged, Loki reports the damage.
+    /// [`base::ErrorKind::Invalid`] with the text of Prometheus' label parser.
     pub fn parse_labels(&self) -> Result<LabelPairs<'a>, WireError> {
         parse_labels(self.labels)
+    }
+
+    /// Number of entries.
+    pub fn entry_count(&self) -> usize {
+        self.builder.entry_count()
     }
 
     /// Makes a push of this stream alone, with `labels`.

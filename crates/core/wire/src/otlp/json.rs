@@ -3,7 +3,7 @@
 //! OTLP/JSON is protobuf's JSON encoding with ids in hexadecimal digits. Integers may be numbers or strings, and names of
 //! fields may be in camel case or snake case.
 
-use crate::error::WireError;
+use crate::error::{InvalidItems, WireError};
 use crate::go_json::Reader;
 use crate::otlp::value::{AnyValue, DEPTH_MAX, KeyValue, from_base64};
 use crate::otlp::{LogRecord, LogsData, ResourceLogs, Scope, ScopeLogs};
@@ -22,10 +22,13 @@ pub fn logs(body: &[u8]) -> Result<LogsData<'_>, WireError> {
     let mut logs = LogsData::default();
     while let Some(name) = reader.next_field()? {
         match name.as_ref() {
-            b"resourceLogs" | b"resource_logs" => list(reader, &mut logs.resources, resource_logs)?,
+            b"resourceLogs" | b"resource_logs" => {
+                list(reader, &mut logs.resources, |reader| resource_logs(reader, &mut logs.invalid))?;
+            }
             _ => drop(reader.skip()?),
         }
     }
+    logs.invalid.finish(logs.record_count() > 0)?;
     Ok(logs)
 }
 
@@ -33,7 +36,7 @@ pub fn logs(body: &[u8]) -> Result<LogsData<'_>, WireError> {
 pub(super) fn list<'a, T>(
     reader: &mut Reader<'a>,
     out: &mut Vec<T>,
-    decode: impl Fn(&mut Reader<'a>) -> Result<T, WireError>,
+    mut decode: impl FnMut(&mut Reader<'a>) -> Result<T, WireError>,
 ) -> Result<(), WireError> {
     while reader.next_element()? {
         let item = decode(reader)?;
@@ -42,7 +45,10 @@ pub(super) fn list<'a, T>(
     Ok(())
 }
 
-fn resource_logs<'a>(reader: &mut Reader<'a>) -> Result<ResourceLogs<'a>, WireError> {
+fn resource_logs<'a>(
+    reader: &mut Reader<'a>,
+    invalid: &mut InvalidItems,
+) -> Result<ResourceLogs<'a>, WireError> {
     let mut out = ResourceLogs::default();
     while let Some(name) = reader.next_field()? {
         match name.as_ref() {
@@ -50,7 +56,9 @@ fn resource_logs<'a>(reader: &mut Reader<'a>) -> Result<ResourceLogs<'a>, WireEr
             b"scopeLogs"
             | b"scope_logs"
             | b"instrumentationLibraryLogs"
-            | b"instrumentation_library_logs" => list(reader, &mut out.scopes, scope_logs)?,
+            | b"instrumentation_library_logs" => {
+                list(reader, &mut out.scopes, |reader| scope_logs(reader, invalid))?;
+            }
             _ => drop(reader.skip()?),
         }
     }
@@ -71,14 +79,20 @@ pub(super) fn resource<'a>(
     Ok(())
 }
 
-fn scope_logs<'a>(reader: &mut Reader<'a>) -> Result<ScopeLogs<'a>, WireError> {
+fn scope_logs<'a>(reader: &mut Reader<'a>, invalid: &mut InvalidItems) -> Result<ScopeLogs<'a>, WireError> {
     let mut out = ScopeLogs::default();
     while let Some(name) = reader.next_field()? {
         match name.as_ref() {
             b"scope" | b"instrumentationLibrary" | b"instrumentation_library" => {
                 scope(reader, &mut out.scope)?;
             }
-            b"logRecords" | b"log_records" => list(reader, &mut out.records, log_record)?,
+            b"logRecords" | b"log_records" => {
+                while reader.next_element()? {
+                    if let Some(record) = invalid.check(reader.attempt(log_record)?)? {
+                        reader.budget.push(&mut out.records, record)?;
+                    }
+                }
+            }
             _ => drop(reader.skip()?),
         }
     }
@@ -112,18 +126,34 @@ fn log_record<'a>(reader: &mut Reader<'a>) -> Result<LogRecord<'a>, WireError> {
             b"severityNumber" | b"severity_number" => out.severity_number = severity(reader)?,
             b"severityText" | b"severity_text" => out.severity_text = reader.string()?,
             b"body" => out.body = any_value(reader, 0)?,
-            b"attributes" => out.attributes = key_values(reader, 0)?,
+            b"attributes" if out.attributes.is_empty() => out.attributes = key_values(reader, 0)?,
+            b"attributes" => out.attributes.extend(key_values(reader, 0)?),
             b"droppedAttributesCount" | b"dropped_attributes_count" => {
                 out.dropped_attributes = number(reader, "ReadUint32")?;
             }
             b"flags" => out.flags = number(reader, "ReadUint32")?,
-            b"traceId" | b"trace_id" => out.trace_id = id(reader, "TraceID")?,
-            b"spanId" | b"span_id" => out.span_id = id(reader, "SpanID")?,
+            b"traceId" | b"trace_id" => out.trace_id = record_id(reader, "trace_id", &mut out)?,
+            b"spanId" | b"span_id" => out.span_id = record_id(reader, "span_id", &mut out)?,
             b"eventName" | b"event_name" => out.event_name = reader.string()?,
             _ => drop(reader.skip()?),
         }
     }
     Ok(out)
+}
+
+/// Decodes the id `name` of `record`; all zero if it is empty or not valid.
+fn record_id<'a, const LEN: usize>(
+    reader: &mut Reader<'a>,
+    name: &'static str,
+    record: &mut LogRecord<'a>,
+) -> Result<[u8; LEN], WireError> {
+    let text = reader.string()?;
+    let id = base::hex::decode(&text).and_then(|bytes| <[u8; LEN]>::try_from(bytes).ok());
+    if id.is_none() && !text.is_empty() {
+        reader.budget.take(size_of::<KeyValue<'_>>())?;
+        record.keep_invalid_id(name, text);
+    }
+    Ok(id.unwrap_or([0; LEN]))
 }
 
 /// Decodes a number, which may be in quotes. `operation` is the function of the collector that would report an error.

@@ -1,7 +1,7 @@
 //! Decoder for `ExportLogsServiceRequest` in protobuf. Texts are borrowed from the body.
 
 use crate::decode_budget::DecodeBudget;
-use crate::error::WireError;
+use crate::error::{InvalidItems, WireError};
 use crate::otlp::value::{AnyValue, DEPTH_MAX, KeyValue};
 use crate::otlp::{LogRecord, LogsData, ResourceLogs, Scope, ScopeLogs};
 use crate::protobuf::{FieldReader, FieldValue};
@@ -16,19 +16,25 @@ pub fn logs(body: &[u8]) -> Result<LogsData<'_>, WireError> {
     let mut fields = FieldReader::new(body, "ExportLogsServiceRequest");
     while let Some((number, value)) = fields.next_field()? {
         if number == 1 {
-            budget.push(&mut logs.resources, resource_logs(value.bytes("ResourceLogs")?, budget)?)?;
+            let resource = resource_logs(value.bytes("ResourceLogs")?, budget, &mut logs.invalid)?;
+            budget.push(&mut logs.resources, resource)?;
         }
     }
+    logs.invalid.finish(logs.record_count() > 0)?;
     Ok(logs)
 }
 
-fn resource_logs<'a>(bytes: &'a [u8], budget: &DecodeBudget) -> Result<ResourceLogs<'a>, WireError> {
+fn resource_logs<'a>(
+    bytes: &'a [u8],
+    budget: &DecodeBudget,
+    invalid: &mut InvalidItems,
+) -> Result<ResourceLogs<'a>, WireError> {
     let mut out = ResourceLogs::default();
     let mut fields = FieldReader::new(bytes, "ResourceLogs");
     while let Some((number, value)) = fields.next_field()? {
         match number {
             1 => resource(value.bytes("Resource")?, budget, &mut out.attributes)?,
-            2 => budget.push(&mut out.scopes, scope_logs(value.bytes("ScopeLogs")?, budget)?)?,
+            2 => budget.push(&mut out.scopes, scope_logs(value.bytes("ScopeLogs")?, budget, invalid)?)?,
             3 => out.schema_url = value.bytes("SchemaUrl")?.into(),
             _ => {}
         }
@@ -51,13 +57,21 @@ pub(super) fn resource<'a>(
     Ok(())
 }
 
-fn scope_logs<'a>(bytes: &'a [u8], budget: &DecodeBudget) -> Result<ScopeLogs<'a>, WireError> {
+fn scope_logs<'a>(
+    bytes: &'a [u8],
+    budget: &DecodeBudget,
+    invalid: &mut InvalidItems,
+) -> Result<ScopeLogs<'a>, WireError> {
     let mut out = ScopeLogs::default();
     let mut fields = FieldReader::new(bytes, "ScopeLogs");
     while let Some((number, value)) = fields.next_field()? {
         match number {
             1 => scope(value.bytes("Scope")?, budget, &mut out.scope)?,
-            2 => budget.push(&mut out.records, log_record(value.bytes("LogRecords")?, budget)?)?,
+            2 => {
+                if let Some(record) = invalid.check(log_record(value.bytes("LogRecords")?, budget))? {
+                    budget.push(&mut out.records, record)?;
+                }
+            }
             _ => {}
         }
     }
@@ -95,14 +109,28 @@ fn log_record<'a>(bytes: &'a [u8], budget: &DecodeBudget) -> Result<LogRecord<'a
             6 => budget.push(&mut out.attributes, key_value(value.bytes("Attributes")?, 0, budget)?)?,
             7 => out.dropped_attributes = value.varint("DroppedAttributesCount")? as u32,
             8 => out.flags = value.fixed32("Flags")?,
-            9 => out.trace_id = id(value, "TraceID")?,
-            10 => out.span_id = id(value, "SpanID")?,
+            9 => out.trace_id = record_id(value.bytes("TraceID")?, "trace_id", &mut out, budget)?,
+            10 => out.span_id = record_id(value.bytes("SpanID")?, "span_id", &mut out, budget)?,
             11 => out.observed_ns = value.fixed64("ObservedTimeUnixNano")?,
             12 => out.event_name = value.bytes("EventName")?.into(),
             _ => {}
         }
     }
     Ok(out)
+}
+
+/// The id `name` of `record`; all zero if it is empty or has another length than `LEN`.
+fn record_id<const LEN: usize>(
+    bytes: &[u8],
+    name: &'static str,
+    record: &mut LogRecord<'_>,
+    budget: &DecodeBudget,
+) -> Result<[u8; LEN], WireError> {
+    if !bytes.is_empty() && bytes.len() != LEN {
+        budget.take(size_of::<KeyValue<'_>>() + 2 * bytes.len())?;
+        record.keep_invalid_id(name, base::hex::encode(bytes).into_bytes().into());
+    }
+    Ok(bytes.try_into().unwrap_or([0; LEN]))
 }
 
 /// Decodes an id of `LEN` bytes. An empty field is the id with all bytes zero.

@@ -206,8 +206,6 @@ fn json_errors_are_those_of_the_collector() {
     let record =
         |field: &str| format!(r#"{{"resourceLogs":[{{"scopeLogs":[{{"logRecords":[{{{field}}}]}}]}}]}}"#);
     for field in [
-        r#""traceId":"xyz""#,
-        r#""spanId":"zzzzzzzzzzzzzzzz""#,
         r#""timeUnixNano":"x""#,
         r#""flags":{}"#,
         r#""severityNumber":"LOUD""#,
@@ -215,6 +213,9 @@ fn json_errors_are_those_of_the_collector() {
         r#""body":{"intValue":true}"#,
     ] {
         assert!(json::logs(record(field).as_bytes()).is_err(), "{field}");
+        let beside_another = record(&format!("{field}}},{{"));
+        let logs = json::logs(beside_another.as_bytes()).unwrap();
+        assert_eq!((logs.record_count(), logs.invalid.count), (1, 1), "{field}");
     }
     let by_name = record(r#""severityNumber":"SEVERITY_NUMBER_WARN2""#);
     assert_eq!(json::logs(by_name.as_bytes()).unwrap().resources[0].scopes[0].records[0].severity_number, 14);
@@ -227,11 +228,15 @@ fn json_errors_are_those_of_the_collector() {
 }
 
 #[test]
-fn a_name_that_cannot_be_a_label_is_refused() {
+fn unusable_names_and_invalid_ids_are_kept() {
     let nested = json!({"kvlistValue": {"values": [{"key": "x", "value": text("1")}]}});
-    let body = request(attributes(&[("ü", nested)]), json!([{"body": text("a")}]));
-    let expected = "symbolizer lookup: normalization for label name \"ü\" resulted in invalid name \"_\"";
-    assert_eq!(translated(&body, OtlpConfig::default()), Err(expected.into()));
+    let body = request(attributes(&[("ü", nested)]), json!([{"body": text("a"), "traceId": "xyz"}]));
+    let streams = translated(&body, OtlpConfig::default()).unwrap();
+    assert_eq!(streams[0][1], json!([[77, "a", ["trace_id=xyz", "u00fc_x=1"]]]));
+    // A record with a trace id of one byte, and one whose time has the wrong type.
+    let logs = proto::logs(b"\x0a\x0b\x12\x09\x12\x03\x4a\x01\x07\x12\x02\x08\x01").unwrap();
+    assert_eq!(logs.resources[0].scopes[0].records[0].attributes[0].value.text(), b"07".as_slice());
+    assert_eq!((logs.record_count(), logs.invalid.count), (1, 1));
 }
 
 /// The messages as the `prost` crate encodes them, to compare with.

@@ -3,7 +3,7 @@
 //! A trace is sent to clients as it was received, with these exceptions: attributes are sorted by name, invalid UTF-8 in texts
 //! is replaced by U+FFFD, and entity references of resources are dropped.
 //!
-//! Spans that cannot be stored are rejected, while the other spans of the request are accepted. These are spans with ids that
+//! Spans that cannot be stored are rejected, while the other spans of the request are accepted. These are damaged spans, and spans with ids that
 //! have the wrong length or are all zero, with a start after the year 2262, or with attributes nested deeper than
 //! [`DEPTH_MAX`].
 
@@ -15,7 +15,7 @@ pub mod proto;
 pub use encode_json::{JsonDialect, put_double, put_resource_spans, put_value};
 
 use crate::decode_budget::DecodeBudget;
-use crate::error::WireError;
+use crate::error::{InvalidItems, WireError};
 use crate::otlp::value::{AnyValue, KeyValue};
 use base::hex;
 use model::attribute::{DEPTH_MAX, Value};
@@ -31,6 +31,18 @@ pub struct DecodedTraces {
     pub scopes: Vec<ScopeSpans>,
     /// Spans that cannot be stored.
     pub rejected: RejectedSpans,
+}
+
+impl DecodedTraces {
+    /// Rejects the spans that could not be decoded.
+    fn with_invalid(mut self, invalid: &InvalidItems) -> Result<Self, WireError> {
+        invalid.finish(!self.scopes.is_empty())?;
+        if let Some(error) = &invalid.first_error {
+            (0..invalid.count)
+                .for_each(|_| self.rejected.add(|| format!("a span cannot be decoded: {error}")));
+        }
+        Ok(self)
+    }
 }
 
 /// Spans of a request that are not stored. They are reported as `partial_success`.

@@ -29,7 +29,7 @@ type LabelMap<'a> = BTreeMap<Cow<'a, str>, Cow<'a, str>>;
 /// `budget`.
 ///
 /// # Errors
-/// [`base::ErrorKind::Invalid`] when an attribute has no usable name, [`base::ErrorKind::Limit`] when the budget is used up.
+/// [`base::ErrorKind::Limit`] when the budget is used up.
 pub fn to_push<'a>(
     logs: LogsData<'a>,
     rules: &AttributeRules,
@@ -47,7 +47,9 @@ pub fn to_push<'a>(
             translator.scope(scope, &labels, &metadata)?;
         }
     }
-    Ok(translator.finish())
+    let mut push = translator.finish();
+    push.invalid = logs.invalid;
+    Ok(push)
 }
 
 /// Translates the attributes of a resource into labels and structured metadata. With `are_labels`, which is set for resources
@@ -73,7 +75,7 @@ fn translate_resource<'a>(
                 let mut pairs = Vec::new();
                 flatten(attribute.key, attribute.value, budget, &mut pairs)?;
                 for (name, value) in pairs {
-                    let (name, value) = to_label(&name, value)?;
+                    let (name, value) = to_label(&name, value);
                     if !has_service_name && discover_service_name.iter().any(|label| *label == name) {
                         labels.insert(SERVICE_NAME.into(), value.clone());
                         has_service_name = true;
@@ -90,17 +92,12 @@ fn translate_resource<'a>(
 }
 
 /// Converts an attribute into a label.
-fn to_label<'a>(name: &[u8], value: Cow<'a, [u8]>) -> Result<(Cow<'a, str>, Cow<'a, str>), WireError> {
-    let name = normalize_name(name)?.into_owned();
+fn to_label<'a>(name: &[u8], value: Cow<'a, [u8]>) -> (Cow<'a, str>, Cow<'a, str>) {
     let value = match value {
         Cow::Borrowed(bytes) => String::from_utf8_lossy(bytes),
         Cow::Owned(bytes) => Cow::Owned(String::from_utf8_lossy(&bytes).into_owned()),
     };
-    Ok((Cow::Owned(name), value))
-}
-
-fn normalize_name(name: &[u8]) -> Result<Cow<'_, str>, WireError> {
-    label_name::normalize(name).map_err(|error| WireError::invalid(format!("symbolizer lookup: {error}")))
+    (Cow::Owned(label_name::escape(name)), value)
 }
 
 /// Appends an attribute as pairs of text to `out`. A map becomes one pair for each of its values, whose name is that of the
@@ -114,7 +111,7 @@ fn flatten<'a>(
     let AnyValue::Map(pairs) = value else {
         return budget.push(out, (key, value.into_text()));
     };
-    let prefix = normalize_name(&key)?;
+    let prefix = label_name::escape(&key);
     for pair in pairs {
         budget.take(prefix.len() + 1 + pair.key.len())?;
         let joined = [prefix.as_bytes(), b"_", &pair.key].concat();
@@ -212,7 +209,7 @@ impl<'a> Translator<'a, '_> {
                     let mut label_pairs = Vec::new();
                     flatten(attribute.key, attribute.value, self.budget, &mut label_pairs)?;
                     for (name, value) in label_pairs {
-                        labels.extend([to_label(&name, value)?]);
+                        labels.extend([to_label(&name, value)]);
                     }
                 }
             }
@@ -221,7 +218,7 @@ impl<'a> Translator<'a, '_> {
             }
         }
         if self.rules.severity_text_as_label && !record.severity_text.is_empty() {
-            labels.extend([to_label(b"severity_text", record.severity_text.clone())?]);
+            labels.extend([to_label(b"severity_text", record.severity_text.clone())]);
         }
         let has_both_times = record.time_ns != 0 && record.observed_ns != 0;
         for (name, number) in [

@@ -2,7 +2,7 @@
 //! after any other 4xx.
 
 use super::format::{is_json, is_remote_write_v2};
-use super::{Protocol, PushError, grpc};
+use super::{Protocol, PushError, PushErrorReason, grpc};
 use crate::otlp::{export_response, export_response_json, status, status_json};
 use bytes::Bytes;
 use futures_util::stream;
@@ -148,6 +148,12 @@ impl AnswerFormat {
                 let is_final = error.status == StatusCode::BAD_REQUEST;
                 rejected == 0 || (is_final && (stored > 0 || signal == Signal::Span))
             }
+            // The agent repeats old lines as a backfill only after an error.
+            Protocol::LokiOtlp => {
+                error.status == StatusCode::BAD_REQUEST
+                    && stored > 0
+                    && error.reason != Some(PushErrorReason::LinesTooOld)
+            }
             // These clients read no list of rejected spans, but log the text of an error.
             Protocol::Jaeger | Protocol::JaegerGrpc | Protocol::ZipkinV1 | Protocol::ZipkinV2 => stored > 0,
             _ => false,
@@ -161,6 +167,9 @@ impl AnswerFormat {
 
     fn success(self, rejected: u64, reason: &[u8]) -> Answer {
         match self.protocol {
+            Protocol::LokiOtlp if rejected > 0 => {
+                Self { protocol: Protocol::Otlp(Signal::Line), ..self }.success(rejected, reason)
+            }
             Protocol::Otlp(signal) if self.is_json => {
                 let field = match signal {
                     Signal::Line => "rejectedLogRecords",

@@ -74,7 +74,7 @@ fn each_protocol_has_its_answers() {
             &json,
             [
                 (204, "", ""),
-                (400, "application/octet-stream", "\u{12}\u{3}bad"),
+                (200, of_json, r#"{"partialSuccess":{"rejectedLogRecords":"2","errorMessage":"bad"}}"#),
                 (400, "application/octet-stream", "\u{12}\u{3}bad"),
                 (429, "application/octet-stream", "\u{12}\u{6}slower"),
             ],

@@ -308,9 +308,9 @@ state_kinds! {
         backup: Backup::Omitted,
     },
     AdmissionCaches => Declaration {
-        name: "checked labels of streams, and requests of standby HA replicas",
+        name: "checked labels of streams, requests of standby HA replicas, and examples of rejected data",
         place: Place::Node,
-        readers: Readers::Nobody,
+        readers: Readers::Unrestricted,
         on_deletion: OnDeletion::Cleared,
         on_removal: OnRemoval::Forgotten,
         expiry: Expiry::After("newer entries need the room"),

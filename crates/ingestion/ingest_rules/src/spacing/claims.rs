@@ -1,12 +1,12 @@
 //! The times of lines that the nodes of a cluster must agree on.
 //!
-//! A message has three little-endian numbers of eight bytes for each line: the hash of the row, its time, and the hash of the pushed line.
+//! A message has three little-endian numbers of eight bytes for each line: the hash of the row, its time, and the id of the line.
 //! The answer has the same form, with the times that the lines get.
 
-use super::{LineSpacer, Place};
+use super::{LineSpacer, Place, with_times};
 use base::{Error, Result};
 use foldhash::HashMap;
-use model::{Batch, BatchBuilder, BoxFuture, RowRef, Tenant};
+use model::{Batch, BoxFuture, Tenant};
 use std::collections::VecDeque;
 
 /// Claims in one message. The table is locked while a node answers it.
@@ -23,11 +23,11 @@ pub trait SharedTimes: Send + Sync {
     ) -> BoxFuture<'a, Result<Vec<u8>>>;
 }
 
-/// The place that a changed line wants.
+/// The place that a line wants.
 #[derive(Clone, Copy, Debug)]
 pub struct Claim {
     pub place: Place,
-    /// Hash of the pushed line and of the place that it has wanted first.
+    /// The id of the line, which a retry has too.
     pub line: u64,
 }
 
@@ -67,11 +67,11 @@ impl LineSpacer {
         for part in claims.chunks(MESSAGE_CLAIMS_MAX) {
             granted.extend(decode(&shared.relay(batch.tenant(), encode(part), &local).await?)?);
         }
-        Ok(self.with_times(batch, claims, &granted))
+        Ok(self.with_granted_times(batch, claims, &granted))
     }
 
     /// Rows are found by their places, because some may have left the batch since the rules ran.
-    fn with_times(&self, batch: Batch, claims: &[Claim], granted: &[Claim]) -> Batch {
+    fn with_granted_times(&self, batch: Batch, claims: &[Claim], granted: &[Claim]) -> Batch {
         let pairs = || claims.iter().zip(granted).map(|(claim, granted)| (claim.place, granted.place.1));
         let contested = pairs().filter(|(place, ts_ns)| place.1 != *ts_ns);
         let mut times_ns: HashMap<Place, VecDeque<i64>> =
@@ -82,16 +82,9 @@ impl LineSpacer {
         for (place, ts_ns) in pairs() {
             times_ns.entry(place).and_modify(|times_ns| times_ns.push_back(ts_ns));
         }
-        let mut output = BatchBuilder::new(batch.tenant().clone(), batch.signal(), batch.received_ns());
-        output.reserve(batch.bytes().len());
-        for stream in batch.streams() {
-            let spacer = self.for_stream(&batch, stream.labels);
-            let rows = stream.rows().map(|row| {
-                let granted_ns = times_ns.get_mut(&(spacer.hash(stream.labels, row), row.ts_ns));
-                RowRef { ts_ns: granted_ns.and_then(VecDeque::pop_front).unwrap_or(row.ts_ns), ..row }
-            });
-            output.add_rows(stream.labels, rows);
-        }
-        output.build()
+        with_times(&batch, |_, labels, row| {
+            let granted_ns = times_ns.get_mut(&(self.for_stream(&batch, labels).content(row), row.ts_ns));
+            granted_ns.and_then(VecDeque::pop_front).unwrap_or(row.ts_ns)
+        })
     }
 }

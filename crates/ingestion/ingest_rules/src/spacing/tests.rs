@@ -1,3 +1,4 @@
+use super::table::{GENERATION_ENTRIES, GENERATION_NS};
 use super::*;
 use crate::plan::PlanCache;
 use crate::{HashKey, IngestRule, RuleSet};
@@ -45,7 +46,14 @@ fn compile(actions: &[&str]) -> RuleSet {
     RuleSet::compile(&rules.collect::<Vec<_>>(), &HashKey::placeholder()).unwrap()
 }
 
-fn push_at(spacer: &LineSpacer, rules: &RuleSet, lines: &[Line], received_ns: i64) -> StoredRows {
+/// The stored rows in the order of the push.
+fn store(
+    spacer: &LineSpacer,
+    rules: &RuleSet,
+    lines: &[Line],
+    received_ns: i64,
+    repeats: Repeats,
+) -> Vec<(String, i64, String)> {
     static PLANS: LazyLock<PlanCache> = LazyLock::new(PlanCache::default);
     let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, received_ns);
     for stream in lines.chunk_by(|one, next| one.0 == next.0) {
@@ -58,10 +66,11 @@ fn push_at(spacer: &LineSpacer, rules: &RuleSet, lines: &[Line], received_ns: i6
         }
         batch.end_stream(Labels::from_pairs([("app", "a"), ("pod", stream[0].0.as_str())]).as_ref());
     }
-    let outcome = rules.apply_cached(&batch.build(), &[], &Limits::default(), &PLANS, spacer).unwrap();
+    let outcome =
+        rules.apply_cached(&batch.build(), &[], &Limits::default(), &PLANS, spacer, repeats).unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
     let batch = runtime.block_on(spacer.settle(outcome.batch, &outcome.claims)).unwrap();
-    let mut stored = StoredRows::new();
+    let mut stored = Vec::new();
     for stream in batch.streams() {
         let key = |row: RowRef<'_>| {
             (stream.labels.to_string(), row.ts_ns - SECOND_NS, String::from_utf8_lossy(row.body).into_owned())
@@ -69,6 +78,10 @@ fn push_at(spacer: &LineSpacer, rules: &RuleSet, lines: &[Line], received_ns: i6
         stored.extend(stream.rows().map(key));
     }
     stored
+}
+
+fn push_at(spacer: &LineSpacer, rules: &RuleSet, lines: &[Line], received_ns: i64) -> StoredRows {
+    store(spacer, rules, lines, received_ns, Repeats::Copies).into_iter().collect()
 }
 
 fn push(spacer: &LineSpacer, rules: &RuleSet, lines: &[Line]) -> StoredRows {
@@ -121,7 +134,7 @@ fn times_tell_nothing_about_masked_values() {
     let in_cluster = |secret| {
         push(&LineSpacer::in_cluster(Some(secret), Arc::new(Tables::default())), &rules, &logins(0..3))
     };
-    assert!(in_cluster("one").is_disjoint(&in_cluster("another")));
+    assert_eq!(in_cluster("one"), alone(0..3));
 }
 
 #[test]
@@ -135,11 +148,9 @@ fn forgotten_lines_are_not_stored_twice_and_tables_are_bounded() {
     let mut table = Table::default();
     for line in 0..3 * GENERATION_ENTRIES as u64 {
         table.expire(0);
-        table.take((line / 10, 0), line);
+        table.grant(Claim { place: (line / 10, 0), line });
     }
-    assert!(
-        table.generations.iter().all(|one| one.places.len().max(one.moved_ns.len()) <= GENERATION_ENTRIES)
-    );
+    assert!(table.entries_max() <= GENERATION_ENTRIES);
 }
 
 #[test]
@@ -151,7 +162,53 @@ fn parsed_lines_that_stay_distinct_keep_their_times_in_a_cluster() {
     assert!((1..24).all(|bytes| spacer.answer(&vec![0; bytes], 0).is_err()));
 }
 
+#[test]
+fn a_run_of_repeats_goes_on_in_the_next_request_at_another_node() {
+    let (rules, tables) = (compile(&[]), Arc::new(Tables::default()));
+    for (repeats, expected) in [(Repeats::Copies, 1), (Repeats::InRequest, 13), (Repeats::AcrossRequests, 25)]
+    {
+        let mut stored = StoredRows::new();
+        for count in [12, 13, 12, 13] {
+            let lines = vec![("1".to_owned(), 0, format!("{repeats:?}")); count];
+            stored.extend(store(
+                &LineSpacer::in_cluster(None, tables.clone()),
+                &rules,
+                &lines,
+                SECOND_NS,
+                repeats,
+            ));
+        }
+        assert_eq!(stored.len(), expected, "{repeats:?}");
+    }
+}
+
 proptest::proptest! {
+    #[test]
+    fn the_lines_of_a_request_stay_apart_and_in_order_and_a_retry_adds_none(
+        picks in proptest::collection::vec((0..2u8, 0..3i64, 0..5usize), 1..40),
+        (are_copies, in_cluster, has_rule) in proptest::prelude::any::<(bool, bool, bool)>(),
+    ) {
+        static RULES: LazyLock<[RuleSet; 2]> = LazyLock::new(|| [compile(&[]), compile(&[MASK])]);
+        let texts = ["by a@example.com", "by b@example.com", "by ***", "to a@example.com", "done"];
+        let lines: Vec<Line> = picks.iter().map(|(pod, ns, text)| (pod.to_string(), *ns, texts[*text].to_owned())).collect();
+        let repeats = if are_copies { Repeats::Copies } else { Repeats::AcrossRequests };
+        let start = || match in_cluster {
+            true => LineSpacer::in_cluster(Some("a shared secret!"), Arc::new(Tables::default())),
+            false => LineSpacer::default(),
+        };
+        let (spacer, rules) = (start(), &RULES[usize::from(has_rule)]);
+        let stored = store(&spacer, rules, &lines, SECOND_NS, repeats);
+        let expected = if are_copies { BTreeSet::from_iter(&lines).len() } else { lines.len() };
+        proptest::prop_assert_eq!(BTreeSet::from_iter(&stored).len(), expected);
+        let (mut seen, mut latest_ns) = (BTreeSet::new(), HashMap::default());
+        for (line, (_, stored_ns, _)) in lines.iter().zip(&stored).filter(|(line, _)| seen.insert(*line) || !are_copies) {
+            proptest::prop_assert!(latest_ns.insert((&line.0, line.1), *stored_ns) <= Some(*stored_ns));
+        }
+        for spacer in [spacer, start()] {
+            proptest::prop_assert_eq!(&store(&spacer, rules, &lines, SECOND_NS, repeats), &stored);
+        }
+    }
+
     #[test]
     fn the_loss_of_one_shared_table_neither_merges_nor_repeats_lines(
         pushes in proptest::collection::vec((0..20usize, 1..6usize), 1..12),

@@ -1,7 +1,7 @@
 //! Turns the body of a push into a batch: decompresses, decodes and admits it. Without I/O, so that it runs on compute
 //! threads, in benchmarks and in fuzz targets.
 
-use crate::lines::{AdmissionContext, AdmittedLines, LineAdmission, StreamCache, admit};
+use crate::lines::{AdmissionContext, AdmittedLines, LineAdmission, Repeats, StreamCache, admit};
 use bytes::Bytes;
 use model::{IngestionPolicies, Limits, Tenant};
 use std::cell::RefCell;
@@ -10,7 +10,7 @@ use wire::decompress::{DecompressError, decompress, snappy};
 use wire::otlp::rules::AttributeRules;
 use wire::otlp::translate::to_push;
 use wire::port::{BodyFormat, MessageFormat, PushError};
-use wire::{WireError, loki, port};
+use wire::{InvalidItems, WireError, loki, port};
 
 /// Largest buffer that a thread keeps for its next push, in bytes.
 const KEPT_BUFFER_BYTES: usize = 4 << 20;
@@ -72,18 +72,23 @@ fn decode_message(push: &LinePush, message: &[u8]) -> Result<AdmittedLines, Push
         MessageFormat::LokiPlainProto => admit_proto(push, message),
         other => {
             other.check_content(model::Signal::Line, message)?;
+            let mut otlp_repeats = None;
             let decoded = port::lines(other, message, |logs, budget| {
+                // An agent has moved its equal lines apart already.
+                otlp_repeats =
+                    Some(if logs.is_from_agent() { Repeats::Copies } else { Repeats::AcrossRequests });
                 let rules = AttributeRules::new(&push.limits.otlp_config);
                 let rules = rules.map_err(|error| WireError::invalid(error.to_string()))?;
                 to_push(logs, &rules, &push.limits.discover_service_name, push.received_ns, budget)
             })?;
-            admit(&decoded, push.admission_context()).map_err(bad_request)
+            let Some(repeats) = otlp_repeats else { return Ok(admit(&decoded, push.admission_context())) };
+            let mut admission = LineAdmission::for_push(&decoded, push.admission_context());
+            admission.set_repeats(repeats);
+            admission.admission.shortens_lines = true;
+            admission.add(&decoded, None);
+            Ok(admission.finish())
         }
     }
-}
-
-fn bad_request(error: base::Error) -> PushError {
-    PushError::new(http::StatusCode::BAD_REQUEST, error.message())
 }
 
 /// Error of a push of which only the `start` could be decompressed. Loki decodes JSON while it decompresses, so a syntax
@@ -98,13 +103,12 @@ fn truncated_error(push: &LinePush, start: &[u8], error: WireError) -> PushError
 }
 
 /// Admits each stream as soon as it is decoded, while its lines are in the processor's cache. Labels of streams in the
-/// stream cache are not even decoded. Of several errors, one in the framing of the message comes first, then the first in
-/// labels, then the first in metadata.
+/// stream cache are not even decoded.
 fn admit_proto(push: &LinePush, message: &[u8]) -> Result<AdmittedLines, PushError> {
     push.format.message.check_content(model::Signal::Line, message)?;
     // The framing of lines takes about as many bytes as their times and lengths in a batch. The rest is for levels.
     let mut admission = LineAdmission::new(push.admission_context(), message.len() + message.len() / 4);
-    let (mut labels_error, mut metadata_error) = (None, None);
+    let (mut invalid, mut has_valid_lines, mut size_check) = (InvalidItems::default(), false, Ok(()));
     loki::proto::each_stream(message, |stream| {
         let lookup = push.streams.get(&push.tenant, &push.limits, stream.labels);
         let labels = match lookup.stream {
@@ -112,18 +116,18 @@ fn admit_proto(push: &LinePush, message: &[u8]) -> Result<AdmittedLines, PushErr
             None => stream.parse_labels(),
         };
         match labels {
-            Err(error) => drop(labels_error.get_or_insert(error)),
-            Ok(labels) if labels_error.is_none() && metadata_error.is_none() => {
-                metadata_error = admission.add(stream.into_push(labels), Some(&lookup)).err();
+            Ok(labels) => {
+                has_valid_lines |= stream.entry_count() > 0;
+                admission.add(stream.into_push(labels), Some(&lookup));
             }
-            Ok(_) => {}
+            Err(error) if size_check.is_ok() => size_check = invalid.add(stream.entry_count() as u64, error),
+            Err(_) => {}
         }
     })?;
-    match (labels_error, metadata_error) {
-        (Some(error), _) => Err(error.into()),
-        (None, Some(error)) => Err(bad_request(error)),
-        (None, None) => Ok(admission.finish()),
-    }
+    size_check?;
+    invalid.finish(has_valid_lines)?;
+    admission.reject_invalid(&invalid);
+    Ok(admission.finish())
 }
 
 impl LinePush {

@@ -4,6 +4,7 @@
 use hidden_fields::renaming;
 pub use model::DETECTED_LEVEL;
 use model::varint;
+use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::ops::Range;
 use wire::label_name;
@@ -28,8 +29,21 @@ pub fn sent_pairs<'p, 'a>(pairs: &'p [MetadataPair<'a>]) -> &'p [MetadataPair<'a
 /// Bytes of names and values as pushed, which count against limits. A level that the client detected itself is free,
 /// because Loki would have added it too.
 pub fn counted_bytes(pairs: &[MetadataPair<'_>]) -> u64 {
-    let counted = sent_pairs(pairs).iter().filter(|(name, _)| name.as_ref() != DETECTED_LEVEL.as_bytes());
-    counted.map(|(name, value)| (name.len() + value.len()) as u64).sum()
+    counted_pairs(pairs).map(|(name, value)| (name.len() + value.len()) as u64).sum()
+}
+
+/// The pairs whose values count against `max_structured_metadata_size`.
+pub fn counted_pairs<'p, 'a>(pairs: &'p [MetadataPair<'a>]) -> impl Iterator<Item = &'p MetadataPair<'a>> {
+    sent_pairs(pairs).iter().filter(|(name, _)| name.as_ref() != DETECTED_LEVEL.as_bytes())
+}
+
+/// `pairs` with values of at most `bytes_max`. The record of renamings stays whole, because masks need it.
+pub fn shortened_pairs<'p>(pairs: &'p [MetadataPair<'_>], bytes_max: usize) -> Vec<MetadataPair<'p>> {
+    let shorten = |(name, value): &'p MetadataPair<'_>| -> MetadataPair<'p> {
+        let bytes_max = if is_free_record(name, value) { usize::MAX } else { bytes_max };
+        (Cow::Borrowed(&**name), crate::truncation::shortened(value, bytes_max))
+    };
+    pairs.iter().map(shorten).collect()
 }
 
 /// Metadata of one line, or shared by several lines: valid label names, ascending, each once. Of several values of a
@@ -48,18 +62,15 @@ struct Slot {
 
 impl MetadataSet {
     /// Replaces the contents with `pairs`.
-    ///
-    /// # Errors
-    /// Text for the client about a name that cannot become a label name.
-    pub fn fill(&mut self, pairs: &[MetadataPair<'_>]) -> base::Result<()> {
+    pub fn fill(&mut self, pairs: &[MetadataPair<'_>]) {
         self.bytes.clear();
         self.slots.clear();
         if pairs.is_empty() {
-            return Ok(());
+            return;
         }
         for (name, value) in pairs {
             let start = self.bytes.len();
-            label_name::put_normalized(&mut self.bytes, name)?;
+            label_name::put_escaped(&mut self.bytes, name);
             let middle = self.bytes.len();
             put_clean(&mut self.bytes, value);
             self.slots.push(Slot { name: start..middle, value: middle..self.bytes.len() });
@@ -73,7 +84,6 @@ impl MetadataSet {
             slots.dedup_by(|earlier, last| name(earlier) == name(last));
             slots.reverse();
         }
-        Ok(())
     }
 
     /// Whether there are no pairs.

@@ -11,6 +11,8 @@ use std::ops::Range;
 pub enum LineRejectReason {
     /// An item of a push of JSON documents cannot be decoded.
     InvalidDocument,
+    /// An entry, the labels of its stream, or an OTLP record cannot be decoded.
+    InvalidRecord,
     /// The stream has no labels.
     MissingLabels,
     /// The stream has more than `max_label_names_per_series` labels.
@@ -37,7 +39,7 @@ pub enum LineRejectReason {
     LineTooLong,
     /// The line has metadata, which `allow_structured_metadata` forbids.
     DisallowedMetadata,
-    /// The metadata is larger than `max_structured_metadata_size`.
+    /// The metadata is larger than `max_structured_metadata_size`, even with shortened values.
     MetadataTooLarge,
     /// The line has more than `max_structured_metadata_entries_count` pairs of metadata.
     MetadataTooMany,
@@ -54,6 +56,7 @@ impl LineRejectReason {
     pub fn as_str(self) -> &'static str {
         match self {
             Self::InvalidDocument => "invalid_document",
+            Self::InvalidRecord => "invalid_record",
             Self::MissingLabels => "missing_labels",
             Self::MaxLabelNames => "max_label_names_per_series",
             Self::LabelNameTooLong => "label_name_too_long",
@@ -140,12 +143,14 @@ pub struct LineRejections {
     /// Ingestion policy of the lines that are rejected next.
     pub(super) policy: String,
     discarded: BTreeMap<(String, LineRejectReason), LineTotals>,
+    /// The first text for each reason.
+    examples: BTreeMap<LineRejectReason, String>,
 }
 
 impl LineRejections {
     /// Rejects `discarded` with `text`.
     pub fn add(&mut self, reason: LineRejectReason, discarded: LineTotals, text: String) {
-        self.count(reason, discarded);
+        self.count(reason, discarded, &text);
         // Equal texts come in runs, so the newest are compared first.
         if let Some((_, count)) = self.texts.iter_mut().rev().find(|(other, _)| *other == text) {
             *count += 1;
@@ -164,11 +169,12 @@ impl LineRejections {
         status: StatusCode,
         text: String,
     ) {
-        self.count(reason, discarded);
+        self.count(reason, discarded, &text);
         self.blocked = Some((status, text));
     }
 
-    fn count(&mut self, reason: LineRejectReason, discarded: LineTotals) {
+    fn count(&mut self, reason: LineRejectReason, discarded: LineTotals, text: &str) {
+        self.examples.entry(reason).or_insert_with(|| text.to_owned());
         self.discarded
             .entry((self.policy.clone(), reason))
             .or_default()
@@ -178,6 +184,11 @@ impl LineRejections {
     /// Rejected lines by ingestion policy and reason.
     pub fn discarded(&self) -> impl Iterator<Item = (&str, LineRejectReason, LineTotals)> {
         self.discarded.iter().map(|((policy, reason), discarded)| (policy.as_str(), *reason, *discarded))
+    }
+
+    /// Text of the first rejection for `reason`.
+    pub fn example(&self, reason: LineRejectReason) -> &str {
+        self.examples.get(&reason).map_or("", String::as_str)
     }
 
     /// Status and text of the response. `None` when no line was rejected, or when `block_ingestion_status_code` is

@@ -2,12 +2,15 @@
 
 use crate::lines::labels::{StreamLabels, check_enforced};
 use crate::lines::level::LevelDetector;
-use crate::lines::metadata::{MetadataSet, counted_bytes, only_level, sent_pairs, write_canonical};
+use crate::lines::metadata::{
+    MetadataSet, counted_bytes, counted_pairs, only_level, sent_pairs, shortened_pairs, write_canonical,
+};
 use crate::lines::rejections::{
     LineRejectReason, LineRejection, LineRejections, LineTotals, RejectionListener,
 };
 use crate::lines::stream_cache::{CachedStream, StreamCache, StreamLookup};
-use crate::lines::{AdmissionContext, AdmittedLines, PushTotals};
+use crate::lines::{AdmissionContext, AdmittedLines, PushTotals, Repeats};
+use crate::truncation;
 use http::StatusCode;
 use model::time::{parse_rfc3339, rfc3339};
 use model::{Batch, BatchBuilder, IngestionPolicies, LabelsRef, Limits, RowRef, Tenant};
@@ -36,6 +39,10 @@ pub struct StreamAdmission<'a> {
     received_by_policy: BTreeMap<String, PushTotals>,
     bytes: u64,
     truncated: LineTotals,
+    truncated_metadata: LineTotals,
+    /// Whether long lines are shortened even without `max_line_size_truncate`.
+    pub shortens_lines: bool,
+    pub repeats: Repeats,
     rejections: LineRejections,
     // Buffers that are reused for every line.
     own: MetadataSet,
@@ -96,6 +103,9 @@ impl<'a> StreamAdmission<'a> {
             received_by_policy: BTreeMap::new(),
             bytes: 0,
             truncated: LineTotals::default(),
+            truncated_metadata: LineTotals::default(),
+            shortens_lines: false,
+            repeats: Repeats::default(),
             rejections: LineRejections::default(),
             own: MetadataSet::default(),
             shared: MetadataSet::default(),
@@ -106,9 +116,6 @@ impl<'a> StreamAdmission<'a> {
 
     /// Adds the lines of `stream`, a stream of `push`, to `batch`. When `lookup` found the stream in the cache, its
     /// labels are not read and may be missing.
-    ///
-    /// # Errors
-    /// Text for the client about metadata with a name that cannot become a label name.
     pub fn stream(
         &mut self,
         push: &Push<'_>,
@@ -116,9 +123,9 @@ impl<'a> StreamAdmission<'a> {
         lookup: Option<&StreamLookup<'_>>,
         batch: &mut BatchBuilder,
         on_rejected: RejectionListener<'_>,
-    ) -> base::Result<()> {
+    ) {
         if stream.entry_count() == 0 {
-            return Ok(());
+            return;
         }
         let cached = lookup.and_then(|lookup| lookup.stream.clone());
         let checked = cached.map_or_else(|| self.check_labels(stream, lookup), Ok);
@@ -145,11 +152,17 @@ impl<'a> StreamAdmission<'a> {
                 self.rejections.block(reason, rejected, status, text);
             }
             (Ok(checked), None) => {
-                self.lines(push, stream, &checked, batch, on_rejected)?;
+                self.lines(push, stream, &checked, batch, on_rejected);
                 batch.end_stream_with_fingerprint(checked.labels(), checked.fingerprint());
             }
         }
-        Ok(())
+    }
+
+    /// Rejects `lines` that could not be decoded.
+    pub fn reject_invalid(&mut self, lines: u64, text: String) {
+        self.begin_policy("");
+        self.received.lines += lines;
+        self.rejections.add(LineRejectReason::InvalidRecord, LineTotals { lines, bytes: 0 }, text);
     }
 
     /// Counts the following lines for the ingestion policy `name`.
@@ -215,12 +228,12 @@ impl<'a> StreamAdmission<'a> {
         checked: &CachedStream,
         batch: &mut BatchBuilder,
         on_rejected: RejectionListener<'_>,
-    ) -> base::Result<()> {
+    ) {
         let (labels, label_level) = (checked.labels(), checked.level());
         let mut timestamps = self.limits.increment_duplicate_timestamp.then(TimestampIncrementer::default);
         let mut shared_bytes = SharedBytes::default();
         let mut shared: &[MetadataPair<'_>] = &[];
-        self.shared.fill(&[])?;
+        self.shared.fill(&[]);
         for (at, entry) in push.entries(stream).enumerate() {
             let size = LineSize {
                 text: entry.line.len() as u64,
@@ -229,7 +242,9 @@ impl<'a> StreamAdmission<'a> {
             self.received.lines += 1;
             self.received.line_bytes += size.text;
             self.received.metadata_bytes += size.metadata;
-            if let Err((reason, text)) = self.check_line(&entry, size, labels) {
+            let value_bytes_max = self.value_bytes_max(&entry, size.metadata);
+            let checked_size = LineSize { metadata: value_bytes_max.map_or(size.metadata, |_| 0), ..size };
+            if let Err((reason, text)) = self.check_line(&entry, checked_size, labels) {
                 if reason == LineRejectReason::TooNew {
                     self.rejections.future_ns = Some(entry.ts_ns);
                 }
@@ -237,17 +252,52 @@ impl<'a> StreamAdmission<'a> {
                 self.rejections.add(reason, LineTotals { lines: 1, bytes: size.text + size.metadata }, text);
                 continue;
             }
-            if !is_same_slice(shared, entry.shared_metadata) {
-                shared = entry.shared_metadata;
-                self.shared.fill(shared)?;
-            }
             let ts_ns = timestamps
                 .as_mut()
                 .map_or(entry.ts_ns, |timestamps| timestamps.next(entry.ts_ns, entry.line));
-            self.add_line(&entry, ts_ns, label_level, batch)?;
+            if let Some(bytes_max) = value_bytes_max {
+                self.add_shortened(PushEntry { ts_ns, ..entry }, size, bytes_max, label_level, batch);
+                self.shared.fill(shared);
+                continue;
+            }
+            if !is_same_slice(shared, entry.shared_metadata) {
+                shared = entry.shared_metadata;
+                self.shared.fill(shared);
+            }
+            self.add_line(&entry, ts_ns, label_level, batch);
             self.bytes += size.metadata;
         }
-        Ok(())
+    }
+
+    /// The length of values with which metadata of `bytes` meets its limit. `None` if it does so already, or cannot.
+    fn value_bytes_max(&self, entry: &PushEntry<'_, '_>, bytes: u64) -> Option<usize> {
+        let limit = self.limits.max_structured_metadata_size.0;
+        if limit == 0 || bytes <= limit {
+            return None;
+        }
+        let pairs = counted_pairs(entry.metadata).chain(counted_pairs(entry.shared_metadata));
+        truncation::value_bytes_max(pairs, (bytes - limit) as usize)
+    }
+
+    /// Adds a line of `size` with values of at most `bytes_max` in its metadata. This replaces the shared metadata.
+    #[cold]
+    fn add_shortened(
+        &mut self,
+        entry: PushEntry<'_, '_>,
+        size: LineSize,
+        bytes_max: usize,
+        label_level: Option<&[u8]>,
+        batch: &mut BatchBuilder,
+    ) {
+        let [own, shared] =
+            [entry.metadata, entry.shared_metadata].map(|pairs| shortened_pairs(pairs, bytes_max));
+        let bytes = counted_bytes(&own) + counted_bytes(&shared);
+        self.truncated_metadata.add(1, size.metadata.saturating_sub(bytes));
+        self.bytes += bytes;
+        self.shared.fill(&shared);
+        let shortened =
+            PushEntry { ts_ns: entry.ts_ns, line: entry.line, metadata: &own, shared_metadata: &shared };
+        self.add_line(&shortened, entry.ts_ns, label_level, batch);
     }
 
     /// Adds a line that passed its checks, with its detected level.
@@ -257,13 +307,13 @@ impl<'a> StreamAdmission<'a> {
         ts_ns: i64,
         label_level: Option<&[u8]>,
         batch: &mut BatchBuilder,
-    ) -> base::Result<()> {
+    ) {
         let text = truncate(entry.line, self.limits, &mut self.truncated_text);
         if text.len() != entry.line.len() {
             self.truncated.add(1, entry.line.len().saturating_sub(text.len()) as u64);
         }
         if !(entry.metadata.is_empty() && self.own.is_empty()) {
-            self.own.fill(entry.metadata)?;
+            self.own.fill(entry.metadata);
         }
         let level =
             self.levels.as_ref().map(|detector| match (label_level, entry.metadata, entry.shared_metadata) {
@@ -286,7 +336,6 @@ impl<'a> StreamAdmission<'a> {
         };
         self.bytes += text.len() as u64;
         batch.add_row(RowRef { ts_ns, body: text, metadata: LabelsRef::from_canonical(metadata) });
-        Ok(())
     }
 
     /// Checks time and size of a line of the stream with `labels`.
@@ -313,7 +362,7 @@ impl<'a> StreamAdmission<'a> {
             return Err((LineRejectReason::TooNew, text));
         }
         let line_max = limits.max_line_size.0;
-        if line_max != 0 && size.text > line_max && !limits.max_line_size_truncate {
+        if line_max != 0 && size.text > line_max && !limits.max_line_size_truncate && !self.shortens_lines {
             let text = format!(
                 "max entry size '{line_max}' bytes exceeded for stream '{labels}' while adding an entry with length \
                  '{}' bytes",
@@ -363,6 +412,8 @@ impl<'a> StreamAdmission<'a> {
             received_by_policy: self.received_by_policy,
             rejections: self.rejections,
             truncated: self.truncated,
+            truncated_metadata: self.truncated_metadata,
+            repeats: self.repeats,
         }
     }
 }
@@ -395,16 +446,21 @@ fn is_same_slice<T>(a: &[T], b: &[T]) -> bool {
     std::ptr::eq(a, b)
 }
 
-/// Shortens `text` to `max_line_size`, for tenants with `max_line_size_truncate`.
+/// Shortens `text` to `max_line_size`. Tenants with `max_line_size_truncate` choose the mark.
 fn truncate<'p>(text: &'p [u8], limits: &Limits, buffer: &'p mut Vec<u8>) -> &'p [u8] {
     let max = limits.max_line_size.0 as usize;
-    if !limits.max_line_size_truncate || max == 0 || text.len() <= max {
+    if max == 0 || text.len() <= max {
         return text;
     }
-    let suffix = limits.max_line_size_truncate_identifier.as_bytes();
+    let own_mark = limits.max_line_size_truncate_identifier.as_str();
+    let (start, mark) = if limits.max_line_size_truncate {
+        (&text[..max.saturating_sub(own_mark.len())], own_mark)
+    } else {
+        truncation::cut(text, max)
+    };
     buffer.clear();
-    buffer.extend_from_slice(&text[..max.saturating_sub(suffix.len())]);
-    buffer.extend_from_slice(suffix);
+    buffer.extend_from_slice(start);
+    buffer.extend_from_slice(mark.as_bytes());
     buffer
 }
 

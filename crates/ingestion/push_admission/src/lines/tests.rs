@@ -37,7 +37,7 @@ fn push(streams: Streams<'static>) -> Push<'static> {
 }
 
 /// Admits `push` with an empty stream cache.
-fn admitted_push(push: &Push<'_>, limits: &Limits) -> Result<AdmittedLines> {
+fn admitted_push(push: &Push<'_>, limits: &Limits) -> AdmittedLines {
     let (limits, streams) = (Arc::new(limits.clone()), StreamCache::default());
     admit(
         push,
@@ -53,7 +53,7 @@ fn admitted_push(push: &Push<'_>, limits: &Limits) -> Result<AdmittedLines> {
 }
 
 fn admitted(streams: Streams<'static>, limits: &Limits) -> AdmittedLines {
-    admitted_push(&push(streams), limits).unwrap()
+    admitted_push(&push(streams), limits)
 }
 
 /// Stored lines as `labels time text metadata`.
@@ -206,7 +206,7 @@ fn times_before_1970_and_missing_ones_are_always_rejected() {
     builder.end_entry(wire::push::MISSING_TS_NS, b"y".as_slice());
     builder.end_stream(vec![("app".into(), "a".into())]);
     let limits = Limits { reject_old_samples: false, ..Limits::default() };
-    let out = admitted_push(&builder.build(), &limits).unwrap();
+    let out = admitted_push(&builder.build(), &limits);
     assert!(out.batch.is_empty());
     let text = response(&out);
     assert!(
@@ -224,9 +224,29 @@ fn metadata_may_be_disallowed_or_have_invalid_names() {
     assert!(
         response(&out).contains("includes structured metadata, but this feature is disallowed. Please see")
     );
-    let odd = push(&[(&[("app", "a")], &[(0, "x", &[("ü", "v")])])]);
-    let error = admitted_push(&odd, &Limits::default()).unwrap_err();
-    assert_eq!(error.message(), "normalization for label name \"ü\" resulted in invalid name \"_\"");
+    let odd = admitted(&[(&[("app", "a")], &[(0, "x", &[("ü", "v")])])], &Limits::default());
+    assert_eq!(stored(&odd), [r#"{app="a", service_name="a"} 0 x {detected_level="unknown", u00fc="v"}"#]);
+}
+
+#[test]
+fn the_longest_values_are_shortened_until_the_metadata_fits() {
+    let mut builder = PushBuilder::default();
+    builder.add_metadata(b"shared".as_slice(), vec![b's'; 600]);
+    builder.share_metadata();
+    for stack_letters in [1, 1000, 2] {
+        builder.add_metadata(b"stack".as_slice(), "я".repeat(stack_letters).into_bytes());
+        builder.add_metadata(b"id".as_slice(), b"7".as_slice());
+        builder.end_entry(NOW_NS, b"x".as_slice());
+    }
+    builder.end_stream(vec![("app".into(), "a".into())]);
+    let limits = Limits { max_structured_metadata_size: base::unit::ByteSize(1000), ..Limits::default() };
+    let out = admitted_push(&builder.build(), &limits);
+    let rows: Vec<_> = out.batch.streams().flat_map(|stream| stream.rows()).collect();
+    let lengths =
+        rows.iter().map(|row| ["shared", "stack", "id"].map(|name| row.metadata.get(name).unwrap().len()));
+    assert_eq!(Vec::from_iter(lengths), [[600, 2, 1], [493, 492, 1], [600, 4, 1]]);
+    assert!(rows[1].metadata.get("stack").unwrap().ends_with("я...[truncated]"));
+    assert_eq!(out.truncated_metadata, LineTotals { lines: 1, bytes: 1615 });
 }
 
 #[test]
@@ -380,14 +400,11 @@ proptest! {
             pairs.iter().map(|(n, v)| (n.clone().into_bytes().into(), v.clone().into_bytes().into())).collect()
         };
         let (mut own_set, mut shared_set) = (MetadataSet::default(), MetadataSet::default());
-        let usable = own_set.fill(&pairs(&own)).is_ok() && shared_set.fill(&pairs(&shared)).is_ok();
+        own_set.fill(&pairs(&own));
+        shared_set.fill(&pairs(&shared));
         let mut want = BTreeMap::new();
         for (name, value) in own.iter().chain(&shared) {
-            let Ok(name) = wire::label_name::normalize(name.as_bytes()) else {
-                prop_assert!(!usable);
-                return Ok(());
-            };
-            want.insert(name.into_owned(), value.replace('\u{fffd}', " "));
+            want.insert(wire::label_name::escape(name.as_bytes()), value.replace('\u{fffd}', " "));
         }
         want.extend(level.iter().map(|level| ("detected_level".to_owned(), level.clone())));
         want.retain(|_, value| !value.is_empty());
@@ -420,7 +437,7 @@ proptest! {
             builder.end_stream(labels);
         }
         let limits = Limits { max_line_size: base::unit::ByteSize(8), reject_old_samples: false, ..Limits::default() };
-        let out = admitted_push(&builder.build(), &limits).unwrap();
+        let out = admitted_push(&builder.build(), &limits);
         let read = Batch::decode(out.batch.bytes().clone()).unwrap();
         let rejected: u64 = out.rejections.discarded().map(|(.., discarded)| discarded.lines).sum();
         prop_assert_eq!(read.row_count() + rejected, lines);

@@ -116,14 +116,20 @@ impl SampleRejectReason {
     }
 }
 
+impl SampleRejectReason {
+    /// Value of the label `reason`.
+    pub fn label(self) -> String {
+        self.id().replace('-', "_")
+    }
+}
+
 static DISCARDED: Metric =
     Metric::counter("cortex_discarded_samples_total", "Samples that were not stored.", &["reason", "user"]);
 
 /// Counts samples that were not stored in the metrics of the process.
 pub fn count_discarded(registry: &Registry, tenant: &Tenant, reason: SampleRejectReason, samples: u64) {
     if samples > 0 {
-        let label = reason.id().replace('-', "_");
-        registry.counter(&DISCARDED, &[&label, tenant.as_str()]).add(samples as f64);
+        registry.counter(&DISCARDED, &[&reason.label(), tenant.as_str()]).add(samples as f64);
     }
 }
 
@@ -159,6 +165,11 @@ impl SampleRejections {
     /// Number of rejected samples by reason.
     pub fn samples(&self) -> impl Iterator<Item = (SampleRejectReason, u64)> {
         self.reasons.iter().map(|(reason, summary)| (*reason, summary.samples))
+    }
+
+    /// Text of the first rejection for `reason`.
+    pub fn example(&self, reason: SampleRejectReason) -> &str {
+        self.reasons.get(&reason).map_or("", |summary| &summary.text)
     }
 
     /// Number of rejected samples.

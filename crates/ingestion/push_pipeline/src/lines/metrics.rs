@@ -2,7 +2,7 @@
 
 use base::metrics::{Metric, Registry};
 use model::Tenant;
-use push_admission::lines::{AdmittedLines, count_discarded};
+use push_admission::lines::{AdmittedLines, LineRejectReason, count_discarded};
 
 static BYTES_RECEIVED: Metric = Metric::counter(
     "loki_distributor_bytes_received_total",
@@ -46,9 +46,13 @@ pub fn count(registry: &Registry, tenant: &Tenant, admitted: &AdmittedLines) {
     for (policy, reason, discarded) in admitted.rejections.discarded() {
         count_discarded(registry, tenant, policy, reason, discarded);
     }
-    if admitted.truncated.lines > 0 {
-        let labels = ["line_too_long", tenant.as_str()];
-        registry.counter(&MUTATED_SAMPLES, &labels).add(admitted.truncated.lines as f64);
-        registry.counter(&MUTATED_BYTES, &labels).add(admitted.truncated.bytes as f64);
+    let truncated = [
+        (LineRejectReason::LineTooLong, admitted.truncated),
+        (LineRejectReason::MetadataTooLarge, admitted.truncated_metadata),
+    ];
+    for (reason, totals) in truncated.into_iter().filter(|(_, totals)| totals.lines > 0) {
+        let labels = [reason.as_str(), tenant.as_str()];
+        registry.counter(&MUTATED_SAMPLES, &labels).add(totals.lines as f64);
+        registry.counter(&MUTATED_BYTES, &labels).add(totals.bytes as f64);
     }
 }

@@ -72,13 +72,18 @@ impl DocumentPush {
                 LineRejectReason::InvalidDocument,
                 totals,
             );
+            let first = self.documents.rejections.errors().next();
+            let (reason, example) =
+                (LineRejectReason::InvalidDocument, first.map_or("", |(_, one)| &one.reason));
+            let push = self.upload.push(Signal::Line).await?;
+            push.note_discard(context.pushes(), Signal::Line, reason.as_str(), totals.lines, example);
         }
         if self.documents.streams.is_empty() {
             return Ok(self.documents.rejections.clone());
         }
         let documents = self.documents.clone();
         let (outcome, rejections) =
-            self.upload.store_lines(move |_, admission| admit(&documents, admission)).await?;
+            self.upload.store_lines(move |_, admission| Ok(admit(&documents, admission))).await?;
         lines::check_burst(&outcome)?;
         if let Some(error) = outcome.error.filter(|error| is_temporary(error.status)) {
             return Err(error);
@@ -108,7 +113,7 @@ impl DocumentPush {
             for stream in &documents.streams {
                 for line in &stream.lines {
                     let mut admission = lines::admission(context_of_job.pushes(), &push, 0);
-                    admission.add(&documents.push(stream, std::slice::from_ref(line)), None)?;
+                    admission.add(&documents.push(stream, std::slice::from_ref(line)), None);
                     let admitted = push.admit(&admission.finish())?;
                     let rejected = &admitted.outcome().rejected;
                     if rejected.rows > 0 {
@@ -131,18 +136,17 @@ pub fn check_document_fields(limits: &Limits) -> base::Result<()> {
     FieldMapping::new(limits, &|_| "").map(drop).map_err(|error| base::Error::invalid(error.to_string()))
 }
 
-fn admit(documents: &Documents, admission: &mut LineAdmission<'_>) -> Result<Rejections, WireError> {
+fn admit(documents: &Documents, admission: &mut LineAdmission<'_>) -> Rejections {
     let mut rejections = documents.rejections.clone();
     for stream in &documents.streams {
         let push = documents.push(stream, &stream.lines);
-        let added = admission.add_reporting(&push, None, &mut |positions, status, reason| {
+        admission.add_reporting(&push, None, &mut |positions, status, reason| {
             stream.lines[positions]
                 .iter()
                 .for_each(|line| rejections.add(line.item, status.as_u16(), reason));
         });
-        added.map_err(|error| WireError::invalid(error.to_string()))?;
     }
-    Ok(rejections)
+    rejections
 }
 
 /// Whether a retry can succeed after `status`.

@@ -11,7 +11,6 @@ use http::{StatusCode, header};
 use influx::{Options, Precision, Write};
 use serde_json::{Value, json};
 use std::sync::Arc;
-use wire::WireError;
 
 /// A release of InfluxDB that has both write APIs.
 const VERSION: &str = "1.8.10";
@@ -80,8 +79,10 @@ async fn write(context: &Context, tenants: TenantsResult, request: Request) -> R
     }
     if write.has_log_lines() {
         let stored = upload.store_lines(move |message, admission| {
+            admission.set_repeats(push_admission::lines::Repeats::InRequest);
             write.visit_log_lines(message, &mut |push| {
-                admission.add(push, None).map_err(|error| WireError::invalid(error.to_string()))
+                admission.add(push, None);
+                Ok(())
             })
         });
         let (outcome, ()) = stored.await?;

@@ -5,6 +5,7 @@ pub mod blind_selectors;
 pub mod deletes;
 pub mod deployments;
 pub mod detail;
+pub mod discards;
 pub mod documents;
 pub mod errors;
 pub mod evidence;

@@ -35,6 +35,10 @@ const EXCEPTIONS: &[Exception] = &[
         reason: "more content encodings are accepted; the last two cases read the streams of these pushes",
         cases: &["e0751af5708e", "8d1c4b0c3f3f", "d0d93d394264", "0b5c3f25e045"],
     },
+    Exception {
+        reason: "long metadata and long OTLP bodies are shortened; the last case lists the stream of such a body",
+        cases: &["d159b0a541f3", "c0a2ca81d8cf"],
+    },
     Exception { reason: "there are no schema periods, so the time 0 is accepted", cases: &["66a27f8952e9"] },
     Exception {
         reason: "lines out of order are accepted",

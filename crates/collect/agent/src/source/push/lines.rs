@@ -22,7 +22,7 @@ use wire::otlp::rules::AttributeRules;
 use wire::otlp::translate::to_push;
 use wire::port::cors::AllowedOrigins;
 use wire::port::paths::{self, Paths};
-use wire::port::{AnswerFormat, Protocol, PushError, PushOutcome};
+use wire::port::{AnswerFormat, MessageFormat, Protocol, PushError, PushOutcome};
 use wire::push::{MISSING_TS_NS, MetadataPair};
 
 /// Lines in a push. Short ones take hundreds of times their length in memory.
@@ -146,7 +146,7 @@ impl Receiver for LineReceiver {
         let (tenant, now_ns) = (push.tenant()?, self.job.clock.now_ns());
         let Push { format, message, mut memory, .. } = push;
         let decoded_bytes = memory.hold_decoded(&format, &message)?;
-        let (entries, entry_bytes) = {
+        let (entries, entry_bytes, invalid) = {
             let lines = wire::port::lines(&format, &message, |logs, budget| {
                 to_push(logs, &self.rules, &[], now_ns, budget)
             })?;
@@ -154,17 +154,25 @@ impl Receiver for LineReceiver {
             let entry_bytes = entry_bytes_of(&lines);
             // Half of the memory for the entries is allocated only after the message is dropped.
             memory.hold(entry_bytes.max(decoded_bytes).max(2 * message.len() as u64 + entry_bytes / 2))?;
-            let entries = self.entries(&lines, tenant.as_ref(), now_ns);
+            let mut entries = self.entries(&lines, tenant.as_ref(), now_ns);
+            if matches!(format, MessageFormat::OtlpProto | MessageFormat::OtlpJson) {
+                // The job remembers only its last few times when it moves equal lines apart, and OTLP orders records by scope.
+                for stream in entries.chunk_by_mut(|one, next| one.labels.current() == next.labels.current())
+                {
+                    stream.sort_by_key(|entry| entry.ts_ns);
+                }
+            }
             self.job.note_left_out(&self.name, lines.entry_count().saturating_sub(entries.len()));
             self.job.note_time_format(
                 &self.name,
                 if self.keeps_times { "time of the sender" } else { READING_TIME },
             );
-            (entries, entry_bytes)
+            (entries, entry_bytes, lines.invalid)
         };
         drop(message);
         memory.hold(entry_bytes)?;
-        self.deliver(entries).await
+        let error = invalid.first_error.map(PushError::from);
+        Ok(PushOutcome { rejected: invalid.count, error, ..self.deliver(entries).await? })
     }
 }
 

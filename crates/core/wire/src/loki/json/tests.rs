@@ -72,6 +72,14 @@ fn label_values_of_any_type_become_text_and_names_are_checked() {
 }
 
 #[test]
+fn an_invalid_entry_or_stream_costs_only_itself() {
+    let body = br#"{"streams":[{"stream":{"a b":"c"},"values":[["1","x"],["2","y"]]},
+        {"stream":{"a":"1"},"values":[["3","x",{"k":"v","n":5}],["4","kept"],7]}]}"#;
+    let push = push(body, None).unwrap();
+    assert_eq!((to_json(&push), push.invalid.count), (json!([[["a=1"], [[4, "kept", []]]]]), 4));
+}
+
+#[test]
 fn errors_of_the_second_pass_come_at_the_end_of_the_stream() {
     let error = |value: &str| {
         let text = entries(value).unwrap_err();

@@ -1,6 +1,6 @@
 //! Decoder for `ExportTraceServiceRequest` in JSON. [`crate::otlp::json`] describes the encoding.
 
-use crate::error::WireError;
+use crate::error::{InvalidItems, WireError};
 use crate::go_json::Reader;
 use crate::otlp::json::{any_value, key_values, list, number};
 use crate::otlp::traces::{
@@ -21,18 +21,18 @@ type PendingScope = (InstrumentationScope, Vec<Span>);
 pub fn traces(body: &[u8]) -> Result<DecodedTraces, WireError> {
     let mut reader = Reader::new(body);
     let reader = &mut reader;
-    let mut traces = DecodedTraces::default();
+    let (mut traces, mut invalid) = (DecodedTraces::default(), InvalidItems::default());
     while let Some(name) = reader.next_field()? {
         match name.as_ref() {
             b"resourceSpans" | b"resource_spans" | b"batches" => {
                 while reader.next_element()? {
-                    resource_spans(reader, &mut traces)?;
+                    resource_spans(reader, &mut traces, &mut invalid)?;
                 }
             }
             _ => drop(reader.skip()?),
         }
     }
-    Ok(traces)
+    traces.with_invalid(&invalid)
 }
 
 /// Decodes a single `AnyValue`.
@@ -43,7 +43,11 @@ pub fn attribute_value(text: &[u8]) -> Result<Value, WireError> {
     any_value(&mut Reader::new(text), 0).map(to_value)
 }
 
-fn resource_spans(reader: &mut Reader<'_>, traces: &mut DecodedTraces) -> Result<(), WireError> {
+fn resource_spans(
+    reader: &mut Reader<'_>,
+    traces: &mut DecodedTraces,
+    invalid: &mut InvalidItems,
+) -> Result<(), WireError> {
     let (mut resource, mut scopes) = (Resource::default(), Vec::<PendingScope>::new());
     while let Some(name) = reader.next_field()? {
         match name.as_ref() {
@@ -53,7 +57,7 @@ fn resource_spans(reader: &mut Reader<'_>, traces: &mut DecodedTraces) -> Result
             | b"instrumentationLibrarySpans"
             | b"instrumentation_library_spans" => {
                 while reader.next_element()? {
-                    let scope = scope_spans(reader, &mut traces.rejected)?;
+                    let scope = scope_spans(reader, &mut traces.rejected, invalid)?;
                     reader.budget.push(&mut scopes, scope)?;
                 }
             }
@@ -79,7 +83,11 @@ fn decode_resource(reader: &mut Reader<'_>, out: &mut Resource) -> Result<(), Wi
     Ok(())
 }
 
-fn scope_spans(reader: &mut Reader<'_>, rejected: &mut RejectedSpans) -> Result<PendingScope, WireError> {
+fn scope_spans(
+    reader: &mut Reader<'_>,
+    rejected: &mut RejectedSpans,
+    invalid: &mut InvalidItems,
+) -> Result<PendingScope, WireError> {
     let (mut scope, mut spans) = (InstrumentationScope::default(), Vec::new());
     while let Some(name) = reader.next_field()? {
         match name.as_ref() {
@@ -88,7 +96,10 @@ fn scope_spans(reader: &mut Reader<'_>, rejected: &mut RejectedSpans) -> Result<
             }
             b"spans" => {
                 while reader.next_element()? {
-                    decode_span(reader)?.finish(&reader.budget, &mut spans, rejected)?;
+                    match reader.attempt(decode_span)? {
+                        Ok(span) => span.finish(&reader.budget, &mut spans, rejected)?,
+                        Err(error) => invalid.add(1, error)?,
+                    }
                 }
             }
             b"schemaUrl" | b"schema_url" => scope.schema_url = to_text(reader.string()?),

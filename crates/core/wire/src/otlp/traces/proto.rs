@@ -1,7 +1,7 @@
 //! Decoder for `ExportTraceServiceRequest` in protobuf. `TracesData` and Tempo's `Trace` have the same fields.
 
 use crate::decode_budget::DecodeBudget;
-use crate::error::WireError;
+use crate::error::{InvalidItems, WireError};
 use crate::otlp::proto::key_value;
 use crate::otlp::traces::{DecodedTraces, SpanBuilder, add_scope, enum_number, to_attributes, to_text};
 use crate::otlp::value::KeyValue;
@@ -14,16 +14,22 @@ use model::span::{Attributes, Event, InstrumentationScope, Link, Resource, Span}
 /// The errors of [`crate::otlp::proto::logs`].
 pub fn traces(body: &[u8]) -> Result<DecodedTraces, WireError> {
     let (mut traces, budget) = (DecodedTraces::default(), DecodeBudget::new(body.len()));
+    let mut invalid = InvalidItems::default();
     let mut fields = FieldReader::new(body, "ExportTraceServiceRequest");
     while let Some((number, value)) = fields.next_field()? {
         if number == 1 {
-            resource_spans(value.bytes("ResourceSpans")?, &budget, &mut traces)?;
+            resource_spans(value.bytes("ResourceSpans")?, &budget, &mut traces, &mut invalid)?;
         }
     }
-    Ok(traces)
+    traces.with_invalid(&invalid)
 }
 
-fn resource_spans(bytes: &[u8], budget: &DecodeBudget, traces: &mut DecodedTraces) -> Result<(), WireError> {
+fn resource_spans(
+    bytes: &[u8],
+    budget: &DecodeBudget,
+    traces: &mut DecodedTraces,
+    invalid: &mut InvalidItems,
+) -> Result<(), WireError> {
     let (mut resource, mut scopes) = (Resource::default(), Vec::new());
     let mut fields = FieldReader::new(bytes, "ResourceSpans");
     while let Some((number, value)) = fields.next_field()? {
@@ -45,7 +51,7 @@ fn resource_spans(bytes: &[u8], budget: &DecodeBudget, traces: &mut DecodedTrace
             _ => {}
         }
     }
-    scopes.into_iter().try_for_each(|bytes| scope_spans(bytes, &resource, budget, traces))
+    scopes.into_iter().try_for_each(|bytes| scope_spans(bytes, &resource, budget, traces, invalid))
 }
 
 fn scope_spans(
@@ -53,17 +59,17 @@ fn scope_spans(
     resource: &Resource,
     budget: &DecodeBudget,
     traces: &mut DecodedTraces,
+    invalid: &mut InvalidItems,
 ) -> Result<(), WireError> {
     let (mut scope, mut spans) = (InstrumentationScope::default(), Vec::new());
     let mut fields = FieldReader::new(bytes, "ScopeSpans");
     while let Some((number, value)) = fields.next_field()? {
         match number {
             1 => decode_scope(value.bytes("Scope")?, budget, &mut scope)?,
-            2 => decode_span(value.bytes("Spans")?, budget)?.finish(
-                budget,
-                &mut spans,
-                &mut traces.rejected,
-            )?,
+            2 => match decode_span(value.bytes("Spans")?, budget) {
+                Ok(span) => span.finish(budget, &mut spans, &mut traces.rejected)?,
+                Err(error) => invalid.add(1, error)?,
+            },
             3 => scope.schema_url = to_text(value.bytes("SchemaUrl")?.into()),
             _ => {}
         }

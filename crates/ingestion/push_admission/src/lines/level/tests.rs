@@ -153,7 +153,7 @@ fn colours_hide_no_level() {
 fn set(pairs: &[(&str, &str)]) -> MetadataSet {
     let pairs: Vec<_> = pairs.iter().map(|(n, v)| (n.as_bytes().into(), v.as_bytes().into())).collect();
     let mut set = MetadataSet::default();
-    set.fill(&pairs).unwrap();
+    set.fill(&pairs);
     set
 }
 

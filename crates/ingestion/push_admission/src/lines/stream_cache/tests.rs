@@ -65,7 +65,7 @@ fn labels_are_checked_again_for_other_limits_and_tenants() {
 }
 
 #[test]
-fn invalid_labels_reject_a_push_whose_other_streams_are_cached() {
+fn invalid_labels_reject_only_their_stream() {
     let (limits, streams) = (Arc::new(Limits::default()), StreamCache::default());
     let known = snap::raw::Decoder::new().decompress_vec(&body(&[&[("app", "a")]])).unwrap();
     pushed(&body(&[&[("app", "a")]]), "t", &limits, &streams).unwrap();
@@ -73,8 +73,9 @@ fn invalid_labels_reject_a_push_whose_other_streams_are_cached() {
     // A stream with the labels `{`.
     both.extend_from_slice(b"\x0a\x05\x0a\x01{\x12\x00");
     let both = snap::raw::Encoder::new().compress_vec(&both).unwrap();
-    let error = pushed(&both, "t", &limits, &streams).unwrap_err();
-    assert!(String::from_utf8_lossy(&error.text).contains("couldn't parse labels"));
+    let admitted = pushed(&both, "t", &limits, &streams).unwrap();
+    assert_eq!((admitted.batch.row_count(), admitted.received.lines), (1, 2));
+    assert!(admitted.rejections.response().unwrap().1.starts_with("couldn't parse labels"));
 }
 
 /// A length-delimited protobuf field.
@@ -83,28 +84,21 @@ fn field(number: u8, bytes: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn errors_of_the_body_come_before_those_of_labels_and_metadata() {
+fn errors_of_the_body_come_before_those_of_labels() {
     let (limits, streams) = (Arc::new(Limits::default()), StreamCache::default());
     let stream =
         |labels: &str, entry: &[u8]| field(1, &[field(1, labels.as_bytes()), field(2, entry)].concat());
     let mut seconds = vec![8];
     model::varint::put(&mut seconds, (NOW_NS / 1_000_000_000) as u64);
     let time = field(1, &seconds);
-    // A metadata name without a valid character.
-    let metadata =
-        [time.clone(), field(2, b"x"), field(3, &[field(1, b""), field(2, b"v")].concat())].concat();
-    let wrong_metadata = stream("{a=\"b\"}", &metadata);
-    let wrong_labels = stream("{", &[time.clone(), field(2, b"x")].concat());
+    let wrong_labels = stream("{", &[time, field(2, b"x")].concat());
     let text = |parts: &[&[u8]]| {
         let body = snap::raw::Encoder::new().compress_vec(&parts.concat()).unwrap();
         let error = pushed(&body, "t", &limits, &streams).unwrap_err();
         String::from_utf8_lossy(&error.text).into_owned()
     };
-    let of_metadata = text(&[&wrong_metadata]);
-    assert!(!of_metadata.contains("labels") && !of_metadata.contains("EOF"), "{of_metadata}");
-    assert!(text(&[&wrong_metadata, &wrong_labels]).contains("couldn't parse labels"));
-    assert!(text(&[&wrong_labels, &wrong_metadata]).contains("couldn't parse labels"));
-    assert!(text(&[&wrong_metadata, &wrong_labels, b"\x0a\x05"]).contains("unexpected EOF"));
+    assert!(text(&[&wrong_labels]).contains("couldn't parse labels"));
+    assert!(text(&[&wrong_labels, b"\x0a\x05"]).contains("unexpected EOF"));
 }
 
 /// Lines in seconds after [`NOW_NS`], with a text and one of several sets of metadata. Some are too old or too new.
@@ -139,7 +133,7 @@ proptest! {
         let context = crate::lines::AdmissionContext {
             tenant: &tenant, limits: &limits, policies, streams: &known, now_ns: NOW_NS, is_backfill: false
         };
-        let at_once = crate::lines::admit(&wire::loki::proto::push(&message).unwrap(), context).unwrap();
+        let at_once = crate::lines::admit(&wire::loki::proto::push(&message).unwrap(), context);
         for _ in 0..2 {
             let by_stream = pushed(&body, "t", &limits, &known).unwrap();
             prop_assert_eq!(by_stream.batch.bytes(), at_once.batch.bytes());

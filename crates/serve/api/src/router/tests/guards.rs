@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::shutdown::ShutdownSignal;
+use axum::response::Response;
 
 const SITE: &str = "https://shop.example";
 

@@ -70,7 +70,7 @@ const PAGES: &[&str] =
     &["/", "/graph", "/query", "/status", "/tsdb-status", "/api/search", "/prometheus/", "/mimir/"];
 
 /// Ends of the paths at which the restricted readers of this test see nothing.
-const EMPTY: &[&str] = &["/agents", "/slow-queries"];
+const EMPTY: &[&str] = &["/agents", "/discards", "/slow-queries"];
 
 /// Fields with timings, and with statistics of pages and blocks, which teams share.
 const STATISTICS: &[&str] =

@@ -275,6 +275,9 @@ impl TestServer {
             .add(&tenant, &[(Signal::Line, &query), (Signal::Sample, &series)], model::TimeRange::new(0, 1))
             .await
             .unwrap();
+        let now_ns = self.context.clock().now_ns();
+        let discard = push_admission::Discard::new(Signal::Line, "line_too_long", 1, now_ns, Some(&query));
+        self.context.admission().discards.add(&tenant, discard);
         self.context.slow_queries().add(
             &[tenant],
             None,

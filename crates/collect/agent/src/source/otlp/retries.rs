@@ -1,0 +1,41 @@
+//! Recognises retries of requests with OTLP logs. The agent moves equal lines apart and joins requests, so a server could not.
+
+use crate::source::push::{Push, TENANT_HEADER};
+use model::Signal;
+use parking_lot::Mutex;
+use std::collections::VecDeque;
+use wire::otlp::{json, proto};
+use wire::port::MessageFormat;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
+
+/// Requests that are remembered. SDKs retry within a minute.
+const REQUESTS_MAX: usize = 4096;
+
+/// Hashes of the requests that were stored last.
+#[derive(Default)]
+pub struct StoredRequests(Mutex<VecDeque<u64>>);
+
+impl StoredRequests {
+    /// The hash of a push with OTLP logs; `None` for any other push.
+    pub fn hash(push: &Push) -> Option<u64> {
+        let is_otlp = matches!(push.format, MessageFormat::OtlpProto | MessageFormat::OtlpJson);
+        let tenant = push.headers.get(TENANT_HEADER).map_or(&[][..], |name| name.as_bytes());
+        (is_otlp && push.protocol.signal() == Signal::Line)
+            .then(|| xxh3_64_with_seed(&push.message, xxh3_64(tenant)))
+    }
+
+    /// Whether `push`, which has `hash`, was stored before. Records without a time are new whenever they arrive.
+    pub fn has(&self, hash: u64, push: &Push) -> bool {
+        let is_known = self.0.lock().contains(&hash);
+        let decode = if push.format == MessageFormat::OtlpJson { json::logs } else { proto::logs };
+        is_known && decode(&push.message).is_ok_and(|logs| logs.has_all_times())
+    }
+
+    pub fn add(&self, hash: u64) {
+        let mut hashes = self.0.lock();
+        if hashes.len() >= REQUESTS_MAX {
+            hashes.pop_front();
+        }
+        hashes.push_back(hash);
+    }
+}

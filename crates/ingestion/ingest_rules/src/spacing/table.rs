@@ -1,0 +1,91 @@
+//! Gives each line a time at which no other line has the same content.
+
+use super::Claim;
+use base::unit::{MINUTE_NS, SECOND_NS};
+use foldhash::HashMap;
+
+/// Entries in each of the two generations of a lasting table. The four of a process take about 10 MB when they are full.
+pub const GENERATION_ENTRIES: usize = 50_000;
+
+/// Time after which a generation is replaced. It is short, because pushing a guess at a masked line reveals whether the guess is
+/// right for as long as the line is remembered.
+pub const GENERATION_NS: i64 = 10 * MINUTE_NS;
+
+/// A generation that fills faster may be forgotten between two pushes with lines of the same second.
+const GENERATION_MIN_NS: i64 = 10 * SECOND_NS;
+
+/// The hash of a stored row without its time, and that time.
+pub type Place = (u64, i64);
+
+#[derive(Default)]
+struct Generation {
+    /// For each place that is taken, the later time at which the search for a free one goes on.
+    next_ns: HashMap<Place, i64>,
+    /// The time of each line, by its id.
+    granted_ns: HashMap<u64, i64>,
+    has_equal_lines: bool,
+}
+
+#[derive(Default)]
+pub struct Table {
+    /// The newer one first.
+    generations: [Generation; 2],
+    since_ns: i64,
+    has_warned: bool,
+}
+
+impl Table {
+    /// Forgets the older generation if the newer one is old or full.
+    pub fn expire(&mut self, now_ns: i64) {
+        let age_ns = now_ns.saturating_sub(self.since_ns);
+        if age_ns >= GENERATION_NS || self.generations[0].granted_ns.len() >= GENERATION_ENTRIES {
+            let newer = std::mem::take(&mut self.generations[0]);
+            if newer.has_equal_lines
+                && age_ns < GENERATION_MIN_NS
+                && !std::mem::replace(&mut self.has_warned, true)
+            {
+                tracing::warn!(
+                    "log lines repeat or are changed by ingest rules too fast to remember them, so equal lines of different pushes can \
+                     be stored as one; send finer timestamps, or keep a field that tells the lines apart"
+                );
+            }
+            self.generations[1] = if age_ns < 2 * GENERATION_NS { newer } else { Generation::default() };
+            self.since_ns = now_ns;
+        }
+    }
+
+    /// The time that the line of `claim` has got before, or else the first free one from its place on.
+    pub fn grant(&mut self, Claim { place: (row, wanted_ns), line }: Claim) -> i64 {
+        if let Some(ts_ns) = self.generations.iter().find_map(|generation| generation.granted_ns.get(&line)) {
+            return *ts_ns;
+        }
+        let mut free_ns = wanted_ns;
+        while let Some(next_ns) =
+            self.next_ns((row, free_ns)).map(|next_ns| *next_ns).filter(|ns| *ns > free_ns)
+        {
+            free_ns = next_ns;
+        }
+        // Later searches skip these places at once, or a long run of equal lines would take quadratic time.
+        let mut taken_ns = wanted_ns;
+        while taken_ns < free_ns
+            && let Some(next_ns) = self.next_ns((row, taken_ns))
+        {
+            taken_ns = std::mem::replace(next_ns, free_ns);
+        }
+        let newer = &mut self.generations[0];
+        newer.has_equal_lines |= free_ns != wanted_ns;
+        newer.next_ns.insert((row, free_ns), free_ns.saturating_add(1));
+        newer.granted_ns.insert(line, free_ns);
+        free_ns
+    }
+
+    fn next_ns(&mut self, place: Place) -> Option<&mut i64> {
+        self.generations.iter_mut().find_map(|generation| generation.next_ns.get_mut(&place))
+    }
+
+    /// Size of the largest map.
+    #[cfg(test)]
+    pub fn entries_max(&self) -> usize {
+        self.generations.iter().map(|one| one.next_ns.len().max(one.granted_ns.len())).max().unwrap_or(0)
+    }
+}
