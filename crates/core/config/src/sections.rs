@@ -335,9 +335,12 @@ settings! {
         /// the loopback interface, because a malicious web page could use them to read data (DNS rebinding).
         allowed_hosts: Vec<String> = Vec::new(),
         /// Sites whose pages may send traces, metrics and logs from browsers (CORS), such as `https://shop.example`; `*` stands for any
-        /// text. These pages can only send data, in OTLP and in the formats of Zipkin and Jaeger. Pages of other sites can neither read nor
-        /// change data.
+        /// text. These pages can only send data, in OTLP and in the formats of Zipkin and Jaeger. `cors_origin` allows queries.
         allowed_origins: Vec<String> = Vec::new(),
+        /// Regular expression for the whole origins of sites whose pages may run queries from browsers (CORS), such as
+        /// `https://perses[.]example`. These pages cannot change data or use the session of their visitor. Prometheus' flag
+        /// `--web.cors.origin` sets it. Empty: no other site may query.
+        cors_origin: String = String::new(),
         /// Reject requests without a token. `trefoil token create` makes tokens for reading or writing the data of tenants, and
         /// for administration. The token names the tenant, whatever `auth_enabled` says.
         require_token: bool = false,

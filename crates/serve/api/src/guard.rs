@@ -22,6 +22,8 @@ pub enum Dialect {
     Plain,
     /// Pushes of spans and OTLP over HTTP, which pages of `trefoil.allowed_origins` may send.
     Telemetry(Protocol),
+    /// Queries, which pages of `trefoil.cors_origin` may send.
+    Query,
     /// Credentials may be given in the URL.
     Influx,
     /// The user name is a placeholder.

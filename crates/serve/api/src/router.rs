@@ -191,6 +191,7 @@ fn rule_states() -> Table {
         .route("/rules", get(status::rules))
         .route("/alerts", get(status::alerts))
         .route("/alertmanagers", get(status::alertmanagers))
+        .reads_are_queries()
         .map(|router| router.route_layer(from_fn(prometheus::error_envelope)))
         .admit(AnyPolicy)
 }
@@ -540,7 +541,7 @@ fn grafana_endpoints() -> Table {
         .route("/api/org", get(grafana::server::organization))
         .route("/api/frontend/settings", get(grafana::server::settings))
         .route("/bootdata", get(grafana::server::boot_data))
-        .route("/api/search", get(grafana::search::search))
+        .route("/api/search", get(grafana::search::search).dialect(Dialect::Query))
         .route("/api/dashboards/tags", get(grafana::search::tags))
         .merge(dashboards)
         .merge(objects.map(|router| router.route_layer(from_fn(grafana::objects::errors_as_status))))
@@ -625,6 +626,7 @@ fn query_endpoints(context: &Context, queue: &QueryQueue) -> Table {
         .merge(queued(zipkin_queries()))
         .merge(queued(federation()))
         .merge(queued(trefoil_queries()))
+        .reads_are_queries()
         .merge(mark_endpoints())
         .merge(delete_requests::endpoints())
 }

@@ -94,6 +94,7 @@ impl Server {
         start_access(&context).await;
         request_metrics::register(&context);
         response_headers::parse(&context.config().trefoil.response_headers)?;
+        browser_guard::query_origins(context.config())?;
         let (shutdown, signal) = ShutdownSender::new();
         let config = &context.config().server;
         let host = config.http_listen_address.as_str();

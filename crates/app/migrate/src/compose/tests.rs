@@ -353,7 +353,7 @@ fn containers_that_only_prepare_a_volume_stay() {
 
 #[test]
 fn known_differences_and_dropped_variables_and_flags_need_attention() {
-    let flags = "--config.file=/etc/prometheus/prometheus.yml --web.cors.origin=a --web.enable-lifecylce";
+    let flags = "--config.file=/etc/prometheus/prometheus.yml --storage.remote.read-sample-limit=1 --web.enable-lifecylce";
     let changes = format!("prometheus: {{environment: {{TZ: UTC, AWS_REGION: a}}, command: '{flags}'}}");
     let files = [
         (
@@ -370,7 +370,7 @@ fn known_differences_and_dropped_variables_and_flags_need_attention() {
     let notes = migration(&[LOKI, PROMETHEUS, TEMPO], &changes, &files).notes;
     for part in [
         "variables TZ, so",
-        "cors",
+        "read-sample-limit",
         "enable-lifecylce",
         "table_manager deletes",
         r#"le="1""#,

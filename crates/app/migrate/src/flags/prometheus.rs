@@ -9,6 +9,7 @@ const KEYS: &[(&str, &str)] = &[
     ("web.read-timeout", "server.http_server_read_timeout"),
     ("web.enable-lifecycle", "trefoil.enable_lifecycle"),
     ("web.enable-admin-api", "trefoil.enable_admin_api"),
+    ("web.cors.origin", "trefoil.cors_origin"),
     ("query.lookback-delta", "querier.lookback_delta"),
     ("query.timeout", "limits_config.query_timeout"),
     ("query.max-concurrency", "querier.max_concurrent"),

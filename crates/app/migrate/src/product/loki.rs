@@ -248,10 +248,7 @@ pub const OTHER_KEYS: &Table<'_> = &[
         ),
     ),
     // Flags of Prometheus that have no key stand here under their own names.
-    (
-        "--web.cors",
-        ignored("pages of other sites cannot query the server; those in trefoil.allowed_origins may push"),
-    ),
+    ("--web.cors", ignored("of these flags, only --web.cors.origin has an effect")),
     (
         "--storage.remote.read-sample-limit|read-concurrent-limit",
         ignored(

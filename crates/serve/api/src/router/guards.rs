@@ -3,7 +3,7 @@
 use super::methods::Row;
 use crate::guard::{Dialect, Guard};
 use axum::extract::{MatchedPath, Request};
-use http::Method;
+use http::{Method, header};
 use std::collections::HashMap;
 use std::sync::Arc;
 use wire::port::paths;
@@ -41,13 +41,22 @@ impl Guards {
         Self { prefix: prefix.trim_end_matches('/').into(), by_path: Arc::new(by_path) }
     }
 
-    /// The guard of the row that the router has matched for `request`.
+    /// The guard of the row that the router has matched for `request`. The preflight request for a query has the query's guard.
     pub fn find(&self, request: &Request) -> Guard {
         let method = if request.method() == Method::HEAD { &Method::GET } else { request.method() };
+        let announced = request
+            .headers()
+            .get(header::ACCESS_CONTROL_REQUEST_METHOD)
+            .filter(|_| method == Method::OPTIONS);
+        let is_announced = |(of_row, guard): &&(Method, Guard)| {
+            guard.dialect == Dialect::Query && announced.is_some_and(|name| name == of_row.as_str())
+        };
         let find = || {
             let path = request.extensions().get::<MatchedPath>()?.as_str().strip_prefix(&*self.prefix)?;
             let rows = self.by_path.get(if path.is_empty() { "/" } else { path })?;
-            rows.iter().find(|(of_row, _)| of_row == method).map(|(_, guard)| *guard)
+            let row =
+                rows.iter().find(is_announced).or_else(|| rows.iter().find(|(of_row, _)| of_row == method));
+            row.map(|(_, guard)| *guard)
         };
         find().unwrap_or_default()
     }

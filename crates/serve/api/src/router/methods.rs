@@ -92,7 +92,6 @@ pub struct Row {
     pub method: Method,
     /// Whole path, with axum's placeholders.
     pub path: String,
-    #[cfg_attr(not(test), expect(dead_code, reason = "only tests read it"))]
     pub effect: Effect,
     pub guard: Guard,
     /// Whether its handler answers GET, too, as that of a query does.

@@ -1,5 +1,6 @@
 //! A router that remembers its rows, so that the guards can look them up, and tests can ask every endpoint.
 
+use super::effect::Effect;
 use super::methods::{Methods, Row};
 use crate::audit_middleware::DataRead;
 use crate::context::Context;
@@ -55,6 +56,13 @@ impl Table {
     /// Declares the protocol of the rows so far.
     pub fn dialect(mut self, dialect: Dialect) -> Self {
         self.rows.iter_mut().for_each(|row| row.guard.dialect = dialect);
+        self
+    }
+
+    /// Declares the rows so far that only read as [`Dialect::Query`].
+    pub fn reads_are_queries(mut self) -> Self {
+        let reads = self.rows.iter_mut().filter(|row| row.effect == Effect::Reads);
+        reads.for_each(|row| row.guard.dialect = Dialect::Query);
         self
     }
 

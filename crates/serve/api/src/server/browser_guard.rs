@@ -13,7 +13,8 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use base::Error;
 use config::Config;
-use http::{HeaderMap, Method, StatusCode, header};
+use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
+use model::{MatchOp, Matcher};
 use std::net::IpAddr;
 use std::sync::Arc;
 use wire::port::cors::{self, AllowedOrigins};
@@ -25,20 +26,49 @@ pub struct BrowserRules {
     hosts: Arc<[String]>,
     /// Sites whose pages may send data.
     origins: AllowedOrigins,
+    /// Sites whose pages may run queries.
+    query_origins: Option<Matcher>,
+}
+
+/// Reads `trefoil.cors_origin`.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] for a text that is no regular expression.
+pub fn query_origins(config: &Config) -> base::Result<Option<Matcher>> {
+    let pattern = &config.trefoil.cors_origin;
+    let matcher = (!pattern.is_empty()).then(|| Matcher::new("origin", MatchOp::Regex, pattern));
+    matcher.transpose().map_err(|error| {
+        Error::invalid(format!(
+            "trefoil.cors_origin {pattern:?} is not a regular expression such as https://perses[.]example: {error}"
+        ))
+    })
 }
 
 impl BrowserRules {
     /// Reads the settings.
     pub fn new(config: &Config) -> Self {
         let external = sessions::settings::external_url(config).parse::<http::Uri>().unwrap_or_default();
+        // An invalid expression has already been rejected before this point.
+        let query_origins = query_origins(config).unwrap_or_default();
         let config = &config.trefoil;
         let own_host = external.host().filter(|_| config.sign_in.is_enabled()).map(str::to_owned);
         let origins = AllowedOrigins(config.allowed_origins.clone().into());
-        Self { hosts: config.allowed_hosts.iter().cloned().chain(own_host).collect(), origins }
+        Self { hosts: config.allowed_hosts.iter().cloned().chain(own_host).collect(), origins, query_origins }
+    }
+
+    /// The other site that has sent `request`, if that is a query which its pages may run.
+    fn query_origin(&self, request: &Request) -> Option<HeaderValue> {
+        let (allowed, headers) = (self.query_origins.as_ref()?, request.headers());
+        let origin = headers.get(header::ORIGIN)?;
+        // The expression may also cover the server's own UI, which must keep its session.
+        let is_allowed = Guard::of(request.extensions()).dialect == Dialect::Query
+            && origin.to_str().is_ok_and(|origin| allowed.matches(origin))
+            && cors::is_from_other_site(headers, cors::host(request.uri(), headers));
+        (is_allowed && check_host(request, self).is_ok()).then(|| origin.clone())
     }
 }
 
-/// Rejects requests that a page of another site sent, unless it only sends data and may do so.
+/// Rejects requests that a page of another site sent, unless it only sends data or runs a query, and may do so.
 pub async fn refuse_other_sites(allowed: &BrowserRules, mut request: Request, next: Next) -> Response {
     if matches!(Guard::of(request.extensions()).dialect, Dialect::Telemetry(_)) {
         if let Some(answer) = allowed.origins.preflight(request.method(), request.headers()) {
@@ -53,10 +83,40 @@ pub async fn refuse_other_sites(allowed: &BrowserRules, mut request: Request, ne
             return response;
         }
     }
+    if let Some(origin) = allowed.query_origin(&request) {
+        return answer_query(origin, request, next).await;
+    }
     match check(&request, allowed) {
         Ok(()) => next.run(request).await,
         Err(reason) => (StatusCode::FORBIDDEN, reason.to_string()).into_response(),
     }
+}
+
+/// Answers a query of a page of `origin`, or its preflight request. There is no `Access-Control-Allow-Credentials`, so the page
+/// cannot read with a password or certificate that the browser holds.
+async fn answer_query(origin: HeaderValue, mut request: Request, next: Next) -> Response {
+    let mut response = if request.method() == Method::OPTIONS {
+        let names = request.headers().get(header::ACCESS_CONTROL_REQUEST_HEADERS).cloned();
+        let granted =
+            [(header::ACCESS_CONTROL_ALLOW_METHODS, "GET, POST"), (header::ACCESS_CONTROL_MAX_AGE, "7200")];
+        (
+            StatusCode::NO_CONTENT,
+            granted,
+            names.map(|names| [(header::ACCESS_CONTROL_ALLOW_HEADERS, names)]),
+            (),
+        )
+            .into_response()
+    } else {
+        // As for pushes, the other site must bring a token.
+        request.extensions_mut().remove::<Entrance>();
+        next.run(request).await
+    };
+    let headers = response.headers_mut();
+    headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin);
+    // Some answers say only in a header that they are incomplete.
+    headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, HeaderValue::from_static("*"));
+    headers.append(header::VARY, HeaderValue::from_static("origin"));
+    response
 }
 
 fn check(request: &Request, allowed: &BrowserRules) -> base::Result<()> {
@@ -68,6 +128,12 @@ fn check(request: &Request, allowed: &BrowserRules) -> base::Result<()> {
     if (changes || opens_websocket) && cors::is_from_other_site(headers, host) {
         return Err(Error::invalid(cors::OTHER_SITE));
     }
+    check_host(request, allowed)
+}
+
+fn check_host(request: &Request, allowed: &BrowserRules) -> base::Result<()> {
+    let headers = request.headers();
+    let host = cors::host(request.uri(), headers);
     let is_local =
         request.extensions().get::<ClientAddress>().is_some_and(|client| client.0.ip().is_loopback());
     if is_local && is_from_browser(headers) && !is_local_host(host, allowed) {

@@ -28,7 +28,7 @@ async fn compressed(context: &Context, response: Response) -> Result<Response> {
     let body = body.to_bytes();
     let gzipped = context.pool().run(move || gzip(&body, Compression::fast())).await??;
     parts.headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
-    parts.headers.insert(header::VARY, HeaderValue::from_static("Accept-Encoding"));
+    parts.headers.append(header::VARY, HeaderValue::from_static("Accept-Encoding"));
     parts.headers.remove(header::CONTENT_LENGTH);
     Ok(Response::from_parts(parts, Body::from(gzipped)))
 }

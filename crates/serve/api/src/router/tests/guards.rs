@@ -5,12 +5,14 @@ use crate::shutdown::ShutdownSignal;
 use axum::response::Response;
 
 const SITE: &str = "https://shop.example";
+const DASHBOARDS: &str = "https://perses.example";
 
-/// The main port of a server below `/base` to which pages of [`SITE`] may send data.
+/// The main port of a server below `/base` to which pages of [`SITE`] may send data, and which those of [`DASHBOARDS`] may query.
 fn service(require_token: bool) -> Router {
     let mut config = config::Config::for_tests();
     config.server.http_path_prefix = "/base".to_owned();
     (config.trefoil.require_token, config.trefoil.allowed_origins) = (require_token, vec![SITE.to_owned()]);
+    config.trefoil.cors_origin = "https://(perses|other)[.]example".to_owned();
     let context = context(Limits::default()).with(|parts| parts.core.config = Arc::new(config));
     crate::server::http_service(&context, &ShutdownSignal::never())
 }
@@ -72,6 +74,57 @@ async fn other_sites_only_send_telemetry() {
     }
     assert_eq!(send(&service, "GET /flush", &headers).await.status(), 403);
     assert_ne!(send(&service, "GET /ui/flush", &headers).await.status(), 403);
+}
+
+/// Whether the preflight request for `call` is granted to pages of `origin`, and whether they can read the answer to `call`.
+async fn cors_grants(service: &Router, origin: &str, call: &str) -> [bool; 2] {
+    let (method, path) = call.split_once(' ').unwrap();
+    let headers =
+        [("origin", origin), ("sec-fetch-site", "cross-site"), ("access-control-request-method", method)];
+    let answers =
+        [send(service, &format!("OPTIONS {path}"), &headers).await, send(service, call, &headers[..2]).await];
+    answers.map(|answer| {
+        answer.headers().get(header::ACCESS_CONTROL_ALLOW_ORIGIN).is_some_and(|allowed| allowed == origin)
+    })
+}
+
+#[tokio::test]
+async fn only_allowed_sites_query_and_they_change_nothing() {
+    let by_default = crate::server::http_service(&context(Limits::default()), &ShutdownSignal::never());
+    let headers = [("origin", DASHBOARDS), ("sec-fetch-site", "cross-site")];
+    let request = headers
+        .iter()
+        .fold(Request::get("/api/v1/labels"), |request, (name, value)| request.header(*name, *value));
+    let answer = by_default.oneshot(request.body(Body::empty()).unwrap()).await.unwrap();
+    assert!(answer.status() == 200 && !answer.headers().contains_key(header::ACCESS_CONTROL_ALLOW_ORIGIN));
+
+    let (service, mut open) = (service(true), Vec::new());
+    for row in rows(&context(Limits::default())) {
+        let call = format!("{} {}", row.method, row.path.replace(['{', '}', '*'], ""));
+        let [is_granted, is_readable] = cors_grants(&service, DASHBOARDS, &call).await;
+        assert_eq!(is_granted, is_readable, "{call}");
+        if is_readable {
+            assert_eq!(row.effect, Effect::Reads, "{call}");
+            for other in [SITE, "https://perses.example.org", "null"] {
+                assert_eq!(cors_grants(&service, other, &call).await, [false; 2], "{other} {call}");
+            }
+            let answer = send(&service, &call, &headers).await;
+            assert_eq!(answer.status(), 401, "{call} still needs a token");
+            assert!(!answer.headers().contains_key(header::ACCESS_CONTROL_ALLOW_CREDENTIALS), "{call}");
+            open.push(call);
+        }
+    }
+    let queries = "(GET|POST) (/api/v1/query_range|/prometheus/api/v1/labels|/loki/api/v1/query_range)";
+    let more =
+        "GET (/api/search|/tempo/api/search|/api/v2/traces/id|/api/v2/spans|/api/v1/metadata|/api/v1/rules)";
+    for call in [queries, more].into_iter().flat_map(access::expand) {
+        assert!(open.contains(&call), "{call}");
+    }
+    for call in
+        access::expand("GET (/config|/trefoil/api/v1/tokens|/trefoil/api/v1/session|/loki/api/v1/delete)")
+    {
+        assert!(!open.contains(&call), "{call}");
+    }
 }
 
 #[tokio::test]
