@@ -149,6 +149,7 @@ pub const SUITES: &[Suite] = &[
             "crates/app/importer/",
             "crates/archive/export/",
             "crates/collect/discovery/",
+            "crates/collect/forward/",
             "crates/collect/metricfile/",
             "crates/collect/scrape/",
             "crates/collect/statsd/",
@@ -259,6 +260,7 @@ pub const SUITES: &[Suite] = &[
         paths: &[&[
             "crates/app/migrate/src/agent",
             "crates/collect/agent",
+            "crates/collect/forward/",
             "crates/collect/logfile/",
             "crates/collect/operators/",
             "crates/collect/processor/",

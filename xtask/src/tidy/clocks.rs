@@ -49,6 +49,7 @@ const MONOTONIC_CLOCK: Rule = Rule {
         "analysis/",
         "alerting/",
         "ingestion/",
+        "collect/forward/",
         "archive/",
         "serve/",
         "app/server/",

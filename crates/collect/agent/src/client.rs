@@ -34,6 +34,7 @@ use base::{Backoff, Error, Result, masked};
 use connect::{HttpClient, IdentityOptions};
 use detail::DetailWork;
 use file::FileExporter;
+use forward::Sender;
 use grpc::Channel;
 use http::Addresses;
 use location::Location;
@@ -87,6 +88,7 @@ pub struct Client {
     /// Takes the place of `http` for a client that is scraped.
     prometheus: Option<PrometheusExporter>,
     format: OtlpFormat,
+    remote_write: Sender,
     /// Carries the requests in OTLP if the server has gRPC.
     channel: Option<Channel>,
     outbox: Arc<Outbox>,
@@ -173,6 +175,7 @@ pub fn check(config: &ClientConfig) -> Result<()> {
     }
     producer(config)?;
     OtlpFormat::new(config)?;
+    remote_write(config)?;
     config.file_exporter.as_ref().map(FileExporter::new).transpose()?;
     config.prometheus_exporter.as_ref().map(PrometheusExporter::new).transpose()?;
     Addresses::new(config)?;
@@ -197,6 +200,10 @@ fn producer(config: &ClientConfig) -> Result<Option<Producer>> {
         ));
     }
     Producer::new(kafka).map(Some).map_err(|error| Error::invalid(format!("kafka_producer: {error}")))
+}
+
+fn remote_write(config: &ClientConfig) -> Result<Sender> {
+    Sender::new(masked::url(&server_name(config)), &config.protobuf_message)
 }
 
 fn http_client(config: &ClientConfig) -> Result<HttpClient> {
@@ -254,6 +261,7 @@ impl Client {
             file: config.file_exporter.as_ref().map(FileExporter::new).transpose()?,
             prometheus: config.prometheus_exporter.as_ref().map(PrometheusExporter::new).transpose()?,
             format,
+            remote_write: remote_write(config)?,
             channel: (format.transport == Transport::Grpc).then(|| Channel::new(config)),
             location,
             working_targets: WorkingTargets::open(outbox.directory()),
@@ -523,10 +531,37 @@ impl Client {
         body: bytes::Bytes,
         timeout: Duration,
     ) -> Result<Answer> {
+        if !request.is_remote_write() {
+            let headers = request.headers(addresses.line_protocol, self.format);
+            return self.post_once(addresses, request, &headers, body, timeout).await;
+        }
+        // Scraped samples go to the client's tenant. Other tenants must not get their help texts.
+        let is_described = self.remote_write.describes_series() && request.tenant() == self.config.tenant_id;
+        let descriptions = if is_described {
+            self.facts.sources.scrapers.descriptions_for(&self.server)
+        } else {
+            Vec::new()
+        };
+        let sent = self.remote_write.send(&body, &descriptions, move |message| {
+            Box::pin(async move {
+                self.post_once(addresses, request, &message.headers, message.body, timeout).await
+            })
+        });
+        sent.await
+    }
+
+    /// Posts `body` with the headers of its `protocol`.
+    async fn post_once(
+        &self,
+        addresses: &Addresses,
+        request: &Request<'_>,
+        protocol: &[(&str, &str)],
+        body: bytes::Bytes,
+        timeout: Duration,
+    ) -> Result<Answer> {
         let url = request.target(addresses);
         let channel = self.channel.as_ref().filter(|_| request.is_otlp(addresses.line_protocol));
         let post = channel.map_or_else(|| self.http.push(url.as_str()), |channel| channel.request(url))?;
-        let protocol = request.headers(addresses.line_protocol, self.format);
         let is_free = |name: &str| !protocol.iter().any(|(taken, _)| name.eq_ignore_ascii_case(taken));
         let own = self.config.headers.iter().filter(|(name, _)| is_free(name));
         let tenant = Some(("x-scope-orgid", request.tenant())).filter(|(_, tenant)| !tenant.is_empty());

@@ -24,7 +24,7 @@ mod traces;
 
 pub use input::GraphInput;
 pub use records::as_lines;
-pub use series::{SERIES_MAX, SeriesRow, compressed, of_batch as rows_of_batch};
+pub use series::{SERIES_MAX, SeriesRow, of_batch as rows_of_batch};
 pub use stages::{HELD_KIND, Turn};
 
 use crate::entry::Entry;

@@ -1,6 +1,7 @@
 //! The scrape targets of all sources, for the agent's status and for its reports to servers.
 
 use crate::hostname::hostname;
+use forward::DescriptionTable;
 use parking_lot::Mutex;
 use scrape::list::{TargetFilter, merge};
 use scrape::{Scraper, WeakScraper};
@@ -15,6 +16,8 @@ pub struct Scrapers(Arc<Mutex<Vec<Entry>>>);
 #[derive(Debug)]
 struct Entry {
     scraper: WeakScraper,
+    /// Types and help texts of the metrics that it has scraped.
+    descriptions: Arc<DescriptionTable>,
     /// Servers that get the scraper's samples. Other servers may belong to another tenant, so its targets are not reported to
     /// them.
     servers: BTreeSet<String>,
@@ -22,10 +25,10 @@ struct Entry {
 
 impl Scrapers {
     /// Adds a scraper whose samples go to `servers`.
-    pub fn add(&self, scraper: &Scraper, servers: BTreeSet<String>) {
+    pub fn add(&self, scraper: &Scraper, descriptions: Arc<DescriptionTable>, servers: BTreeSet<String>) {
         let mut entries = self.0.lock();
         entries.retain(|entry| entry.scraper.upgrade().is_some());
-        entries.push(Entry { scraper: scraper.downgrade(), servers });
+        entries.push(Entry { scraper: scraper.downgrade(), descriptions, servers });
     }
 
     /// All targets of this agent.
@@ -44,6 +47,13 @@ impl Scrapers {
     /// The targets whose samples go to `server`.
     pub fn list_for(&self, server: &str) -> TargetList {
         list_of(&self.scrapers(|entry| entry.servers.contains(server)))
+    }
+
+    /// The descriptions of the scraped metrics that go to `server`.
+    pub fn descriptions_for(&self, server: &str) -> Vec<Arc<DescriptionTable>> {
+        let entries = self.0.lock();
+        let own = entries.iter().filter(|entry| entry.servers.contains(server));
+        own.map(|entry| entry.descriptions.clone()).collect()
     }
 
     fn scrapers(&self, is_wanted: impl Fn(&Entry) -> bool) -> Vec<Scraper> {

@@ -35,6 +35,9 @@ client_settings! {
         signals: Vec<String> = Vec::new(),
         /// URL for metrics in remote write. Empty: `/api/v1/write` of the same server.
         metrics_url: String = String::new(),
+        /// Version of remote write: `prometheus.WriteRequest` (1.0), or `io.prometheus.write.v2.Request` (2.0). A server that rejects
+        /// 2.0 gets 1.0.
+        protobuf_message: String = "prometheus.WriteRequest".to_owned(),
         /// URL for traces in OTLP. Empty: `/v1/traces` of the same server.
         traces_url: String = String::new(),
         /// URL of any other OTLP server, such as `http://collector:4318`, instead of `url`. Lines, traces and metrics in OTLP go to

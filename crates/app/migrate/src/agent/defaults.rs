@@ -105,6 +105,25 @@ loki.write "a" { endpoint { url = "http://a/loki/api/v1/push" } }
         loaded("a.alloy", &ALLOY.replace("@host", host).replace("@scrape", scrape).replace("@metric", metric))
     }
 
+    #[test]
+    fn the_version_of_remote_write_changes_nothing_else_in_the_clients() {
+        const V2: &str = "io.prometheus.write.v2.Request";
+        let collector = "{receivers: {otlp: {protocols: {grpc: }}}, exporters: {prometheusremotewrite: {endpoint: 'http://a/push' @}}, \
+                         service: {pipelines: {metrics: {receivers: [otlp], exporters: [prometheusremotewrite]}}}}";
+        let alloy = ALLOY.replace("@host", "").replace("@scrape", "").replace("@metric", "");
+        let alloy = alloy.replace(r#""http://a/api/v1/push""#, "\"http://a/api/v1/push\"\n@\n");
+        let files = [
+            ("a.yaml", collector, format!(", protobuf_message: {V2}")),
+            ("a.alloy", &alloy, format!("protobuf_message = {V2:?}")),
+        ];
+        for (name, file, key) in files {
+            let [mut expected, found] = ["", &key].map(|key| loaded(name, &file.replace('@', key)).clients);
+            expected.iter_mut().find(|client| !client.metrics_url.is_empty()).unwrap().protobuf_message =
+                V2.to_owned();
+            assert_eq!(found, expected, "{name}");
+        }
+    }
+
     fn prefixes(config: &AgentConfig) -> Vec<&str> {
         let stages = config.scrape_configs[0].pipeline_stages.iter();
         stages.map(|stage| stage["metrics"]["lines_total"]["prefix"].as_str().unwrap()).collect()

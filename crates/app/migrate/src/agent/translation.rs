@@ -25,8 +25,11 @@ pub struct Translation {
     pub written: Vec<Part>,
 }
 
-/// Keys of a client that are not options.
-const OWN_KEYS: &[&str] = &["url", "metrics_url", "traces_url", "otlp_url", "signals"];
+/// Keys of a client that do not keep exporters from sharing it.
+const OWN_KEYS: &[&str] = &["url", "metrics_url", "traces_url", "otlp_url", "signals", VERSION_KEY];
+
+/// Key with the version of remote write. It concerns no other signal, and a new client would change the names in the disk buffer.
+const VERSION_KEY: &str = "protobuf_message";
 
 /// Key of an endpoint that has no URL. The client is known by its name, and the options say where it sends.
 pub const NAMED_CLIENT: &str = "name";
@@ -213,7 +216,7 @@ impl Translation {
             let known = OWN_KEYS.iter().find_map(|key| client.get(*key)?.as_str());
             let signals = client.get("signals").and_then(Value::as_array);
             has_same_protocol
-                && others.eq(options.iter())
+                && others.eq(options.iter().filter(|(key, _)| *key != VERSION_KEY))
                 && known.map(origin) == Some(origin(url))
                 && client.get(*key).is_none_or(|known| known == url)
                 && signals.is_some_and(|signals| !signals.contains(&signal.name().into()))
@@ -230,6 +233,7 @@ impl Translation {
         if let Some(client) = clients[at].as_object_mut() {
             client.insert((*key).to_owned(), url.clone().into());
             push(client, "signals", signal.name().into());
+            client.extend(options.get(VERSION_KEY).map(|name| (VERSION_KEY.to_owned(), name.clone())));
             let metrics_url = endpoint.remote_write().filter(|_| signal == Signal::Sample);
             client.extend(metrics_url.map(|url| ("metrics_url".to_owned(), url.into())));
         }

@@ -122,8 +122,8 @@ pub fn halves(signal: Signal, request: &[u8]) -> Option<[Vec<u8>; 2]> {
 
 /// Splits the series of a compressed request of remote write.
 pub fn series_halves(request: &[u8]) -> Option<[Vec<u8>; 2]> {
-    let halves = split(&snap::raw::Decoder::new().decompress_vec(request).ok()?, &LEVELS[..1])?;
-    let [first, second] = halves.map(|half| snap::raw::Encoder::new().compress_vec(&half).ok());
+    let halves = split(&forward::decompressed(request).ok()?, &LEVELS[..1])?;
+    let [first, second] = halves.map(|half| forward::compressed(&half).ok().map(Vec::from));
     Some([first?, second?])
 }
 

@@ -311,16 +311,18 @@ impl<'r> Request<'r> {
         }
     }
 
-    /// Headers that the protocol needs.
+    /// Whether the request is one of remote write.
+    pub fn is_remote_write(&self) -> bool {
+        matches!(&self.body, Body::Signal(request) if request.protocol == Protocol::RemoteWrite)
+    }
+
+    /// Headers that lines or OTLP need.
     pub fn headers(&self, protocol: LineProtocol, format: OtlpFormat) -> Vec<(&'static str, &'static str)> {
-        const PROTOBUF: (&str, &str) = ("content-type", "application/x-protobuf");
-        match &self.body {
-            _ if self.is_otlp(protocol) => format.headers(),
-            // The push API of Loki has snappy without a header.
-            Body::Lines(_) => vec![PROTOBUF],
-            Body::Signal(_) => {
-                vec![PROTOBUF, ("content-encoding", "snappy"), ("x-prometheus-remote-write-version", "0.1.0")]
-            }
+        // The push API of Loki has snappy without a header.
+        if self.is_otlp(protocol) {
+            format.headers()
+        } else {
+            vec![("content-type", "application/x-protobuf")]
         }
     }
 

@@ -29,6 +29,16 @@ async fn start_part(
     part: OutboxPart,
     answer: impl Fn(usize, &HeaderMap) -> TestAnswer + Clone + Send + Sync + 'static,
 ) -> (Arc<Outbox>, Intake, mpsc::UnboundedReceiver<HeaderMap>) {
+    start_with(directory, part, ClientConfig::default(), answer).await
+}
+
+/// Works like [`start_part`], with further settings from `config`.
+async fn start_with(
+    directory: &Path,
+    part: OutboxPart,
+    config: ClientConfig,
+    answer: impl Fn(usize, &HeaderMap) -> TestAnswer + Clone + Send + Sync + 'static,
+) -> (Arc<Outbox>, Intake, mpsc::UnboundedReceiver<HeaderMap>) {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     let (sender, requests) = mpsc::unbounded_channel();
@@ -52,7 +62,7 @@ async fn start_part(
         batchwait: Period(1),
         report_interval: Period(0),
         drop_rate_limited_batches: true,
-        ..ClientConfig::default()
+        ..config
     };
     // Only a pause that the server names is shorter than a test.
     config.backoff_config.min_period = Period::seconds(600);
@@ -73,6 +83,37 @@ fn lines(ages_ns: &[i64]) -> Delivery {
     let labels = Labels::from_pairs([("job", "test")]);
     let entries = ages_ns.iter().map(|age_ns| Entry::new(now_ns - age_ns, age_ns.to_string(), &labels));
     Delivery { entries: entries.collect(), ..Delivery::default() }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn buffered_samples_are_sent_in_the_version_that_the_server_knows() {
+    const VERSION: &str = "x-prometheus-remote-write-version";
+    for (knows_2, expected) in [(true, &["2.0.0", "2.0.0"][..]), (false, &["2.0.0", "0.1.0", "0.1.0"])] {
+        let directory = tempfile::tempdir().unwrap();
+        let config = ClientConfig {
+            protobuf_message: "io.prometheus.write.v2.Request".to_owned(),
+            ..ClientConfig::default()
+        };
+        let answer = move |_: usize, headers: &HeaderMap| match (headers[VERSION] == "2.0.0", knows_2) {
+            (true, true) => (StatusCode::NO_CONTENT, [("x-prometheus-remote-write-samples-written", "1")]),
+            (true, false) => (StatusCode::UNSUPPORTED_MEDIA_TYPE, NO_HEADER),
+            (false, _) => (StatusCode::NO_CONTENT, NO_HEADER),
+        };
+        let (outbox, intake, mut requests) =
+            start_with(directory.path(), OutboxPart::Signals, config, answer).await;
+        let series = wire::series::Series {
+            labels: vec![(b"__name__", b"up")],
+            floats: vec![(1, 1.0)],
+            ..Default::default()
+        };
+        let body = forward::compressed(&wire::prometheus::encode::write_request(&[series], &[])).unwrap();
+        let request = crate::outbox::SignalRequest { protocol: Protocol::RemoteWrite, tenant: None, body };
+        assert!(intake.store(Delivery::of_requests(vec![request; 2])).await);
+        outbox.wait_until_sent(Duration::from_secs(20)).await;
+        let versions =
+            std::iter::from_fn(|| requests.try_recv().ok()).map(|headers| headers[VERSION].clone());
+        assert_eq!(Vec::from_iter(versions), expected);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -6,11 +6,11 @@ mod exporter;
 use crate::client::naming::{self, Conventions, Naming};
 use crate::outbox::{Protocol, SignalRequest};
 use base::{Error, Result};
-use bytes::Bytes;
 use config::alerting::RelabelConfig;
 use config::keys::Keys;
 use discovery::relabel::Relabeling;
 use exporter::SeriesExporter;
+use forward::{compressed, decompressed, family_names};
 use model::sample::{Histogram, Sample};
 use model::{Batch, Labels, LabelsBuilder, Tenant};
 use parking_lot::Mutex;
@@ -27,8 +27,6 @@ use wire::series::{Exemplar, MetricDescription, MetricMetadata, Series, SeriesVi
 
 /// Maximum number of cached relabelling results. The cache is cleared when it is full.
 const RESULTS_MAX: usize = 100_000;
-/// Maximum size of a request after decompression.
-const MESSAGE_BYTES_MAX: u64 = 128 << 20;
 
 /// Maximum number of series in one request. Servers reject much larger ones.
 pub const SERIES_MAX: usize = 10_000;
@@ -52,7 +50,6 @@ pub struct SeriesRow {
 
 /// The series of a scrape of `target`.
 pub fn of_batch(batch: &Batch, target: Labels, descriptions: Vec<MetricDescription>) -> Vec<SeriesRow> {
-    const SUFFIXES: [&str; 7] = ["", "_bucket", "_count", "_sum", "_total", "_info", "_created"];
     let descriptions: Vec<_> = descriptions.into_iter().map(Arc::new).collect();
     let by_name: HashMap<&str, _> = descriptions.iter().map(|known| (known.name.as_str(), known)).collect();
     let target = Some(Arc::new(target));
@@ -60,8 +57,7 @@ pub fn of_batch(batch: &Batch, target: Labels, descriptions: Vec<MetricDescripti
     for stream in batch.streams() {
         let labels = stream.labels.to_owned();
         let name = labels.get("__name__").unwrap_or_default();
-        let description =
-            SUFFIXES.iter().find_map(|suffix| by_name.get(name.strip_suffix(suffix)?).copied()).cloned();
+        let description = family_names(name).find_map(|name| by_name.get(name).copied()).cloned();
         let mut row = SeriesRow { labels, description, target: target.clone(), ..SeriesRow::default() };
         for sample in stream.rows() {
             let ts_ms = sample.ts_ns / 1_000_000;
@@ -84,12 +80,7 @@ pub fn of_batch(batch: &Batch, target: Labels, descriptions: Vec<MetricDescripti
 /// # Errors
 /// [`WireError`] for a damaged body.
 pub fn of_request(body: &[u8]) -> std::result::Result<Vec<SeriesRow>, WireError> {
-    let length = snap::raw::decompress_len(body).map_err(|error| WireError::invalid(error.to_string()))?;
-    if length as u64 > MESSAGE_BYTES_MAX {
-        return Err(WireError::too_large("the samples are too many for one request"));
-    }
-    let message = snap::raw::Decoder::new().decompress_vec(body);
-    let message = message.map_err(|error| WireError::invalid(error.to_string()))?;
+    let message = decompressed(body)?;
     let mut rows = Rows::default();
     write_v1::decode(&message, &mut rows)?;
     Ok(rows.rows)
@@ -110,15 +101,6 @@ pub fn requests(rows: &[SeriesRow], tenant: Option<&Tenant>) -> Result<Vec<Signa
         Ok(SignalRequest { protocol: Protocol::RemoteWrite, tenant: tenant.cloned(), body })
     };
     rows.chunks(SERIES_MAX).map(request).collect()
-}
-
-/// The body of remote write for `request`.
-///
-/// # Errors
-/// [`base::ErrorKind::Limit`] for more than 4 GiB.
-pub fn compressed(request: &[u8]) -> Result<Bytes> {
-    let body = snap::raw::Encoder::new().compress_vec(request);
-    body.map(Bytes::from).map_err(|error| Error::limit("too many samples at once").with_source(error))
 }
 
 impl SeriesRow {

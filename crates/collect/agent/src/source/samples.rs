@@ -1,8 +1,9 @@
 //! Encodes samples as remote write requests for the outbox.
 
-use crate::graph::{GraphInput, SERIES_MAX, SeriesRow, compressed};
+use crate::graph::{GraphInput, SERIES_MAX, SeriesRow};
 use crate::outbox::{Intake, Protocol, SignalRequest};
 use base::{Error, Result};
+use forward::compressed;
 use wire::series::{METRIC_NAME, Series};
 
 /// A sample with its labels.

@@ -12,14 +12,13 @@ use crate::outbox::Intake;
 use agent_config::{AgentConfig, SendTo};
 use base::{Clock, Error, Pool, Result};
 use config::scrape::{GlobalConfig, ScrapeConfig};
-use model::sample::Sample;
+use forward::{DescriptionTable, series_of};
 use model::select::BoxFuture;
-use model::{Batch, Labels, LabelsRef, Tenant};
+use model::{Batch, Labels, Tenant};
 use scrape::{MetricDescription, Receiver, Scraper};
 use std::any::Any;
 use std::sync::Arc;
 use tokio::sync::watch;
-use wire::series::{Exemplar, Label, Series};
 
 /// The jobs of `prometheus.scrape_configs` that share a route and the same value of `is_divided`.
 struct ScrapeJobs {
@@ -96,8 +95,10 @@ impl Source for ScrapeJobs {
 /// The system has no further thread.
 pub fn scraper(job: &Job, is_divided: bool) -> Result<Scraper> {
     let SampleOutput { intake, graph_input, clock, .. } = job.sample_output();
+    let receiver = Arc::new(ScrapedSamples::new(intake, graph_input, clock.clone()));
+    let descriptions = receiver.descriptions.clone();
     let environment = scrape::Environment {
-        receiver: Arc::new(ScrapedSamples::new(intake, graph_input, clock.clone())),
+        receiver,
         tenant: Tenant::single(),
         pool: Pool::new(1)?,
         clock,
@@ -109,7 +110,7 @@ pub fn scraper(job: &Job, is_divided: bool) -> Result<Scraper> {
     } else {
         Scraper::new(environment)
     };
-    job.sources.scrapers.add(&scraper, job.input().metric_servers());
+    job.sources.scrapers.add(&scraper, descriptions, job.input().metric_servers());
     Ok(scraper)
 }
 
@@ -119,12 +120,13 @@ pub struct ScrapedSamples {
     intake: Intake,
     graph_input: GraphInput,
     clock: Clock,
+    descriptions: Arc<DescriptionTable>,
 }
 
 impl ScrapedSamples {
     /// Creates a receiver that passes samples through `graph_input` to `intake`.
     pub fn new(intake: Intake, graph_input: GraphInput, clock: Clock) -> Self {
-        Self { intake, graph_input, clock }
+        Self { intake, graph_input, clock, descriptions: Arc::default() }
     }
 }
 
@@ -141,30 +143,8 @@ impl Receiver for ScrapedSamples {
     ) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             let requests = || {
-                let mut series: Vec<Series<'_>> = batch
-                    .streams()
-                    .map(|stream| {
-                        let mut series = Series { labels: labels(stream.labels), ..Series::default() };
-                        for row in stream.rows() {
-                            let ts_ms = row.ts_ns / 1_000_000;
-                            match Sample::decode(row.body) {
-                                Some(Sample::Float(value)) => series.floats.push((ts_ms, value)),
-                                Some(Sample::Histogram(histogram)) => {
-                                    series.histograms.push((ts_ms, *histogram));
-                                }
-                                Some(Sample::Exemplar(value)) => {
-                                    series.exemplars.push(Exemplar {
-                                        ts_ms,
-                                        value,
-                                        labels: labels(row.metadata),
-                                    });
-                                }
-                                None => {}
-                            }
-                        }
-                        series
-                    })
-                    .collect();
+                let mut series =
+                    Vec::from_iter(batch.streams().map(|stream| series_of(stream.labels, stream.rows())));
                 self.graph_input.add_external_labels(&mut series);
                 encode(&series)
             };
@@ -184,9 +164,7 @@ impl Receiver for ScrapedSamples {
         })
     }
 
-    fn describe(&self, _: Vec<MetricDescription>) {}
-}
-
-fn labels(labels: LabelsRef<'_>) -> Vec<Label<'_>> {
-    labels.pairs().collect()
+    fn describe(&self, metrics: Vec<MetricDescription>) {
+        self.descriptions.add(metrics);
+    }
 }

@@ -176,7 +176,6 @@ pub const LOGS_ENDPOINT: Harmless = &[("max_backoff_retries", BUFFER), ("queue_c
 /// Keys of an `endpoint` of `prometheus.remote_write`.
 pub const METRICS_ENDPOINT: Harmless = &[
     ("metadata_config", METADATA),
-    ("protobuf_message", "both versions of remote write carry the same samples"),
     ("queue_config", BUFFER),
     ("round_robin_dns", "it only chooses among the addresses of one server"),
     ("send_native_histograms", "the sources decide whether native histograms are collected"),

@@ -58,6 +58,7 @@ pub fn metrics(keys: &Keys, network: &mut Network) -> KeyEffect {
         let (url, mut options) = common(endpoint);
         options
             .extend(["sigv4", "azuread", "google_iam"].iter().filter_map(|key| client::entry(endpoint, key)));
+        options.extend(endpoint.renamed(&["protobuf_message"]));
         endpoint.only("send_exemplars", &true.into(), NO_SETTING);
         endpoint.allow(harmless::METRICS_ENDPOINT);
         let server = format!("{}.{}", keys.path(), at + 1);

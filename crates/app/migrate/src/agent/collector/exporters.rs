@@ -183,11 +183,7 @@ fn remote_write(network: &mut Network, part: String, keys: &Keys, mut options: O
     const CLASSIC: &str = "the agent sends explicit buckets as classic histograms; remove the key";
     http(keys, keys, &mut options);
     keys.allow(REMOTE_WRITE);
-    keys.only(
-        "protobuf_message",
-        &json!("prometheus.WriteRequest"),
-        "the agent sends remote write 1.0; remove the key",
-    );
+    options.extend(keys.renamed(&["protobuf_message"]));
     keys.only("convert_explicit_histograms_to_nhcb", &json!(false), CLASSIC);
     keys.allow(&[("keep_classic_histograms", "the agent always sends classic histograms")]);
     let created = keys.section("export_created_metric");
@@ -202,6 +198,10 @@ fn remote_write(network: &mut Network, part: String, keys: &Keys, mut options: O
     let mut settings = series_settings(keys);
     settings.insert("conventions".to_owned(), "collector".into());
     settings.extend(keys.renamed(&["external_labels", "send_metadata"]));
+    // In remote write 2.0, the Collector always sends metadata.
+    if options.get("protobuf_message").is_some_and(|name| name == "io.prometheus.write.v2.Request") {
+        settings.insert("send_metadata".to_owned(), true.into());
+    }
     settings.extend(keys.section("target_info").renamed(&["enabled=include_target_info"]));
     settings.extend(
         keys.flag("disable_scope_info").map(|off| ("include_scope_labels".to_owned(), (!off).into())),

@@ -1,9 +1,9 @@
 //! Turns pushes into the requests that the agent sends on: samples as remote write 1.0 or OTLP, spans as OTLP.
 
-use crate::graph::compressed;
 use crate::outbox::{Protocol, SignalRequest};
 use crate::source::push::Push;
 use crate::source::push::memory::Reservation;
+use forward::compressed;
 use wire::otlp::metrics::json_to_proto;
 use wire::otlp::traces::encode_proto;
 use wire::port::{MessageFormat, PushError, PushOutcome, SampleCounts, spans};

@@ -4,7 +4,6 @@ use base::{Error, Result};
 use outbox::{Answer, Verdict};
 use parking_lot::Mutex;
 use std::fmt;
-use std::sync::Arc;
 
 /// Headers in which a server of version 2.0 counts what it has written.
 const WRITTEN_HEADERS: [&str; 3] = [
@@ -48,9 +47,9 @@ impl fmt::Display for Version {
     }
 }
 
-/// The version that a server gets: the one of the settings, unless its answers show that it knows only the other. Clones share it.
-#[derive(Clone, Debug)]
-pub struct AgreedVersion(Arc<Mutex<Agreement>>);
+/// The version that a server gets: the one of the settings, unless its answers show that it knows only the other.
+#[derive(Debug)]
+pub struct AgreedVersion(Mutex<Agreement>);
 
 #[derive(Debug)]
 struct Agreement {
@@ -63,7 +62,7 @@ impl AgreedVersion {
     /// Starts with the configured version. Every server that supports 2.0 must also support 1.0, so only 1.0 is certain from the
     /// start.
     pub fn new(version: Version) -> Self {
-        Self(Arc::new(Mutex::new(Agreement { version, is_certain: version == Version::V1 })))
+        Self(Mutex::new(Agreement { version, is_certain: version == Version::V1 }))
     }
 
     /// The version of the next message.
@@ -71,20 +70,26 @@ impl AgreedVersion {
         self.0.lock().version
     }
 
-    /// Whether `answer` to a message of `version` shows that the server does not know this version.
-    pub fn is_refuted_by(&self, version: Version, answer: &Answer) -> bool {
-        let agreement = self.0.lock();
-        !agreement.is_certain && version == agreement.version && is_unknown(version, answer)
-    }
-
-    /// Takes the other version than `refuted` from now on.
-    pub fn change(&self, refuted: Version) {
+    /// Whether `answer` to a message of `version` shows that `server` does not know this version. It gets the other one from then on.
+    pub fn is_refuted_by(&self, version: Version, answer: &Answer, server: &str) -> bool {
         let mut agreement = self.0.lock();
-        *agreement = match refuted {
-            Version::V2 => Agreement { version: Version::V1, is_certain: false },
-            // The server knows 2.0 alone, and does not say what it has written.
-            Version::V1 => Agreement { version: Version::V2, is_certain: true },
-        };
+        if !is_unknown(version, answer) {
+            return false;
+        }
+        // If the versions differ, the answer to a concurrent request has changed it already.
+        if version == agreement.version && !agreement.is_certain {
+            *agreement = match version {
+                Version::V2 => Agreement { version: Version::V1, is_certain: false },
+                // The server knows 2.0 alone, and does not say what it has written.
+                Version::V1 => Agreement { version: Version::V2, is_certain: true },
+            };
+            tracing::warn!(
+                remote = server,
+                "the server does not know {version}; it gets {} from now on",
+                agreement.version
+            );
+        }
+        version != agreement.version
     }
 }
 

@@ -1,11 +1,12 @@
 //! Sends the queue to one server.
 
 use crate::connection::Connection;
-use crate::description::{DescriptionTable, Descriptions, send_descriptions};
+use crate::description::{Descriptions, send_descriptions};
+use crate::description_table::DescriptionTable;
+use crate::message::compressed;
 use crate::metrics::RemoteMetrics;
 use crate::queue::BatchQueue;
 use crate::request::{Request, RequestBuilder, Selection};
-use crate::version::{AgreedVersion, Version};
 use base::metrics::Registry;
 use base::unit::{MS_NS, SECOND_NS};
 use base::{Backoff, Clock, Error, Result, masked};
@@ -41,7 +42,8 @@ pub struct Remote {
     name: String,
     config: RemoteWriteConfig,
     connection: Connection,
-    version: AgreedVersion,
+    /// Descriptions that version 2.0 sends with the series; empty if `metadata_config` forbids it.
+    descriptions: Vec<Arc<DescriptionTable>>,
     selection: Selection,
     requests: RequestBuilder,
     metrics: RemoteMetrics,
@@ -57,8 +59,7 @@ impl Remote {
     pub fn new(global: &GlobalConfig, config: &RemoteWriteConfig, registry: &Registry) -> Result<Self> {
         let name = name(config);
         let invalid = |error: Error| Error::invalid(format!("remote_write {name:?}")).with_source(error);
-        let connection = Connection::new(config).map_err(invalid)?;
-        let version = Version::of_message(&config.protobuf_message).map_err(invalid)?;
+        let connection = Connection::new(&name, config).map_err(invalid)?;
         let external_labels =
             global.external_labels.iter().map(|(name, value)| (name.clone(), value.clone()));
         let selection = Selection {
@@ -67,15 +68,13 @@ impl Remote {
             has_exemplars: config.send_exemplars,
             has_histograms: config.send_native_histograms,
             oldest_ms: i64::MIN,
-            version,
-            descriptions: DescriptionTable::default(),
         };
         let metrics = RemoteMetrics::new(registry, &name, &masked::url(&config.url));
         Ok(Self {
             name,
             config: config.clone(),
             connection,
-            version: AgreedVersion::new(version),
+            descriptions: Vec::new(),
             selection,
             requests: RequestBuilder::default(),
             metrics,
@@ -97,9 +96,9 @@ impl Remote {
     async fn run(&mut self, queue: BatchQueue, clock: Clock, descriptions: Arc<Descriptions>) {
         // A panic may have left half a request.
         self.requests = RequestBuilder::default();
-        let (connection, version) = (self.connection.clone(), self.version.clone());
+        let connection = self.connection.clone();
         let config = self.config.metadata_config.clone();
-        let send_descriptions = send_descriptions(&connection, &version, &config, &descriptions);
+        let send_descriptions = send_descriptions(&connection, &config, &descriptions);
         tokio::join!(self.send_samples(queue, clock, &descriptions), send_descriptions);
     }
 
@@ -116,21 +115,14 @@ impl Remote {
             let age = self.config.queue_config.sample_age_limit.ns();
             self.selection.oldest_ms = if age > 0 { (clock.confirmed_ns() - age) / MS_NS } else { i64::MIN };
             let interval = self.config.metadata_config.send_interval.duration();
-            if self.version.get() == Version::V2
+            if self.connection.describes_series()
                 && self.config.metadata_config.send
                 && described.is_none_or(|at| at.elapsed() >= interval)
             {
-                self.selection.descriptions = descriptions.table();
+                self.descriptions = vec![Arc::new(descriptions.table())];
                 described = Some(Instant::now());
             }
-            while let Some(refuted) = self.send_all(&batches).await {
-                self.version.change(refuted);
-                tracing::warn!(
-                    remote = self.name,
-                    "the server does not know {refuted}; it gets {} from now on",
-                    self.version.get()
-                );
-            }
+            self.send_all(&batches).await;
             feed.confirm();
             if let Some(last) = batches.last() {
                 self.metrics.sent_time.set((last.received_ns() / SECOND_NS) as f64);
@@ -147,50 +139,39 @@ impl Remote {
         self.config.queue_config.max_shards.clamp(1, SHARDS_MAX)
     }
 
-    /// Sends `batches` until the server has them or rejects them permanently. Returns the version of the
-    /// messages if the server does not know it; then the samples have to be sent again.
-    async fn send_all(&mut self, batches: &[Batch]) -> Option<Version> {
+    /// Sends `batches` until the server has them or rejects them permanently.
+    async fn send_all(&mut self, batches: &[Batch]) {
         let samples: u64 = batches.iter().map(Batch::row_count).sum();
         let samples_max = self.request_samples();
         let shards = samples.div_ceil(samples_max).clamp(1, self.shards_max());
-        self.selection.version = self.version.get();
         let (lists, dropped) = self.requests.build(batches, &self.selection, shards as usize, samples_max);
         self.metrics.shards.set(shards as f64);
         let this = &*self;
-        let is_known = join_all(lists.iter().map(|requests| async move {
+        let sent = lists.iter().map(|requests| async move {
             for request in requests {
-                if !this.send(request).await {
-                    return false;
-                }
+                this.send(request).await;
             }
-            true
-        }));
-        if !is_known.await.contains(&false) {
-            self.metrics.dropped.add(dropped as f64);
-            return None;
-        }
-        Some(self.selection.version)
+        });
+        join_all(sent).await;
+        self.metrics.dropped.add(dropped as f64);
     }
 
-    /// Sends a request until the server takes or rejects it. Returns `false` if it does not know the version of the message.
-    async fn send(&self, request: &Request) -> bool {
-        let body = &match request.body() {
+    /// Sends a request until the server takes or rejects it.
+    async fn send(&self, request: &Request) {
+        let body = &match compressed(&request.message) {
             Ok(body) => body,
             Err(error) => {
                 tracing::error!(%error, "a request of remote_write is lost");
-                return true;
+                return;
             }
         };
-        let (queue, version) = (&self.config.queue_config, self.selection.version);
+        let queue = &self.config.queue_config;
         let backoff = Backoff::new(queue.min_backoff.duration(), queue.max_backoff.duration());
         let sent = retry(backoff, |_| async move {
-            let answer = match self.connection.post(version, body.clone()).await {
+            let answer = match self.connection.send(body, &self.descriptions).await {
                 Ok(answer) => answer,
                 Err(error) => return self.again(request, &error.to_string(), None),
             };
-            if self.version.is_refuted_by(version, &answer) {
-                return Attempt::Last(false);
-            }
             match answer.verdict() {
                 Verdict::Accepted => self.metrics.samples.add(request.samples as f64),
                 // A token can be put right while samples wait.
@@ -206,13 +187,13 @@ impl Remote {
                     tracing::error!(remote = self.name, samples, "the server rejects samples: {reason}");
                 }
             }
-            Attempt::Last(true)
+            Attempt::Last(())
         });
-        sent.await
+        sent.await;
     }
 
     /// Notes that `request` has to be sent again.
-    fn again(&self, request: &Request, reason: &str, pause: Option<Duration>) -> Attempt<bool> {
+    fn again(&self, request: &Request, reason: &str, pause: Option<Duration>) -> Attempt<()> {
         self.metrics.retried.add(request.samples as f64);
         let mut noticed = self.noticed.lock();
         if noticed.is_none_or(|noticed| noticed.elapsed() >= NOTICE_INTERVAL) {

@@ -1,15 +1,11 @@
 //! Puts samples into requests.
 
-use crate::description::DescriptionTable;
-use crate::version::Version;
+use crate::message::series_of;
 use base::unit::MS_NS;
-use base::{Error, Result};
 use discovery::relabel::Relabeling;
 use hashbrown::HashMap;
-use model::sample::Sample;
 use model::{Batch, Labels, LabelsBuilder, LabelsRef};
-use wire::prometheus::encode::v2::RequestV2;
-use wire::series::{Exemplar, METRIC_NAME, MetricDescription, Series};
+use wire::prometheus::encode::write_request;
 
 /// Series whose labels are kept after relabelling.
 const KNOWN_SERIES_MAX: usize = 500_000;
@@ -26,58 +22,15 @@ pub struct Selection {
     pub has_histograms: bool,
     /// Samples before this time are left out, Unix milliseconds.
     pub oldest_ms: i64,
-    /// Version of the messages.
-    pub version: Version,
-    /// Descriptions of metrics, which version 2.0 sends with their series.
-    pub descriptions: DescriptionTable,
 }
 
-/// A message of remote write.
+/// A request of remote write.
+#[derive(Default)]
 pub struct Request {
-    message: Message,
+    /// Message of version 1.0, not compressed.
+    pub message: Vec<u8>,
     /// Number of samples.
     pub samples: u64,
-}
-
-enum Message {
-    V1(Vec<u8>),
-    V2(Box<RequestV2>),
-}
-
-impl Request {
-    fn new(version: Version) -> Self {
-        let message = match version {
-            Version::V1 => Message::V1(Vec::new()),
-            Version::V2 => Message::V2(Box::default()),
-        };
-        Self { message, samples: 0 }
-    }
-
-    fn add(&mut self, series: Series<'_>, descriptions: &DescriptionTable) {
-        match &mut self.message {
-            Message::V1(message) => message.extend(wire::prometheus::encode::write_request(&[series], &[])),
-            Message::V2(request) => {
-                let name = series.label(METRIC_NAME).and_then(|name| std::str::from_utf8(name).ok());
-                let metric = name.and_then(|name| descriptions.get(name));
-                request.add(&series, metric.map(MetricDescription::as_metadata).as_ref());
-            }
-        }
-    }
-
-    /// The compressed message.
-    pub fn body(&self) -> Result<Vec<u8>> {
-        let encoded;
-        let message = match &self.message {
-            Message::V1(message) => message,
-            Message::V2(request) => {
-                encoded = request.encode();
-                &encoded
-            }
-        };
-        snap::raw::Encoder::new()
-            .compress_vec(message)
-            .map_err(|error| Error::bug("cannot compress a request").with_source(error))
-    }
 }
 
 /// Puts series into requests, with their labels after relabelling.
@@ -104,37 +57,23 @@ impl RequestBuilder {
                 dropped += stream.row_count;
                 continue;
             };
-            let mut series = Series {
-                labels: labels.iter().map(|(name, value)| (name.as_bytes(), value.as_bytes())).collect(),
-                ..Series::default()
-            };
-            for row in stream.rows() {
-                let ts_ms = row.ts_ns / MS_NS;
-                match Sample::decode(row.body) {
-                    _ if ts_ms < selection.oldest_ms => dropped += 1,
-                    Some(Sample::Float(value)) => series.floats.push((ts_ms, value)),
-                    Some(Sample::Histogram(histogram)) if selection.has_histograms => {
-                        series.histograms.push((ts_ms, *histogram));
-                    }
-                    Some(Sample::Exemplar(value)) if selection.has_exemplars => {
-                        let labels = row.metadata.pairs().collect();
-                        series.exemplars.push(Exemplar { ts_ms, value, labels });
-                    }
-                    _ => dropped += 1,
-                }
-            }
+            let rows = stream.rows().filter(|row| row.ts_ns / MS_NS >= selection.oldest_ms);
+            let mut series = series_of(labels.as_ref(), rows);
+            series.histograms.retain(|_| selection.has_histograms);
+            series.exemplars.retain(|_| selection.has_exemplars);
             let samples = (series.floats.len() + series.histograms.len() + series.exemplars.len()) as u64;
+            dropped += stream.row_count - samples;
             if samples == 0 {
                 continue;
             }
             let shard = model::stream::fingerprint(labels.bytes()) as usize % shards;
             let list = &mut lists[shard];
             if list.last().is_none_or(|request| request.samples + samples > samples_max) {
-                list.push(Request::new(selection.version));
+                list.push(Request::default());
             }
             if let Some(request) = list.last_mut() {
                 request.samples += samples;
-                request.add(series, &selection.descriptions);
+                request.message.extend(write_request(&[series], &[]));
             }
         }
         (lists, dropped)

@@ -1,23 +1,31 @@
 //! Forwards samples to other servers by remote write. The samples wait in a queue on disk, so that neither a
 //! restart nor a server that is down for hours loses any of them.
+//!
+//! The [`Sender`] speaks the protocol. The agent uses it without the [`Forwarder`], because its disk buffer holds all signals.
 
 mod connection;
 mod description;
+mod description_table;
+mod message;
 mod metrics;
 mod queue;
 mod remote;
 mod request;
+mod sender;
 mod version;
 
 use base::metrics::Registry;
 use base::{Clock, Error, Result};
 use config::scrape::{GlobalConfig, RemoteWriteConfig};
 use description::Descriptions;
+pub use description_table::{DescriptionTable, family_names};
+pub use message::{Message, compressed, decompressed, series_of};
 use model::Batch;
 use model::BoxFuture;
 use parking_lot::Mutex;
 use queue::BatchQueue;
 use remote::Remote;
+pub use sender::Sender;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

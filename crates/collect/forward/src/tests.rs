@@ -290,8 +290,6 @@ fn series_stay_in_order_and_requests_small() {
         has_exemplars: false,
         has_histograms: false,
         oldest_ms: 2000,
-        version: version::Version::V1,
-        descriptions: description::DescriptionTable::default(),
     };
     let names: Vec<String> = (0..50).map(|number| format!("m{number}")).collect();
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
@@ -301,9 +299,8 @@ fn series_stay_in_order_and_requests_small() {
     let mut seen = BTreeMap::<String, Vec<i64>>::new();
     for request in lists.iter().flatten() {
         assert!(request.samples <= 10);
-        let message = snap::raw::Decoder::new().decompress_vec(&request.body().unwrap()).unwrap();
         let mut receiver = Receiver::default();
-        wire::prometheus::write_v1::decode(&message, &mut receiver).unwrap();
+        wire::prometheus::write_v1::decode(&request.message, &mut receiver).unwrap();
         for (labels, floats) in receiver.received.lock().drain(..) {
             seen.entry(labels).or_default().push(floats[0].0);
         }
@@ -333,4 +330,44 @@ async fn version_2_sends_descriptions_with_the_series() {
     remote.protobuf_message = "other".to_owned();
     assert!(check(&global, &[remote]).unwrap_err().to_string().contains("protobuf_message"));
     forwarder.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn concurrent_requests_all_change_the_version() {
+    let directory = tempfile::tempdir().unwrap();
+    let receiver = Receiver { knowledge: Knowledge::OnlyV1(415), ..Receiver::default() };
+    let (global, mut remote) = settings(&receiver.start().await);
+    remote.protobuf_message = "io.prometheus.write.v2.Request".to_owned();
+    remote.queue_config.max_samples_per_send = 2;
+    let forwarder = Forwarder::new(directory.path().join("queue"), Registry::default(), Clock::System);
+    forwarder.apply(&global, &[remote]).unwrap();
+    let names: Vec<String> = (0..40).map(|number| format!("m{number}")).collect();
+    forwarder.append(&batch(1000, &Vec::from_iter(names.iter().map(String::as_str)))).await.unwrap();
+    assert_eq!(receiver.wait_for(40).await.len(), 40);
+    forwarder.shutdown().await;
+}
+
+#[test]
+fn a_conversion_to_version_2_keeps_samples_and_descriptions() {
+    let series = |name: &'static str, floats| Series {
+        labels: vec![(b"__name__", name.as_bytes())],
+        floats,
+        ..Series::default()
+    };
+    let all = [series("calls_total", vec![(1, 2.0), (2, 3.0)]), series("empty", Vec::new())];
+    let kind = wire::series::MetricType::Counter;
+    let metadata = [MetricMetadata { name: b"calls", kind, help: b"Calls.", unit: b"" }];
+    let convert = |series: &[Series<'_>]| {
+        message::to_version_2(
+            &compressed(&wire::prometheus::encode::write_request(series, &metadata)).unwrap(),
+            &[],
+        )
+    };
+    let mut receiver = Receiver::default();
+    wire::prometheus::write_v2::decode(&decompressed(&convert(&all).unwrap()).unwrap(), &mut receiver)
+        .unwrap();
+    assert_eq!(*receiver.received.lock(), [("__name__=calls_total".to_owned(), vec![(1, 2.0), (2, 3.0)])]);
+    assert_eq!(*receiver.descriptions.lock(), ["calls_total counter: Calls."]);
+    // An empty message of version 2.0 would look like one that the server has not understood.
+    assert!(convert(&all[1..]).is_none() && message::to_version_2(b"damaged", &[]).is_none());
 }
