@@ -65,6 +65,8 @@ pub fn adjust(config: &mut Config) -> Result<()> {
     }
     let limits = &mut config.limits_config;
     limits.metrics_generator_ingestion_time_range_slack = Period::seconds(past_metrics::SLACK_S);
+    // The demo sends the metrics of its history itself, because it needs the service graph, too.
+    limits.metrics_generator_max_late_span_age = Period(0);
     limits.reject_old_samples = false;
     limits.ingestion_rate_mb = limits.ingestion_rate_mb.max(64.0);
     limits.ingestion_burst_size_mb = limits.ingestion_burst_size_mb.max(128.0);

@@ -144,7 +144,7 @@ impl RunningServer {
         let Self { http, node, stores, services, handoff, flush_on_shutdown, .. } = self;
         Box::pin(async move {
             let result = tokio::select! {
-                result = run_until_stopped(http, signals, &node, &stores, &handoff, flush_on_shutdown) => result,
+                result = run_until_stopped(http, signals, &node, &stores, &services, &handoff, flush_on_shutdown) => result,
                 () = services.run() => Ok(()),
             };
             tracing::info!("shutting down");
@@ -163,6 +163,7 @@ async fn run_until_stopped(
     signals: StopSignals,
     node: &ClusterNode,
     stores: &Stores,
+    services: &RunningServices,
     handoff: &Handoff,
     flush_on_shutdown: bool,
 ) -> Result<()> {
@@ -175,6 +176,7 @@ async fn run_until_stopped(
                 // After a panic the time for the shutdown is short, and the stores need it.
                 if task::check().is_ok() {
                     tokio::time::sleep(delay).await;
+                    services.prepare_leave().await;
                 }
             }
             error = node.run(stores.startup_progress(), handoff) => result = Err(error.into()),

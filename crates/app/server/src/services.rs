@@ -74,6 +74,9 @@ impl Foundation {
     }
 }
 
+/// Longest time for which a node waits for its span metrics to be stored before it leaves.
+const LAST_COUNTS_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(5);
+
 /// Running services.
 pub struct RunningServices {
     rules: RuleServices,
@@ -94,10 +97,16 @@ impl RunningServices {
         self.span_metrics.run().await;
     }
 
+    /// Stores what the span metrics have counted so far. A node that leaves accepts no samples, and all nodes may leave together.
+    pub async fn prepare_leave(&self) {
+        // If the time runs out, the shutdown tries again and reports a loss.
+        let _ = tokio::time::timeout(LAST_COUNTS_TIMEOUT, self.span_metrics.finish()).await;
+    }
+
     /// Ends all services. The stores must still accept their last samples.
     pub async fn shutdown(&self) {
         self.consumers.shutdown().await;
-        self.span_metrics.flush().await;
+        self.span_metrics.shutdown().await;
         self.rules.ruler.shutdown();
         self.alertmanager.store_alerts().await;
         self.metadata.save().await;

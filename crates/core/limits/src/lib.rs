@@ -198,9 +198,11 @@ limits! {
         metrics_generator_processors: Vec<String> = strings(&["service-graphs", "span-metrics"]) => first,
         /// Interval between samples of span metrics and the service graph.
         metrics_generator_collection_interval: Period = Period::seconds(15) => first,
-        /// Spans that ended longer ago than this are stored but excluded from generated metrics, where they would look like current
-        /// requests. 0 counts all spans.
+        /// Spans that ended longer ago than this are late: span metrics count them at their own time in separate series, and the
+        /// service graph leaves them out. 0 counts all spans when they arrive.
         metrics_generator_ingestion_time_range_slack: Period = Period::seconds(120) => first,
+        /// Late spans that ended longer ago than this are stored but excluded from span metrics. 0 excludes all late spans, as in Tempo.
+        metrics_generator_max_late_span_age: Period = Period::seconds(86_400) => first,
         /// Maximum number of series generated from spans, for the whole cluster; 0 disables the limit. Spans beyond it are counted in
         /// series with `metric_overflow="true"`. The default grows with `trefoil.head_memory`, up to a fifth of
         /// `max_global_series_per_user`.

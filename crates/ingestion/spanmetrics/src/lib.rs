@@ -3,13 +3,14 @@
 //!
 //! ```text
 //! stored spans ─▶ SpanMetrics::observe ─▶ SeriesTable ─▶ every 15 s ─▶ metrics of the same tenant
-//!                       └─▶ ServiceGraph ─────┘
+//!                       ├─▶ ServiceGraph ─────┘                 ▲
+//!                       └─▶ LateCounts ─────────────────────────┘
 //! ```
 //!
 //! In a cluster, the two spans of a request may arrive at different nodes. Spans without a counterpart move
 //! to the node where the spans of their trace meet ([`MeetingPlaces`]).
 //!
-//! Every stored span that is not late counts with its sampling weight when its push is acknowledged, so rates stay true whatever
+//! Every stored span counts with its sampling weight when its push is acknowledged, so rates stay true whatever
 //! is deleted later. Memory is bounded
 //! by a number of series and a number of unpaired spans for each tenant. A process that dies loses what it counted since the last
 //! collection, and its next start reports that. `docs/internals/design/ingest.md` has the reasons.

@@ -1,15 +1,12 @@
 //! Recognises spans that a sender repeats, because it has missed the answer to their push.
 
-use base::unit::MINUTE_NS;
 use base::{Error, Result};
 use hashbrown::{HashMap, HashSet};
 use model::Batch;
 use model::stream::fingerprint;
 
-/// Time for which a stream of a push is remembered at least. Exporters of OpenTelemetry retry for this long.
-const GENERATION_NS: i64 = 5 * MINUTE_NS;
-
-/// Streams in each of the two generations. Both take about 9 MB when they are full.
+/// Streams in each of the two generations. Both take about 9 MB when they are full. Streams are not forgotten by age,
+/// because an agent repeats a push after an outage of any length.
 const GENERATION_STREAMS: usize = 200_000;
 
 /// Hashes of the streams of recent pushes, for all tenants, each with the attempt that counts it.
@@ -17,7 +14,6 @@ const GENERATION_STREAMS: usize = 200_000;
 pub struct CountedStreams {
     /// The newer one first.
     generations: [HashMap<u64, u64>; 2],
-    since_ns: i64,
 }
 
 /// A hash for each stream of `batch`. The bodies have the ids of the spans.
@@ -60,10 +56,10 @@ impl Claim {
 
 impl CountedStreams {
     /// Notes `claim`, and returns it without the streams that other attempts count.
-    pub fn grant(&mut self, claim: &Claim, monotonic_ns: i64) -> Claim {
+    pub fn grant(&mut self, claim: &Claim) -> Claim {
         let ([newer, older], attempt) = (&mut self.generations, claim.attempt);
-        if monotonic_ns.saturating_sub(self.since_ns) >= GENERATION_NS || newer.len() >= GENERATION_STREAMS {
-            (*older, self.since_ns) = (std::mem::take(newer), monotonic_ns);
+        if newer.len() >= GENERATION_STREAMS {
+            *older = std::mem::take(newer);
         }
         let is_first = |hash: &u64| {
             *newer.entry(*hash).or_insert_with(|| older.get(hash).copied().unwrap_or(attempt)) == attempt

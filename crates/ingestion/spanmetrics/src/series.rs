@@ -1,5 +1,9 @@
 //! Counters and histograms of one tenant, and their samples.
 
+mod late;
+
+pub use late::LateCounts;
+
 use crate::AccessLabels;
 use crate::overflow::{OVERFLOW, Reserve, Reserves, Subject, has_fixed_values, is_essential};
 use base::hex;
@@ -54,6 +58,8 @@ pub struct Group {
     /// Hashed name of the service.
     holder: u32,
     room: Room,
+    /// Empty unless the group counts late spans.
+    timeline: late::Timeline,
 }
 
 /// A group with fewer labels, which counts the spans of groups that exceed the limit on series.
@@ -119,6 +125,12 @@ pub struct SeriesTable {
     pub unattributed: u64,
     /// See [`INSTANCE`].
     instance: Option<Arc<str>>,
+    /// Whether a group has changed since the last collection.
+    pub is_changed: bool,
+    /// In a table of [`LateCounts`], the time of the sample that counts the next changes, Unix nanoseconds.
+    sample_ns: Option<i64>,
+    /// In such a table, the memory of the counts that are not written yet.
+    waiting_bytes: usize,
 }
 
 /// The service in limits that all services share.
@@ -156,6 +168,7 @@ impl Family<'_> {
             needs_zero: !self.is_gauge,
             holder,
             room,
+            timeline: late::Timeline::default(),
         }
     }
 }
@@ -203,10 +216,14 @@ impl Group {
     }
 
     fn is_covered_by(&self, erasure: &Erasure) -> bool {
+        erasure.covers_sample_times(self.began_ns, i64::MAX)
+            && self.series().any(|one| erasure.rows.matches(one.labels.as_ref()))
+    }
+
+    fn series(&self) -> impl Iterator<Item = &Series> {
         let of_histograms =
             self.histograms.iter().flat_map(|one| one.buckets.iter().chain([&one.sum, &one.count]));
-        erasure.covers_sample_times(self.began_ns, i64::MAX)
-            && self.counters.iter().chain(of_histograms).any(|one| erasure.rows.matches(one.labels.as_ref()))
+        self.counters.iter().chain(of_histograms)
     }
 
     fn series_count(&self) -> u32 {
@@ -271,6 +288,10 @@ impl SeriesTable {
             family.group(&mut labels, service.name, room)
         });
         (group.began_ns, group.updated_ns) = (group.began_ns.min(now_ns), now_ns);
+        self.is_changed = true;
+        if let Some(sample_ns) = self.sample_ns {
+            self.waiting_bytes += group.count_at(sample_ns);
+        }
         group
     }
 
@@ -315,6 +336,7 @@ impl SeriesTable {
     /// Adds a sample of each series at `now_ns` to `batch`. A new counter also gets a 0 at the last collection, `last_ns`, so that
     /// `rate` finds its first increase. Groups that got nothing for long end.
     pub fn collect(&mut self, batch: &mut BatchBuilder, now_ns: i64, last_ns: i64, trace_id_label: &str) {
+        self.is_changed = false;
         self.remove_groups(|group| {
             let is_stale = now_ns.saturating_sub(group.updated_ns) > STALE_NS;
             group.collect(batch, now_ns, last_ns, is_stale, trace_id_label);

@@ -8,7 +8,8 @@ use crate::slo::Thresholds;
 use crate::tenant::{TenantCounts, TenantMetrics};
 use crate::{AccessLabels, MeetingPlaces};
 use base::metrics::{Metric, Registry};
-use base::{Clock, Error, Pool, Result};
+use base::unit::HOUR_NS;
+use base::{Clock, Error, ErrorKind, Pool, Result, Warning};
 use futures_util::future::OptionFuture;
 use hashbrown::HashMap;
 use model::stream::fingerprint;
@@ -18,12 +19,15 @@ use std::collections::BTreeMap;
 use std::future::ready;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 use tenant_state::{Erasure, Holder};
 
 /// Time between two searches for tenants whose samples are due.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Maximum number of batches for late spans in one collection of a tenant, so that a steady flow of them cannot hold up the others.
+const LATE_BATCHES_MAX: usize = 100;
 
 static SERIES: Metric = Metric::gauge(
     "tempo_metrics_generator_registry_active_series",
@@ -58,6 +62,12 @@ static DISCARDED: Metric = Metric::counter(
 /// Tempo's reason in [`DISCARDED`] for late spans.
 const LATE: &str = "outside_metrics_ingestion_slack";
 
+static LATE_FOR_BUDGETS: Warning = Warning {
+    cause: "spans of services with an SLO have arrived late, so the recorded error budgets and the service graph lack them",
+    fix: "query traces_slo_requests_total and traces_slo_bad_requests_total for that time, and raise \
+          metrics_generator_ingestion_time_range_slack if spans are always late; this warning ends an hour after the last late span",
+};
+
 type SharedMetrics = Arc<Mutex<TenantMetrics>>;
 
 /// Counts spans, and writes the metrics of each tenant to its other metrics.
@@ -74,6 +84,10 @@ pub struct SpanMetrics {
     /// The next [`Claim::attempt`]. Each process begins at another number.
     attempt: AtomicU64,
     crash_mark: Option<CrashMark>,
+    /// Held during a collection, so that each tenant has one unconfirmed batch.
+    collecting: tokio::sync::Mutex<()>,
+    /// Monotonic time at which [`LATE_FOR_BUDGETS`] ends.
+    late_warning_end_ns: AtomicI64,
     limits: TenantLimits,
     append: Arc<dyn Append>,
     clock: Clock,
@@ -102,6 +116,8 @@ impl SpanMetrics {
             counted: Mutex::default(),
             attempt: fingerprint(format!("{instance:?} {}", clock.now_ns()).as_bytes()).into(),
             crash_mark: None,
+            collecting: tokio::sync::Mutex::default(),
+            late_warning_end_ns: i64::MIN.into(),
             limits,
             append,
             clock,
@@ -196,7 +212,7 @@ impl SpanMetrics {
     }
 
     fn grant(&self, claim: &Claim) -> Claim {
-        self.counted.lock().grant(claim, self.clock.monotonic_ns())
+        self.counted.lock().grant(claim)
     }
 
     /// Like [`SpanMetrics::count`], but asks no other node.
@@ -265,44 +281,90 @@ impl SpanMetrics {
         })
     }
 
-    /// Writes the samples of all tenants, before the process ends.
+    /// Writes the samples of all tenants now.
     pub fn flush(&self) -> BoxFuture<'_, ()> {
+        Box::pin(self.collect(|_, _| true))
+    }
+
+    /// Stores all counts, also of spans that still wait, because the process ends. A second call stores what has come since.
+    pub fn finish(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            let is_stored = self.collect(|_, _| true).await;
+            self.tenants().iter().for_each(|(_, metrics)| metrics.lock().finish(self.clock.now_ns()));
+            self.collect(|metrics, _| metrics.has_unstored()).await;
+        })
+    }
+
+    /// Like [`SpanMetrics::finish`], when no more spans can arrive. Tells the next start whether counts were lost.
+    pub fn shutdown(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            self.finish().await;
             if let Some(mark) = &self.crash_mark {
-                mark.update(|| !is_stored).await;
+                mark.update(|| self.tenants().iter().any(|(_, metrics)| metrics.lock().has_unstored())).await;
             }
         })
     }
 
-    /// Returns false if the store has failed.
-    async fn collect(&self, is_due: impl Fn(&TenantMetrics, i64) -> bool) -> bool {
-        let mut is_stored = true;
+    async fn collect(&self, is_due: impl Fn(&TenantMetrics, i64) -> bool) {
+        let _turn = self.collecting.lock().await;
         for (tenant, metrics) in self.tenants() {
             let now_ns = self.clock.now_ns();
-            let collected = {
+            let (is_due, is_urgent) = {
                 let mut metrics = metrics.lock();
                 metrics.expire(now_ns);
-                is_due(&metrics, now_ns).then(|| metrics.collect(&tenant, now_ns))
+                (is_due(&metrics, now_ns), metrics.is_urgent())
             };
-            if let Some((batch, counts)) = collected {
-                self.report(&tenant, counts);
-                self.limit_watch.lock().update(&tenant, &counts, now_ns);
-                is_stored &= self.write(batch).await;
+            if is_due {
+                self.store_present(&tenant, &metrics).await;
+            }
+            if is_due || is_urgent {
+                self.store_late(&tenant, &metrics).await;
             }
         }
+        let has_late_spans = self.clock.monotonic_ns() < self.late_warning_end_ns.load(Ordering::Relaxed);
+        self.registry.warnings().set(&LATE_FOR_BUDGETS, "", has_late_spans);
         // A tenant that got spans meanwhile stays: somebody else holds its metrics, or they are not empty.
         self.tenants.lock().retain(|_, metrics| Arc::strong_count(metrics) > 1 || !metrics.lock().is_empty());
-        is_stored
     }
 
-    async fn write(&self, batch: Batch) -> bool {
-        if batch.is_empty() {
-            return true;
+    /// Stores a sample of each usual series, unless the store still fails on the batch before.
+    async fn store_present(&self, tenant: &Tenant, metrics: &SharedMetrics) {
+        metrics.lock().attempted_ns = self.clock.now_ns();
+        self.write_unconfirmed(metrics).await;
+        let now_ns = self.clock.now_ns();
+        let counts = {
+            let mut metrics = metrics.lock();
+            if metrics.unconfirmed.is_some() {
+                return;
+            }
+            let (batch, counts) = metrics.collect(tenant, now_ns);
+            metrics.unconfirmed = Some(batch).filter(|batch| !batch.is_empty());
+            counts
+        };
+        self.report(tenant, counts);
+        self.limit_watch.lock().update(tenant, &counts, now_ns);
+        self.write_unconfirmed(metrics).await;
+    }
+
+    /// Stores the samples for late spans that are due, until the store fails.
+    async fn store_late(&self, tenant: &Tenant, metrics: &SharedMetrics) {
+        for _ in 0..LATE_BATCHES_MAX {
+            {
+                let mut metrics = metrics.lock();
+                if metrics.unconfirmed.is_some() {
+                    return;
+                }
+                let Some(batch) = metrics.collect_late(tenant, self.clock.now_ns()) else { return };
+                metrics.unconfirmed = Some(batch);
+            }
+            self.write_unconfirmed(metrics).await;
         }
+    }
+
+    /// Writes the unconfirmed batch, which stays if the store is unavailable or the call is cancelled. Equal samples count once.
+    async fn write_unconfirmed(&self, metrics: &SharedMetrics) {
+        let Some(batch) = metrics.lock().unconfirmed.clone() else { return };
         let (tenant, series) = (batch.tenant().clone(), batch.stream_count());
-        let result = self.append.append(batch).await;
-        match &result {
+        match self.append.append(batch).await {
             Ok(ack) if ack.rejected.is_empty() => {}
             Ok(ack) => {
                 let rejected = ack.rejected.len();
@@ -311,10 +373,18 @@ impl SpanMetrics {
                     "the tenant has too many series for its span metrics"
                 );
             }
-            // Counters go on, so the next samples make up for these.
-            Err(error) => tracing::warn!(%tenant, series, %error, "cannot store span metrics"),
+            Err(error) => {
+                tracing::warn!(%tenant, series, %error, "cannot store span metrics");
+                // A batch that the store will never take must not hold up the later ones.
+                if !matches!(
+                    error.kind(),
+                    ErrorKind::Invalid | ErrorKind::Limit | ErrorKind::Corrupt | ErrorKind::Bug
+                ) {
+                    return;
+                }
+            }
         }
-        result.is_ok()
+        metrics.lock().unconfirmed = None;
     }
 
     fn report(&self, tenant: &Tenant, counts: TenantCounts) {
@@ -328,8 +398,15 @@ impl SpanMetrics {
         for (metric, count) in counters.into_iter().filter(|(_, count)| *count > 0) {
             self.registry.counter(metric, &labels).add(count as f64);
         }
+        if counts.late_spans.not_in_budgets > 0 {
+            let now_ns = self.clock.monotonic_ns();
+            if self.late_warning_end_ns.swap(now_ns + HOUR_NS, Ordering::Relaxed) <= now_ns {
+                tracing::warn!(%tenant, "{}; {}", LATE_FOR_BUDGETS.cause, LATE_FOR_BUDGETS.fix);
+            }
+        }
         let discarded = [
-            (LATE, counts.late_spans),
+            (LATE, counts.late_spans.uncounted),
+            ("service_graphs_late", counts.late_spans.not_in_graph),
             ("span_metrics_filtered", counts.filtered_spans),
             ("service_graphs_filtered", counts.filtered_request_spans),
         ];

@@ -67,8 +67,10 @@ pub struct Settings {
     pub max_series: usize,
     /// Time between two samples of a series, in nanoseconds.
     pub interval_ns: i64,
-    /// Longest time since the end of a span that is counted, in nanoseconds; 0 counts all.
+    /// Longest time since the end of a span that is counted on arrival, in nanoseconds; 0 counts all then.
     pub slack_ns: i64,
+    /// Longest time since the end of a late span that is counted, in nanoseconds.
+    pub late_age_max_ns: i64,
     /// Label of exemplars with the id of the trace.
     pub trace_id_label: String,
 }
@@ -125,6 +127,7 @@ impl Settings {
             },
             interval_ns: limits.metrics_generator_collection_interval.ns(),
             slack_ns: limits.metrics_generator_ingestion_time_range_slack.ns(),
+            late_age_max_ns: limits.metrics_generator_max_late_span_age.ns(),
             trace_id_label: limits.metrics_generator_trace_id_label_name.clone(),
         }
     }

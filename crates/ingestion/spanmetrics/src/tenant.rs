@@ -3,7 +3,7 @@
 use crate::access_labels::{self, AccessLabels};
 use crate::graph::{RequestKey, ServiceGraph, WaitingSpan};
 use crate::moving_spans::MovingSpan;
-use crate::series::SeriesTable;
+use crate::series::{LateCounts, SeriesTable};
 use crate::settings::Settings;
 use crate::slo::{self, Thresholds};
 use crate::spans::{ResourceLabels, observe, observe_target};
@@ -23,8 +23,13 @@ pub struct TenantMetrics {
     graph: ServiceGraph,
     /// Time of the last collection, or that of the start, Unix nanoseconds.
     collected_ns: i64,
+    /// Time of the last attempt to store samples, Unix nanoseconds.
+    pub attempted_ns: i64,
+    /// Samples that the store has not confirmed. No later batch has the first 0 of a counter or the counts of late spans again.
+    pub unconfirmed: Option<Batch>,
+    late: LateCounts,
     /// See [`TenantCounts::late_spans`].
-    late_spans: u64,
+    late_spans: LateSpans,
     /// See [`TenantCounts::filtered_spans`].
     filtered_spans: u64,
     /// Buffer for keys.
@@ -44,12 +49,23 @@ pub struct TenantCounts {
     pub dropped_spans: u64,
     /// Spans without a counterpart.
     pub expired_spans: u64,
-    /// Spans that were left out, because they had ended too long ago.
-    pub late_spans: u64,
+    /// Spans that had ended long before they arrived.
+    pub late_spans: LateSpans,
     /// Spans that filter policies kept out of span metrics.
     pub filtered_spans: u64,
     /// Spans of clients and servers that filter policies kept out of the service graph.
     pub filtered_request_spans: u64,
+}
+
+/// Numbers of late spans, by what lacks them.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct LateSpans {
+    /// Spans that no metric counts, because they were too old or too many.
+    pub uncounted: u64,
+    /// Spans that only the service graph lacks.
+    pub not_in_graph: u64,
+    /// Spans of services with an SLO, whose rules have already recorded that time.
+    pub not_in_budgets: u64,
 }
 
 impl TenantMetrics {
@@ -62,7 +78,10 @@ impl TenantMetrics {
             table: SeriesTable::new(instance),
             graph: ServiceGraph::default(),
             collected_ns: now_ns,
-            late_spans: 0,
+            attempted_ns: now_ns,
+            unconfirmed: None,
+            late: LateCounts::default(),
+            late_spans: LateSpans::default(),
             filtered_spans: 0,
             key: Vec::new(),
         }
@@ -71,20 +90,24 @@ impl TenantMetrics {
     /// Takes new settings. Series with other labels or buckets cannot go on, so all begin again. With other limits or filters they go on.
     pub fn set_settings(&mut self, settings: Settings) {
         self.settings.max_series = settings.max_series;
-        self.settings.slack_ns = settings.slack_ns;
+        (self.settings.slack_ns, self.settings.late_age_max_ns) =
+            (settings.slack_ns, settings.late_age_max_ns);
         if settings.filter != self.settings.filter || settings.request_filter != self.settings.request_filter
         {
             self.settings.filter.clone_from(&settings.filter);
             self.settings.request_filter.clone_from(&settings.request_filter);
         }
         if settings != self.settings {
-            *self = Self::new(settings, self.table.instance(), self.collected_ns);
+            self.late.retire();
+            let (late, unconfirmed) = (std::mem::take(&mut self.late), self.unconfirmed.take());
+            *self =
+                Self { unconfirmed, late, ..Self::new(settings, self.table.instance(), self.collected_ns) };
         }
     }
 
     /// Counts the spans of `batch`.
     pub fn observe(&mut self, batch: &Batch, now_ns: i64) {
-        let Self { settings, table, graph, key, late_spans, filtered_spans, slos, access, .. } = self;
+        let Self { settings, table, graph, key, late, late_spans, filtered_spans, slos, access, .. } = self;
         table.access.clone_from(access);
         for stream in batch.streams() {
             let resource =
@@ -93,16 +116,26 @@ impl TenantMetrics {
             let thresholds = slos.as_ref().and_then(|slos| slos.get(resource.service));
             for row in stream.rows() {
                 let Some(span) = SpanHead::read(row.body) else { continue };
-                if settings.is_late(row.ts_ns.saturating_add(span.duration_ns.max(0)), now_ns) {
-                    *late_spans += 1;
-                    continue;
-                }
+                let end_ns = row.ts_ns.saturating_add(span.duration_ns.max(0));
+                let is_late = settings.is_late(end_ns, now_ns);
+                let table = if is_late {
+                    late_spans.not_in_budgets +=
+                        u64::from(thresholds.is_some() && settings.late_age_max_ns > 0);
+                    let Some(table) = late.table_at(settings, access, end_ns, now_ns) else {
+                        late_spans.uncounted += 1;
+                        continue;
+                    };
+                    late_spans.not_in_graph += u64::from(settings.graph);
+                    table
+                } else {
+                    &mut *table
+                };
                 let weight = settings.weights.of_row(stream.labels, &span, row.metadata);
                 if settings.has_span_metrics() && !settings.filter.accepts(stream.labels, &span, row.metadata)
                 {
                     *filtered_spans += 1;
                 } else if settings.has_span_metrics() {
-                    if std::mem::take(&mut lacks_target) {
+                    if !is_late && std::mem::take(&mut lacks_target) {
                         observe_target(settings, table, &resource, now_ns, key);
                     }
                     observe(settings, table, &resource, (&span, &row, weight), now_ns, key);
@@ -118,7 +151,7 @@ impl TenantMetrics {
                         key,
                     );
                 }
-                if settings.graph {
+                if settings.graph && !is_late {
                     graph.observe(settings, table, &resource, (&span, &row), now_ns);
                 }
             }
@@ -144,6 +177,15 @@ impl TenantMetrics {
     pub fn erase(&mut self, erasure: &Erasure, now_ns: i64) -> bool {
         let series = self.table.len();
         self.table.erase(erasure);
+        self.late.erase(erasure);
+        if let Some(batch) =
+            self.unconfirmed.as_mut().filter(|_| erasure.covers_sample_times(i64::MIN, i64::MAX))
+        {
+            let covered =
+                batch.streams().enumerate().filter(|(_, stream)| erasure.rows.matches(stream.labels));
+            let rest = batch.without_streams(&Vec::from_iter(covered.map(|(at, _)| at)));
+            *batch = rest;
+        }
         // The labels of a request are known only when its wait ends, so a waiting span is dropped if it has any value that the
         // selector requires.
         let matchers = erasure.rows.matchers().iter();
@@ -162,7 +204,30 @@ impl TenantMetrics {
 
     /// Whether it is time for samples.
     pub fn is_due(&self, now_ns: i64) -> bool {
-        now_ns.saturating_sub(self.collected_ns) >= self.settings.interval_ns
+        now_ns.saturating_sub(self.attempted_ns) >= self.settings.interval_ns
+    }
+
+    /// Whether the counts of late spans cannot wait until samples are due.
+    pub fn is_urgent(&self) -> bool {
+        self.unconfirmed.is_none() && self.late.is_urgent(&self.settings)
+    }
+
+    /// Ends every wait, because the process ends.
+    pub fn finish(&mut self, now_ns: i64) {
+        self.expire(now_ns.saturating_add(self.settings.wait_ns));
+        self.late.end();
+    }
+
+    /// Whether the store lacks some counts.
+    pub fn has_unstored(&self) -> bool {
+        self.table.is_changed || self.unconfirmed.is_some() || !self.late.is_empty()
+    }
+
+    /// The next samples for late spans; `None` if none are due. As a backfill, they take no place from live series.
+    pub fn collect_late(&mut self, tenant: &Tenant, now_ns: i64) -> Option<Batch> {
+        let mut batch = BatchBuilder::new(tenant.clone(), Signal::Sample, now_ns);
+        self.late.collect(&mut batch, &self.settings, self.table.instance().as_deref(), now_ns);
+        Some(batch.build().into_backfill()).filter(|batch| !batch.is_empty())
     }
 
     /// Ends the wait of unpaired spans whose time is over.
@@ -174,7 +239,7 @@ impl TenantMetrics {
     pub fn collect(&mut self, tenant: &Tenant, now_ns: i64) -> (Batch, TenantCounts) {
         let mut batch = BatchBuilder::new(tenant.clone(), Signal::Sample, now_ns);
         self.table.collect(&mut batch, now_ns, self.collected_ns, &self.settings.trace_id_label);
-        self.collected_ns = now_ns;
+        (self.collected_ns, self.attempted_ns) = (now_ns, now_ns);
         let counts = TenantCounts {
             series: self.table.len(),
             overflowed: std::mem::take(&mut self.table.overflowed),
@@ -192,7 +257,9 @@ impl TenantMetrics {
     pub fn is_empty(&self) -> bool {
         self.table.len() == 0
             && self.graph.is_empty()
-            && self.late_spans + self.filtered_spans + self.graph.filtered == 0
+            && !self.has_unstored()
+            && self.late_spans == LateSpans::default()
+            && self.filtered_spans + self.graph.filtered == 0
     }
 }
 

@@ -84,6 +84,9 @@ async fn server_of_company(clock: &TestClock) -> (Server, Company) {
     let company = Company::new(scale(), SEED, (first_day + scale().days) * DAY_S + END_OF_HISTORY_S);
     let mut server = Server::with_defaults();
     server.add_config(MEMORY_PLAN);
+    let config = std::fs::read_to_string(server.config()).unwrap();
+    // The history brings its own span metrics.
+    server.add_config("limits_config: {metrics_generator_max_late_span_age: 0s}\n");
     server.start().await;
     let sender = Sender::new(&server.url(), true).unwrap();
     for day in company.days() {
@@ -98,7 +101,7 @@ async fn server_of_company(clock: &TestClock) -> (Server, Company) {
     }
     let limits = scaled_limits::section(&server, &company).await;
     server.terminate().await;
-    server.add_config(&limits);
+    server.write_config(&format!("{config}{limits}"));
     server.start().await;
     (server, company)
 }

@@ -210,6 +210,38 @@ async fn a_repeated_push_counts_once_in_span_metrics() {
 }
 
 #[tokio::test]
+async fn late_spans_count_at_their_own_time_after_a_stop() {
+    let (mut server, past_ns) = (Server::with_defaults(), now_ns() - 3600 * SECOND_NS);
+    server.start().await;
+    for number in [1, 2, 1, 3] {
+        send_span(&server, number, past_ns).await;
+    }
+    server.terminate().await;
+    server.start().await;
+    for (range, expected) in [("[10m] offset 55m", 3.0), ("[1d]", 3.0), ("[50m]", 0.0)] {
+        let query = format!("sum(increase(traces_spanmetrics_calls_total{range}))");
+        let answer = server.get("/prometheus/api/v1/query", &[("query", &query)]).await;
+        let count: f64 = answer["result"][0]["value"][1].as_str().unwrap().parse().unwrap();
+        assert!((count - expected).abs() < 0.1, "{query} is {count}");
+    }
+}
+
+#[tokio::test]
+async fn a_stop_of_all_nodes_loses_no_span_metrics() {
+    let bucket = tempfile::tempdir().unwrap();
+    let mut nodes = start_cluster(bucket.path()).await;
+    for (number, node) in (1..=9).zip(nodes.iter().cycle()) {
+        send_span(node, number, now_ns()).await;
+    }
+    futures_util::future::join_all(nodes.iter_mut().map(Server::terminate)).await;
+    futures_util::future::join_all(nodes.iter_mut().map(Server::start)).await;
+    let path = "/prometheus/api/v1/query?query=sum(traces_spanmetrics_calls_total)";
+    let answer = wait_for("an answer", async || nodes[0].get_as(TENANT, path).await.ok()).await;
+    assert_eq!(answer["data"]["result"][0]["value"][1], "9");
+    assert!(!status_has(&nodes[0], "span metrics may lack").await);
+}
+
+#[tokio::test]
 async fn only_a_crash_after_spans_is_reported_as_a_loss_of_span_metrics() {
     let mut server = Server::with_defaults();
     server.start().await;

@@ -1,3 +1,5 @@
+mod late;
+
 use super::*;
 use model::memory_store::MemoryStore;
 use model::span::{Origin, Span};
@@ -51,8 +53,10 @@ async fn metrics_are_stored_when_they_are_due() {
 }
 
 #[tokio::test]
-async fn late_spans_are_left_out_and_reported() {
-    for (age_s, slack_s, is_counted) in [(120, 120, true), (121, 120, false), (9000, 0, true)] {
+async fn spans_that_are_too_old_are_left_out_and_reported() {
+    for (age_s, slack_s, is_counted) in
+        [(120, 120, true), (86_400, 120, true), (86_401, 120, false), (99_000, 0, true)]
+    {
         let (store, clock) = (MemoryStore::new(), Clock::manual(age_s * SECOND_NS));
         let slack = base::unit::Period::seconds(slack_s);
         let limits = Limits { metrics_generator_ingestion_time_range_slack: slack, ..Limits::default() };
