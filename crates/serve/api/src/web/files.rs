@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-7481260cf106";
+pub const VERSION: &str = "v-8763887a0e33";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
@@ -128,6 +128,7 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("rolldown-runtime.js", include_bytes!("files/rolldown-runtime.js")),
     ("routing.js", include_bytes!("files/routing.js")),
     ("savedView.js", include_bytes!("files/savedView.js")),
+    ("semconv.js", include_bytes!("files/semconv.js")),
     ("series.js", include_bytes!("files/series.js")),
     ("spanValues.js", include_bytes!("files/spanValues.js")),
     ("style.css", include_bytes!("files/style.css")),
