@@ -4,9 +4,11 @@ use crate::source::push::{Push, TENANT_HEADER};
 use model::Signal;
 use parking_lot::Mutex;
 use std::collections::VecDeque;
+use std::hash::Hash as _;
+use std::mem::discriminant;
 use wire::otlp::{json, proto};
 use wire::port::MessageFormat;
-use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
+use xxhash_rust::xxh3::Xxh3;
 
 /// Requests that are remembered. SDKs retry within a minute.
 const REQUESTS_MAX: usize = 4096;
@@ -16,12 +18,15 @@ const REQUESTS_MAX: usize = 4096;
 pub struct StoredRequests(Mutex<VecDeque<u64>>);
 
 impl StoredRequests {
-    /// The hash of a push with OTLP logs; `None` for any other push.
+    /// The hash of a push with OTLP logs; `None` for any other push. A retry comes from the same address in the same protocol.
     pub fn hash(push: &Push) -> Option<u64> {
         let is_otlp = matches!(push.format, MessageFormat::OtlpProto | MessageFormat::OtlpJson);
-        let tenant = push.headers.get(TENANT_HEADER).map_or(&[][..], |name| name.as_bytes());
-        (is_otlp && push.protocol.signal() == Signal::Line)
-            .then(|| xxh3_64_with_seed(&push.message, xxh3_64(tenant)))
+        (is_otlp && push.protocol.signal() == Signal::Line).then(|| {
+            let mut hasher = Xxh3::new();
+            let sender = (push.peer, discriminant(&push.protocol), push.headers.get(TENANT_HEADER));
+            (sender, &push.message).hash(&mut hasher);
+            hasher.digest()
+        })
     }
 
     /// Whether `push`, which has `hash`, was stored before. Records without a time are new whenever they arrive.
