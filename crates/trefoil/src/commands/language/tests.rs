@@ -37,5 +37,8 @@ fn examples_are_valid() {
 #[test]
 fn words_get_a_search_as_example() {
     let error = with_example(anyhow!("syntax error"), Language::Logql, "connection refused").to_string();
-    assert!(error.ends_with(r#"trefoil query '{service_name=~".+"} |= "connection refused"'"#), "{error}");
+    assert!(
+        error.ends_with(r#"trefoil query '{service_name=~".+"} | search "connection refused"'"#),
+        "{error}"
+    );
 }
