@@ -84,7 +84,7 @@ fn calls() -> impl Strategy<Value = Vec<Call>> {
         let mut ts_ns = START_NS;
         let call = |(form, pause_ms): (Index, i64)| {
             ts_ns += pause_ms * MS_NS;
-            Call { form: form.get(&forms), message: "placed", ts_ns }
+            Call { form: forms[form.index(forms.len())], message: "placed", ts_ns }
         };
         steps.into_iter().map(call).collect()
     })
