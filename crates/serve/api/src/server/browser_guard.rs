@@ -107,7 +107,7 @@ async fn answer_query(origin: HeaderValue, mut request: Request, next: Next) -> 
         )
             .into_response()
     } else {
-        // As for pushes, the other site must bring a token.
+        // Ignore the session of the visitor, so that the other site needs a token of its own.
         request.extensions_mut().remove::<Entrance>();
         next.run(request).await
     };
