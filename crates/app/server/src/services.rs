@@ -194,7 +194,7 @@ async fn copy_older_blocks(
 async fn start_core(foundation: &Foundation, stores: PerSignal<SignalStore>, quotas: Quotas) -> Result<Core> {
     let Foundation { config, clock, registry, pool, bucket, limits, node, .. } = foundation;
     let query_memory = api::context::query_memory(config);
-    let delta_sums = stores.metrics.delta_sums(limits, &query_memory, pool, registry);
+    let delta_sums = stores.metrics.delta_sums(limits, &query_memory, pool);
     Ok(Core {
         config: config.clone(),
         stores,

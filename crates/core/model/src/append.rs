@@ -26,7 +26,7 @@ pub trait Append: Send + Sync {
 /// Acknowledgement of a batch.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Ack {
-    /// Streams of which no row was stored, in the order of the batch.
+    /// Streams of which no row was stored, or that have [`RejectReason::LateDeltas`], in the order of the batch.
     pub rejected: Vec<RejectedStream>,
 }
 
@@ -61,6 +61,11 @@ pub enum RejectReason {
         /// Bytes that the batch has for the stream.
         requested_bytes: u64,
     },
+    /// Deltas of a series are too old to be added to its sum. Its other rows are stored.
+    LateDeltas {
+        /// Number of these deltas.
+        rows: u64,
+    },
 }
 
 impl RejectReason {
@@ -70,7 +75,7 @@ impl RejectReason {
         let used_by = match self {
             Self::StreamLimit { used_by, .. } => *used_by,
             Self::OwnerLimit { limit } => UsedBy::FirstOwner(*limit),
-            Self::StreamRate { .. } => return None,
+            Self::StreamRate { .. } | Self::LateDeltas { .. } => return None,
         };
         StreamOwner::of(signal, labels).selector(used_by)
     }
@@ -90,6 +95,9 @@ impl RejectReason {
             }
             (Self::StreamRate { limit_bytes, .. }, _) => {
                 format!("a series may receive {limit_bytes} bytes per second")
+            }
+            (Self::LateDeltas { .. }, _) => {
+                format!("a delta of {labels} is more than a day older than the last sample of that series")
             }
         }
     }

@@ -12,12 +12,14 @@ mod sum;
 mod turns;
 
 use crate::delta::{Delta, DeltaId};
-use crate::samples::{SampleRejectReason, count_discarded};
-use base::metrics::Registry;
 use base::unit::{MINUTE_NS, MS_NS};
 use base::{ByteBudget, Error, OpaqueArc, Pool, Result};
 use hashbrown::HashMap;
-use model::{Ack, Append, Batch, BatchBuilder, BoxFuture, Labels, LabelsRef, RowRef, Select, TenantLimits};
+use model::{
+    Ack, Append, Batch, BatchBuilder, BoxFuture, Labels, LabelsRef, RejectReason, RejectedStream, RowRef,
+    Select, TenantLimits,
+};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use sum::{Outcome, Sum};
@@ -41,8 +43,6 @@ pub struct DeltaSumParts {
     pub memory: ByteBudget,
     /// Compute threads.
     pub pool: Pool,
-    /// Metrics of the process.
-    pub registry: Registry,
 }
 
 /// Appends batches of samples in which some rows are deltas. Only one process at a time should get the deltas of a series.
@@ -56,11 +56,13 @@ struct Inner {
     warned_minute: AtomicI64,
 }
 
-/// The deltas of a batch that were not added.
-#[derive(Default)]
-struct LateDeltas {
-    count: u64,
-    example: Labels,
+/// A batch in which the rows of sums have replaced the deltas.
+struct SummedBatch {
+    batch: Batch,
+    /// The position that each stream has in the batch of deltas. A stream with only late deltas is left out.
+    positions: Vec<usize>,
+    /// The streams with late deltas, by these positions.
+    late: BTreeMap<usize, RejectReason>,
 }
 
 impl DeltaSums {
@@ -97,22 +99,21 @@ impl DeltaSums {
             process.warn_of_conflict(&batch, &sums);
             with_sums(&batch, &sums)
         };
-        let (batch, late) = parts.pool.run_unless_short(is_short, add_up).await?;
-        let ack = if batch.is_empty() { Ack::default() } else { parts.append.append(batch.clone()).await? };
-        if late.count == 0 {
-            return Ok(ack);
-        }
-        count_discarded(&parts.registry, &tenant, SampleRejectReason::DeltaTooLate, late.count);
-        let limited = ack
-            .series_text(&batch)
-            .map(|why| format!("{} new series were rejected: {why}; ", ack.rejected.len()));
-        Err(Error::invalid(format!(
-            "{} deltas, such as one of {}, were not added, because they are more than a day older than the last sample of their \
-             series; {}the other data was stored; send deltas in order, or use cumulative temporality",
-            late.count,
-            late.example,
-            limited.unwrap_or_default()
-        )))
+        let SummedBatch { batch, positions, late: mut rejected } =
+            parts.pool.run_unless_short(is_short, add_up).await?;
+        let ack = if batch.is_empty() { Ack::default() } else { parts.append.append(batch).await? };
+        // A limit rejects all rows of a stream, so it replaces the reason for its late ones.
+        rejected.extend(
+            ack.rejected
+                .into_iter()
+                .filter_map(|limited| Some((*positions.get(limited.stream)?, limited.reason))),
+        );
+        Ok(Ack {
+            rejected: rejected
+                .into_iter()
+                .map(|(stream, reason)| RejectedStream { stream, reason })
+                .collect(),
+        })
     }
 }
 
@@ -136,27 +137,33 @@ fn sums_of(batch: &Batch) -> Sums {
     sums
 }
 
-/// Replaces each delta of `batch` by the rows of its sum. The streams keep their positions, unless some deltas are too late.
-fn with_sums(batch: &Batch, sums: &Sums) -> (Batch, LateDeltas) {
+/// Replaces each delta of `batch` by the rows of its sum.
+fn with_sums(batch: &Batch, sums: &Sums) -> SummedBatch {
     let mut output = BatchBuilder::new(batch.tenant().clone(), batch.signal(), batch.received_ns());
-    let mut late = LateDeltas::default();
-    for stream in batch.streams() {
+    let (mut positions, mut late) = (Vec::new(), BTreeMap::new());
+    for (position, stream) in batch.streams().enumerate() {
         let Some(sum) = sums.get(&stream.fingerprint()) else {
             output.copy_stream(&stream);
+            positions.push(position);
             continue;
         };
+        let mut late_count = 0;
         for row in stream.rows() {
             match Delta::decode(&row).and_then(|delta| sum.outcome(&delta)) {
                 None => output.add_row(row),
                 Some(Outcome::Rows(rows)) => rows.iter().for_each(|row| output.add_row(row.as_ref())),
-                Some(Outcome::TooLate) => {
-                    late = LateDeltas { count: late.count + 1, example: sum.labels.clone() };
-                }
+                Some(Outcome::TooLate) => late_count += 1,
             }
         }
         output.end_stream_with_fingerprint(stream.labels, stream.fingerprint());
+        if late_count < stream.row_count {
+            positions.push(position);
+        }
+        if late_count > 0 {
+            late.insert(position, RejectReason::LateDeltas { rows: late_count });
+        }
     }
-    (output.build().with_origin_of(batch), late)
+    SummedBatch { batch: output.build().with_origin_of(batch), positions, late }
 }
 
 /// Decodes any bytes as a delta and as the mark of one, and adds the delta to itself. The fuzz target calls this.

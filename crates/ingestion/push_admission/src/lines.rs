@@ -220,6 +220,7 @@ pub fn store_error(batch: &Batch, ack: &Ack, policies: &IngestionPolicies) -> Op
                 used_by.unwrap_or_default()
             )
         }
+        RejectReason::LateDeltas { .. } => return None,
         RejectReason::StreamRate { limit_bytes, .. } => {
             let limit = base::unit::ByteSize(limit_bytes);
             let mut text = String::new();

@@ -140,6 +140,7 @@ impl AdmittedRows for AdmittedLines {
                     rate_limited = rate_limited.max((*requested_bytes > burst, *requested_bytes, burst));
                     LineRejectReason::StreamRateLimit
                 }
+                RejectReason::LateDeltas { .. } => continue,
             };
             let totals = LineTotals { lines: stream.row_count, bytes: stream.row_bytes() };
             count_discarded(context.registry(), &push.tenant, &policy.name, reason, totals);

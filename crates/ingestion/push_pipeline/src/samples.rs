@@ -15,7 +15,7 @@ use base::metrics::Metric;
 use http::StatusCode;
 use ingest_rules::{AdmittedAppend, CheckedRows};
 use model::sample::Sample;
-use model::{Ack, Batch, BoxFuture, Limits, Signal};
+use model::{Ack, Batch, BoxFuture, Limits, RejectReason, Signal};
 use push_admission::samples::{
     AdmittedSamples, Candidate, RequestReplica, SampleCounts, SampleRejectReason, count_discarded,
 };
@@ -133,11 +133,18 @@ impl AdmittedRows for DecodedSamples {
         }
         let rejected = rejected_samples(&batch, ack);
         for (reason, part) in SampleRejectReason::divide(ack) {
-            context.note_rejection(&push.tenant, Signal::Sample, LimitKind::Cardinality);
+            let is_late = reason == SampleRejectReason::DeltaTooLate;
+            if !is_late {
+                context.note_rejection(&push.tenant, Signal::Sample, LimitKind::Cardinality);
+            }
             let (series, samples) = (part.rejected.len(), rejected_samples(&batch, &part).total());
             rejections.add(reason, samples, || {
                 let why = part.series_text(&batch).unwrap_or_default();
-                format!("{series} new series were rejected: {why}; send fewer series or raise the limit")
+                if is_late {
+                    format!("{samples} deltas were not added: {why}; send deltas in order, or use cumulative temporality")
+                } else {
+                    format!("{series} new series were rejected: {why}; send fewer series or raise the limit")
+                }
             });
             discard(context, push, reason, samples, rejections.example(reason));
         }
@@ -195,11 +202,17 @@ fn fill_gap<'a>(context: &'a PushContext, push: &'a Push, replica: &'a RequestRe
 /// Counts the samples in the streams of `batch` that the store has rejected.
 fn rejected_samples(batch: &Batch, ack: &Ack) -> SampleCounts {
     let mut counts = SampleCounts::default();
-    for row in ack.rejected_streams(batch).flat_map(|(stream, _)| stream.rows()) {
-        match Sample::decode(row.body) {
-            Some(Sample::Histogram(_)) => counts.histograms += 1,
-            Some(Sample::Exemplar(_)) => counts.exemplars += 1,
-            _ => counts.samples += 1,
+    for (stream, reason) in ack.rejected_streams(batch) {
+        if let RejectReason::LateDeltas { rows } = reason {
+            counts.samples += rows;
+            continue;
+        }
+        for row in stream.rows() {
+            match Sample::decode(row.body) {
+                Some(Sample::Histogram(_)) => counts.histograms += 1,
+                Some(Sample::Exemplar(_)) => counts.exemplars += 1,
+                _ => counts.samples += 1,
+            }
         }
     }
     counts

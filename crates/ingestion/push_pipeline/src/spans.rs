@@ -98,6 +98,7 @@ impl AdmittedRows for AdmittedSpans {
                 RejectReason::StreamRate { limit_bytes, .. } => {
                     ("rate_limited", format!("{limit_bytes} bytes per second"))
                 }
+                RejectReason::LateDeltas { .. } => continue,
             };
             let text = format!("the store rejected spans of {}, its limit is {limit}", stream.labels);
             count_discarded(context, push, reason, stream.row_count, &text);

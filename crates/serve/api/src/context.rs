@@ -60,20 +60,13 @@ impl SignalStore {
     }
 
     /// Returns the way into this store of metrics for batches with deltas.
-    pub fn delta_sums(
-        &self,
-        limits: &TenantLimits,
-        memory: &ByteBudget,
-        pool: &Pool,
-        registry: &Registry,
-    ) -> Arc<dyn Append> {
+    pub fn delta_sums(&self, limits: &TenantLimits, memory: &ByteBudget, pool: &Pool) -> Arc<dyn Append> {
         Arc::new(DeltaSums::new(DeltaSumParts {
             append: self.append.clone(),
             select: self.select.clone(),
             limits: limits.clone(),
             memory: memory.clone(),
             pool: pool.clone(),
-            registry: registry.clone(),
         }))
     }
 }
@@ -112,7 +105,7 @@ impl Core {
             (config.limits_config.clone().fixed(), Registry::default());
         let query_memory = query_memory(&config);
         Self {
-            delta_sums: stores.metrics.delta_sums(&limits, &query_memory, &pool, &registry),
+            delta_sums: stores.metrics.delta_sums(&limits, &query_memory, &pool),
             stores,
             quotas: Quotas::new(
                 limits.clone(),

@@ -3,6 +3,7 @@
 use crate::harness::{Random, Server, http_client, now_ns};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
+use std::path::Path;
 
 const MINUTE_MS: i64 = 60_000;
 const DELTA: u8 = 1;
@@ -29,11 +30,14 @@ fn resource(attributes: Value, metrics: &[Value]) -> Value {
     json!({"resource": {"attributes": attributes}, "scopeMetrics": [{"metrics": metrics}]})
 }
 
-async fn export(server: &Server, resources: &[Value]) {
+/// Returns the body of the response.
+async fn export(server: &Server, resources: &[Value]) -> String {
     let request = http_client().post(format!("{}/otlp/v1/metrics", server.url()));
     let request = request.header("content-type", "application/json");
     let answer = request.body(json!({"resourceMetrics": resources}).to_string()).send().await.unwrap();
-    assert_eq!(answer.status(), 200, "{}", answer.text().await.unwrap());
+    let (status, text) = (answer.status(), answer.text().await.unwrap());
+    assert_eq!(status, 200, "{text}");
+    text
 }
 
 async fn value(server: &Server, query: &str, at_ms: i64) -> f64 {
@@ -231,6 +235,41 @@ async fn a_sum_of_deltas_is_exact_or_names_the_exact_form() {
     assert_eq!(value(&server, "sum(increase(rows_total[1d] anchored))", now_ms).await, 200.0);
     let answer = server.get_as("fake", "/api/v1/query?query=sum(increase(rows_total[1d]))").await.unwrap();
     assert!(answer["infos"][0].as_str().unwrap().contains("anchored"), "{answer}");
+}
+
+/// Two nodes with one bucket, which know each other.
+async fn two_nodes(bucket: &Path) -> [Server; 2] {
+    let mut nodes = ["a", "b"].map(|name| Server::node(name, "all", bucket, 0, &["bucket".to_owned()]));
+    for node in &mut nodes {
+        node.change_config(|config| config["auth_enabled"] = json!(false));
+        node.start().await;
+    }
+    for node in &nodes {
+        node.wait_for_ring(&[("a", "ACTIVE"), ("b", "ACTIVE")]).await;
+    }
+    nodes
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_very_late_delta_is_rejected_alone_on_any_node() {
+    let bucket = tempfile::tempdir().unwrap();
+    let (nodes, now_ms) = (two_nodes(bucket.path()).await, now_ns() / 1_000_000);
+    let rows = |ends_ms: &[i64]| {
+        let points = ends_ms.iter().map(|end_ms| point(json!([]), (end_ms - 1000, *end_ms), 7));
+        [resource(json!([]), &[metric("rows", "sum", DELTA, &Vec::from_iter(points))])]
+    };
+    export(&nodes[0], &rows(&[now_ms - 9000])).await;
+    // One of the nodes passes its deltas to the other.
+    for (node, end_ms) in nodes.iter().zip([now_ms - 8000, now_ms - 7000]) {
+        let answer = export(node, &rows(&[now_ms - 3000 * MINUTE_MS, end_ms])).await;
+        let partial = &serde_json::from_str::<Value>(&answer).unwrap()["partialSuccess"];
+        assert_eq!(partial["rejectedDataPoints"], "1", "{answer}");
+        assert!(answer.contains("more than a day older"), "{answer}");
+        assert_eq!(node.metric("cortex_discarded_samples_total", "sample_out_of_order").await, 1.0);
+        let listed = node.get_as("fake", "/trefoil/api/v1/discards").await.unwrap().to_string();
+        assert!(listed.contains("sample_out_of_order") && !listed.contains("invalid_request"), "{listed}");
+    }
+    assert_eq!(value(&nodes[0], "rows_total", now_ms).await, 21.0);
 }
 
 #[tokio::test]

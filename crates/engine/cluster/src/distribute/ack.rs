@@ -12,6 +12,8 @@ const STREAM_LIMIT: u64 = 1;
 const STREAM_RATE: u64 = 2;
 /// Second number of a stream limit that is not that of the tenant.
 const OWNER_LIMIT: u64 = 4;
+/// Second number of late deltas. Nodes of earlier versions take them for a stream limit, and so do not make the sender retry.
+const LATE_DELTAS: u64 = 5;
 /// The second number of a tenant's stream limit holds two values. Its remainder after division by this constant says who has
 /// used up the limit, and the quotient is their number of streams.
 const USERS: u64 = 8;
@@ -45,6 +47,7 @@ pub fn encode(ack: &Ack) -> Bytes {
         match reason {
             RejectReason::StreamLimit { limit, used_by } => [STREAM_LIMIT, *limit, encode_used_by(*used_by)],
             RejectReason::OwnerLimit { limit } => [STREAM_LIMIT, *limit, OWNER_LIMIT],
+            RejectReason::LateDeltas { rows } => [STREAM_LIMIT, *rows, LATE_DELTAS],
             RejectReason::StreamRate { limit_bytes, requested_bytes } => {
                 [STREAM_RATE, *limit_bytes, *requested_bytes]
             }
@@ -68,6 +71,7 @@ pub fn decode(mut bytes: &[u8]) -> Result<Ack> {
         let stream = usize::try_from(take()?).map_err(|_| corrupt())?;
         let reason = match [take()?, take()?, take()?] {
             [STREAM_LIMIT, limit, OWNER_LIMIT] => RejectReason::OwnerLimit { limit },
+            [STREAM_LIMIT, rows, LATE_DELTAS] => RejectReason::LateDeltas { rows },
             [STREAM_LIMIT, limit, used_by] => {
                 RejectReason::StreamLimit { limit, used_by: decode_used_by(used_by) }
             }

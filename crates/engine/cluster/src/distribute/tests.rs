@@ -253,9 +253,10 @@ proptest! {
                 RejectReason::StreamRate { limit_bytes: limit, requested_bytes }
             } else {
                 let users = [|_| UsedBy::All, UsedBy::Holder, UsedBy::FirstOwner, UsedBy::SecondOwner];
-                    match users.get(stream % 5) {
+                    match users.get(stream % 6) {
                         Some(used_by) => RejectReason::StreamLimit { limit, used_by: used_by(requested_bytes >> 3) },
-                        None => RejectReason::OwnerLimit { limit },
+                        None if stream % 6 == 4 => RejectReason::OwnerLimit { limit },
+                        None => RejectReason::LateDeltas { rows: limit },
                     }
             };
             RejectedStream { stream, reason }

@@ -22,7 +22,6 @@ fn process_with(store: &(impl Append + Clone + 'static), select: impl Select + '
         limits: Limits::default().fixed(),
         memory: ByteBudget::unbounded("test"),
         pool: Pool::inline(),
-        registry: Registry::default(),
     })
 }
 
@@ -120,11 +119,10 @@ async fn a_sum_begins_again_after_an_idle_day_and_after_a_value_that_is_no_numbe
 async fn the_sender_learns_of_deltas_that_are_too_late() {
     let (store, newest) = (MemoryStore::new(), (2 * DAY_S, 2 * DAY_S + 1, 1.0));
     process(&store).append(floats(&[newest])).await.unwrap();
-    let sums = process(&store);
-    let error = sums.append(floats(&[(0, 60, 5.0), (2 * DAY_S + 1, 2 * DAY_S + 2, 1.0)])).await.unwrap_err();
-    assert!(error.to_string().starts_with(r#"1 deltas, such as one of {__name__="hits"}"#), "{error}");
+    let ack =
+        process(&store).append(floats(&[(0, 60, 5.0), (2 * DAY_S + 1, 2 * DAY_S + 2, 1.0)])).await.unwrap();
+    assert_eq!(ack.rejected, [RejectedStream { stream: 0, reason: RejectReason::LateDeltas { rows: 1 } }]);
     assert_eq!(shown(&store).await, "172800000 0, 172801000 1, 172802000 2");
-    assert!(sums.0.parts.registry.render().contains(r#"reason="sample_out_of_order",user="fake"} 1"#));
 }
 
 #[tokio::test]
@@ -211,9 +209,13 @@ async fn a_slow_search_makes_the_sender_retry_and_resets_no_sum() {
 async fn late_deltas_do_not_hide_a_limit() {
     let (store, newest) = (MemoryStore::new(), (2 * DAY_S, 2 * DAY_S + 1, 1.0));
     process(&store).append(floats(&[newest])).await.unwrap();
-    let error =
-        process_with(&OverloadedStore, store).append(floats(&[(0, 60, 5.0), newest])).await.unwrap_err();
-    assert!(error.to_string().contains("max_global_series_per_metric (7)"), "{error}");
+    let ack = process_with(&OverloadedStore, store).append(floats(&[(0, 60, 5.0), newest])).await.unwrap();
+    let rejected =
+        Vec::from_iter(ack.rejected.into_iter().map(|rejected| (rejected.stream, rejected.reason)));
+    assert_eq!(
+        rejected,
+        [(0, RejectReason::LateDeltas { rows: 1 }), (1, RejectReason::OwnerLimit { limit: 7 })]
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

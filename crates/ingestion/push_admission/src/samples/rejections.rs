@@ -70,6 +70,7 @@ impl SampleRejectReason {
         match reason {
             RejectReason::OwnerLimit { .. } => Self::MaxSeriesOfMetric,
             RejectReason::StreamLimit { .. } | RejectReason::StreamRate { .. } => Self::MaxSeries,
+            RejectReason::LateDeltas { .. } => Self::DeltaTooLate,
         }
     }
 
