@@ -46,6 +46,8 @@ pub struct AdmissionState {
     pub metric_metadata: samples::MetricMetadataCache,
     /// The last export of each sender of OTLP metrics.
     pub otlp_senders: otlp_senders::OtlpSenders,
+    /// The names of the senders that only their start times tell apart.
+    pub otlp_processes: otlp_senders::Processes,
     /// Whether the clock of this server is behind.
     pub sender_clock: SenderClock,
     /// Bytes of the traces that are being received.

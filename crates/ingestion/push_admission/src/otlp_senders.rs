@@ -4,6 +4,7 @@
 //! Only hashes are kept, and only in memory. A process that has forgotten a sender adds fewer zeros, and never a wrong one.
 
 mod export;
+mod processes;
 mod zeros;
 
 use base::unit::{HOUR_NS, MINUTE_NS, MS_NS};
@@ -11,6 +12,7 @@ use export::{Export, Hasher};
 use hashbrown::HashMap;
 use model::Tenant;
 use parking_lot::Mutex;
+pub use processes::{Processes, UnsettledProcess};
 use std::sync::Arc;
 use wire::otlp::metrics::MetricsData;
 use wire::otlp::metrics::translate::TranslationOptions;

@@ -6,6 +6,7 @@ use crate::push::Push;
 use ingest_rules::{AdmittedAppend, CheckedRows};
 use model::{Ack, Batch, Limits, Signal};
 use push_admission::RateLimit;
+use push_admission::otlp_senders::UnsettledProcess;
 use push_admission::samples::Candidate;
 use wire::port::{PushError, PushOutcome};
 
@@ -26,6 +27,11 @@ pub trait AdmittedRows: CheckedRows + Sized + Send + 'static {
     /// The HA replica whose election must be settled before the push is decoded again.
     fn candidate(&self) -> Option<&Candidate> {
         None
+    }
+
+    /// The senders of OTLP metrics whose names must be settled before the push is decoded again.
+    fn unsettled_processes(&self) -> &[UnsettledProcess] {
+        &[]
     }
 
     /// The way into the store.

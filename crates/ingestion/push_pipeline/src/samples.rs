@@ -3,8 +3,10 @@
 mod decode;
 mod exports;
 mod overwrites;
+mod processes;
 
 pub use decode::DecodedSamples;
+pub(crate) use processes::settle as settle_processes;
 
 use crate::body::{self, BodyLease};
 use crate::context::{LimitKind, PushContext};
@@ -16,6 +18,7 @@ use http::StatusCode;
 use ingest_rules::{AdmittedAppend, CheckedRows};
 use model::sample::Sample;
 use model::{Ack, Batch, BoxFuture, Limits, RejectReason, Signal};
+use push_admission::otlp_senders::UnsettledProcess;
 use push_admission::samples::{
     AdmittedSamples, Candidate, RequestReplica, SampleCounts, SampleRejectReason, count_discarded,
 };
@@ -74,6 +77,10 @@ impl AdmittedRows for DecodedSamples {
         self.admitted.candidate.as_ref()
     }
 
+    fn unsettled_processes(&self) -> &[UnsettledProcess] {
+        &self.unsettled
+    }
+
     fn destination<'c>(&self, context: &'c PushContext) -> &'c AdmittedAppend {
         if self.admitted.has_deltas { &context.parts().delta_sums } else { &context.parts().stores.metrics }
     }
@@ -125,7 +132,7 @@ impl AdmittedRows for DecodedSamples {
 
     async fn finish(self, context: &PushContext, push: &Push, ack: &Ack) -> Result<PushOutcome, PushError> {
         let removed = self.admitted.admitted.total() - self.remaining();
-        let Self { admitted, untranslatable, exports } = self;
+        let Self { admitted, untranslatable, exports, .. } = self;
         let AdmittedSamples { batch, mut rejections, metadata, duplicates, replica, .. } = admitted;
         context.admission().metric_metadata.put(&push.tenant, metadata);
         if let Some(exports) = exports {

@@ -49,6 +49,11 @@ async fn take_steps<R: AdmittedRows>(
     lease: BodyLease,
 ) -> Result<PushOutcome, PushError> {
     let (mut decoded, mut lease) = decode::<R>(context, &push, lease).await?;
+    let processes = decoded.rows.unsettled_processes();
+    if !processes.is_empty() {
+        Box::pin(crate::samples::settle_processes(context, &push, processes)).await;
+        (decoded, lease) = decode::<R>(context, &push, lease).await?;
+    }
     if let Some(candidate) = decoded.rows.candidate().cloned() {
         context.admission().ha_tracker.elect(&candidate).await;
         (decoded, lease) = decode::<R>(context, &push, lease).await?;

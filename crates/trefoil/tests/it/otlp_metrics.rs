@@ -1,6 +1,6 @@
 //! OTLP metrics arrive whole: different senders stay apart, and a counter's first increase counts.
 
-use crate::harness::{Random, Server, http_client, now_ns};
+use crate::harness::{Random, Server, http_client, now_ns, wait_for_value};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -222,6 +222,101 @@ async fn replicas_of_micrometer_differ_by_their_start() {
     }
     assert_eq!(value(&server, "count(count by (instance) (requests_total))", now_ms).await, 2.0);
     assert_eq!(value(&server, "sum(increase(requests_total[10m] anchored))", now_ms).await, 18.0);
+}
+
+/// An export of Go's SDK with its default resource. Each instrument is its number, which is also its place in the order of their
+/// creation, and its count.
+fn go_export((start_ms, time_ms): (i64, i64), instruments: &[(i64, u64)]) -> Value {
+    let instrument = |(number, count): &(i64, u64)| {
+        let points = [point(json!([]), (start_ms + number, time_ms), *count)];
+        metric(&format!("events_{number}"), "sum", CUMULATIVE, &points)
+    };
+    let sender = attributes(&[("service.name", "web"), ("telemetry.sdk.language", "go")]);
+    resource(sender, &Vec::from_iter(instruments.iter().map(instrument)))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_process_of_go_keeps_one_instance_on_all_nodes() {
+    const INSTRUMENTS: i64 = 6;
+    let bucket = tempfile::tempdir().unwrap();
+    let (mut nodes, now_ms) = (two_nodes(bucket.path()).await, now_ns() / 1_000_000);
+    let mut random = Random(124);
+    // The start of each process, and its counts by instrument. It begins to use them in any order.
+    let mut processes = Vec::from_iter((0..8).map(|at| (now_ms - 4 * MINUTE_MS + 10 * at, BTreeMap::new())));
+    for round in 1..=6 {
+        if round == 4 {
+            nodes[1].terminate().await;
+            nodes[1].start().await;
+            for node in &nodes {
+                node.wait_for_ring(&[("a", "ACTIVE"), ("b", "ACTIVE")]).await;
+            }
+        }
+        for (start_ms, counts) in &mut processes {
+            // A Collector's batch can have several exports of one process.
+            let exports = Vec::from_iter((0..=random.below(2) as i64).map(|at| {
+                *counts.entry(random.below(INSTRUMENTS as u64) as i64).or_insert(0) += 1 + random.below(100);
+                let time_ms = *start_ms + round * 30_000 + at * 15_000;
+                go_export((*start_ms, time_ms), &Vec::from_iter(counts.clone()))
+            }));
+            for _attempt in 0..=random.below(2) {
+                export(&nodes[random.index(2)], &exports).await;
+            }
+        }
+    }
+    assert_eq!(value(&nodes[0], r#"count(count by (instance) ({job="web"}))"#, now_ms).await, 8.0);
+    for number in 0..INSTRUMENTS {
+        let sent: u64 = processes.iter().filter_map(|(_, counts)| counts.get(&number)).sum();
+        let query = format!("sum(increase(events_{number}_total[10m] anchored))");
+        assert_eq!(value(&nodes[1], &query, now_ms).await, sent as f64, "{query}");
+    }
+}
+
+#[tokio::test]
+async fn the_parts_of_a_split_export_of_go_have_the_instance_of_the_whole() {
+    let (server, now_ms) = started(Server::with_defaults()).await;
+    let start_ms = now_ms - 4 * MINUTE_MS;
+    for (minute, part) in [(1, &[(1, 1), (2, 1)][..]), (2, &[(2, 5), (3, 5)]), (2, &[(1, 5)]), (3, &[(3, 9)])]
+    {
+        export(&server, &[go_export((start_ms, start_ms + minute * MINUTE_MS), part)]).await;
+    }
+    assert_eq!(value(&server, r#"count(count by (instance) ({job="web"}))"#, now_ms).await, 1.0);
+}
+
+#[tokio::test]
+async fn the_first_errors_of_a_new_counter_count_once_in_an_slo() {
+    let server = Server::with_defaults();
+    let slo = |host: &str| {
+        let [requests, errors] =
+            ["", r#", status="500""#].map(|more| format!(r#"requests_total{{host_name="{host}"{more}}}"#));
+        json!({"service": host, "target": 99, "requests": requests, "errors": errors})
+    };
+    let path = server.dir().join("slos.yaml");
+    let group = json!({"name": "g", "interval": "1s", "slos": [slo("young"), slo("old")]});
+    std::fs::write(&path, json!({"groups": [group]}).to_string()).unwrap();
+    server.add_config(&format!("rule_files: [{}]\n", path.display()));
+    let (server, now_ms) = started(server).await;
+    // Both have 500 errors in one interval. The estimate for counters without a start time would take so many for old ones.
+    for second in (-600..=0).step_by(15) {
+        let (time_ms, counts) = (now_ms + second * 1000, [("200", (100_000 + second) as u64), ("500", 500)]);
+        let counts = &counts[..if second < -60 { 1 } else { 2 }];
+        export(&server, &process("old", (now_ms - 1440 * MINUTE_MS, time_ms), counts)).await;
+        if second >= -60 {
+            export(&server, &process("young", (now_ms - 75_000, time_ms), &[("500", 500)])).await;
+        }
+    }
+    for name in ["young", "old"] {
+        let queries = [
+            // `rate` extrapolates by up to one interval.
+            format!(r#"300 * slo:errors:rate5m{{slo="{name}"}} >= 499 <= 620"#),
+            format!(r#"slo:budget_left:ratio{{slo="{name}"}} < 0"#),
+            format!(r#"ALERTS{{slo="{name}", alertname="ErrorBudgetBurnsFast"}}"#),
+        ];
+        for query in queries {
+            let found =
+                async || server.get("/api/v1/query", &[("query", &query)]).await["result"][0].is_object();
+            wait_for_value(&query, true, found).await;
+        }
+    }
 }
 
 #[tokio::test]

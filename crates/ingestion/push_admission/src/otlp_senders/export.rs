@@ -116,22 +116,27 @@ impl Hasher {
         contents.shrink_to_fit();
         probes.sort_unstable();
         probes.shrink_to_fit();
-        let (mut all, mut labels) = (self.tenant(tenant), self.tenant(tenant));
-        let shapes_labels = options.shapes_labels(&resource.attributes);
-        for pair in &resource.attributes {
-            let hash = self.pair(pair);
-            all = all.wrapping_add(hash);
-            labels = labels.wrapping_add(if shapes_labels(&pair.key) { hash } else { 0 });
-        }
+        let attributes = &resource.attributes;
         Some(Export {
-            resource: all,
-            labels,
+            resource: self.resource(tenant, attributes, |_| true),
+            labels: self.resource(tenant, attributes, options.shapes_labels(attributes)),
             time_ms,
             known_since_ms: time_ms,
             received_ns,
             contents,
             probes,
         })
+    }
+
+    /// Hash of the tenant and of the attributes whose keys pass `test`.
+    pub(super) fn resource(
+        &self,
+        tenant: &Tenant,
+        attributes: &[KeyValue<'_>],
+        test: impl Fn(&[u8]) -> bool,
+    ) -> u64 {
+        let pairs = attributes.iter().filter(|pair| test(&pair.key));
+        pairs.fold(self.tenant(tenant), |sum, pair| sum.wrapping_add(self.pair(pair)))
     }
 
     pub(super) fn tenant(&self, tenant: &Tenant) -> u64 {

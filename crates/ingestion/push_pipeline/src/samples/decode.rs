@@ -5,6 +5,7 @@ use crate::body::BodyLease;
 use crate::context::PushContext;
 use crate::push::{Decoder, Push};
 use model::{LabelsRef, Limits};
+use push_admission::otlp_senders::UnsettledProcess;
 use push_admission::samples::{AdmittedSamples, SampleAdmission};
 use std::cell::Cell;
 use wire::decompress::{Encoding, snappy};
@@ -29,11 +30,17 @@ pub struct DecodedSamples {
     /// Points of OTLP that have no equivalent in Prometheus.
     pub untranslatable: RejectedPoints,
     pub(super) exports: Option<Box<OtlpExports>>,
+    pub(super) unsettled: Vec<UnsettledProcess>,
 }
 
 impl DecodedSamples {
     fn new(admission: SampleAdmission<'_>) -> Self {
-        Self { admitted: admission.finish(), untranslatable: RejectedPoints::default(), exports: None }
+        Self {
+            admitted: admission.finish(),
+            untranslatable: RejectedPoints::default(),
+            exports: None,
+            unsettled: Vec::new(),
+        }
     }
 }
 
@@ -96,9 +103,15 @@ pub fn decode(
     let mut metrics = if is_json { json::metrics(&message)? } else { proto::metrics(&message)? };
     let options = translation(&push.limits);
     options.name_processes(&mut metrics);
+    let unsettled = state.otlp_processes.name(&push.tenant, &mut metrics, &options, push.received_ns);
     let untranslatable = to_series(&metrics, &options, &mut admission)?;
     let exports = OtlpExports::new(context, push, &metrics, &options, &new_admission)?;
-    Ok(DecodedSamples { admitted: admission.finish(), untranslatable, exports: Some(Box::new(exports)) })
+    Ok(DecodedSamples {
+        admitted: admission.finish(),
+        untranslatable,
+        exports: Some(Box::new(exports)),
+        unsettled,
+    })
 }
 
 /// Decompresses the body of a remote write, up to `bytes_max`, and passes the message to `read`.

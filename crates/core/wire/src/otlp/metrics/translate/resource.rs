@@ -3,7 +3,7 @@
 use crate::otlp::metrics::name::label_name;
 use crate::otlp::metrics::translate::labels::LabelMap;
 use crate::otlp::metrics::translate::{TranslationOptions, is_cumulative};
-use crate::otlp::metrics::{MetricData, MetricsData, ResourceMetrics};
+use crate::otlp::metrics::{MetricData, MetricsData, PointHeader, ResourceMetrics};
 use crate::otlp::value::{AnyValue, KeyValue};
 use crate::push::MetadataPair;
 use std::borrow::Cow;
@@ -12,6 +12,7 @@ use std::hash::Hasher as _;
 const SERVICE_NAME: &[u8] = b"service.name";
 const SERVICE_NAMESPACE: &[u8] = b"service.namespace";
 const SERVICE_INSTANCE: &[u8] = b"service.instance.id";
+const CREATION_TIME: &[u8] = b"process.creation.time";
 
 /// The attributes that `job` and `instance` are made of.
 pub(super) const IDENTIFYING: [&[u8]; 3] = [SERVICE_NAME, SERVICE_NAMESPACE, SERVICE_INSTANCE];
@@ -48,11 +49,8 @@ impl TranslationOptions {
         self.keeps_series_apart && !attributes.iter().any(is_id)
     }
 
-    /// Gives `process.creation.time` to the resources of Micrometer that name no process, because its replicas have equal resources. It
-    /// exports each meter from its creation on, so the earliest start time stays the same while the process runs. That is not so in
-    /// Go's SDK, which leaves out the instruments that are still unused.
-    pub fn name_processes(&self, metrics: &mut MetricsData<'_>) {
-        const CREATION_TIME: &[u8] = b"process.creation.time";
+    /// Whether the resource has the attribute `sdk`, and none that tells its process from a replica.
+    fn lacks_process(&self, resource: &ResourceMetrics<'_>, (key, sdk): (&[u8], &[u8])) -> bool {
         const OF_PROCESS: [&[u8]; 6] = [
             SERVICE_INSTANCE,
             CREATION_TIME,
@@ -61,22 +59,41 @@ impl TranslationOptions {
             b"k8s.pod.name",
             b"k8s.pod.uid",
         ];
-        let is_micrometer = |pair: &KeyValue<'_>| {
-            *pair.key == *b"telemetry.sdk.name" && *pair.value.text() == *b"io.micrometer"
-        };
-        for ResourceMetrics { attributes, scopes } in &mut metrics.resources {
-            let is_named = || attributes.iter().any(|pair| OF_PROCESS.contains(&&*pair.key));
-            if !self.keeps_series_apart || !attributes.iter().any(is_micrometer) || is_named() {
+        self.keeps_series_apart
+            && resource.attributes.iter().any(|pair| *pair.key == *key && *pair.value.text() == *sdk)
+            && !resource.attributes.iter().any(|pair| OF_PROCESS.contains(&&*pair.key))
+    }
+
+    /// Gives `process.creation.time` to the resources of Micrometer that name no process, because its replicas have equal resources. It
+    /// exports each meter from its creation on, so the earliest start time stays the same while the process runs.
+    pub fn name_processes(&self, metrics: &mut MetricsData<'_>) {
+        for resource in &mut metrics.resources {
+            if !self.lacks_process(resource, (b"telemetry.sdk.name", b"io.micrometer")) {
                 continue;
             }
-            let all = scopes.iter().flat_map(|scope| &scope.metrics).map(|metric| &metric.data);
-            let headers = all.filter(|data| counts_since_creation(data)).flat_map(MetricData::headers);
-            let starts_ns = headers.filter_map(|header| i64::try_from(header.start_ns).ok());
+            let starts_ns =
+                cumulative_points(resource).filter_map(|header| i64::try_from(header.start_ns).ok());
             if let Some(start_ns) = starts_ns.filter(|start_ns| *start_ns > 0).min() {
-                let value = AnyValue::String(model::time::rfc3339(start_ns).into_bytes().into());
-                attributes.push(KeyValue { key: CREATION_TIME.into(), value });
+                resource.set_creation_time(start_ns);
             }
         }
+    }
+
+    /// The earliest distinct start times, in order, if `resource` is one of Go's SDK that names no process. That SDK leaves out the
+    /// instruments that are still unused, so a later export can have an earlier start time.
+    pub fn instrument_starts(&self, resource: &ResourceMetrics<'_>) -> Vec<i64> {
+        const STARTS_MAX: usize = 256;
+        if !self.lacks_process(resource, (b"telemetry.sdk.language", b"go")) {
+            return Vec::new();
+        }
+        // A start time that equals the time of the point means that the true one is unknown.
+        let known =
+            cumulative_points(resource).filter(|header| (1..header.time_ns).contains(&header.start_ns));
+        let mut starts_ns = Vec::from_iter(known.filter_map(|header| i64::try_from(header.start_ns).ok()));
+        starts_ns.sort_unstable();
+        starts_ns.dedup();
+        starts_ns.truncate(STARTS_MAX);
+        starts_ns
     }
 
     /// Returns a test for the keys of a resource's `attributes` on which the labels of its series depend.
@@ -84,6 +101,24 @@ impl TranslationOptions {
         let is_derived = self.derives_instance(attributes);
         move |key| IDENTIFYING.contains(&key) || (is_derived && tells_instance(key)) || self.promotes(key)
     }
+}
+
+impl ResourceMetrics<'_> {
+    /// Adds the attribute `process.creation.time`.
+    pub fn set_creation_time(&mut self, creation_ns: i64) {
+        self.attributes.push(creation_time(creation_ns));
+    }
+
+    /// The label `instance` that the series get after [`Self::set_creation_time`].
+    pub fn instance_if_created(&self, creation_ns: i64) -> String {
+        let time = creation_time(creation_ns);
+        derived_instance(self.attributes.iter().chain([&time])).unwrap_or_default()
+    }
+}
+
+fn creation_time(creation_ns: i64) -> KeyValue<'static> {
+    let value = AnyValue::String(model::time::rfc3339(creation_ns).into_bytes().into());
+    KeyValue { key: CREATION_TIME.into(), value }
 }
 
 impl<'a> ResourceLabels<'a> {
@@ -97,7 +132,7 @@ impl<'a> ResourceLabels<'a> {
         });
         let is_instance_derived = options.derives_instance(attributes);
         let instance = if is_instance_derived {
-            derived_instance(attributes).map(Cow::Owned)
+            derived_instance(attributes.iter()).map(|instance| Cow::Owned(instance.into_bytes()))
         } else {
             find(SERVICE_INSTANCE)
         };
@@ -124,9 +159,11 @@ impl<'a> ResourceLabels<'a> {
     }
 }
 
-/// Gauges have no start time, and that of a delta or a summary may move with each export.
-fn counts_since_creation(data: &MetricData<'_>) -> bool {
-    is_cumulative(data) && !matches!(data, MetricData::Gauge(_) | MetricData::Summary(_))
+/// The points that count since their creation. Gauges have no start time, and that of a delta or a summary may move with each export.
+fn cumulative_points<'r>(resource: &'r ResourceMetrics<'r>) -> impl Iterator<Item = &'r PointHeader<'r>> {
+    let all = resource.scopes.iter().flat_map(|scope| &scope.metrics).map(|metric| &metric.data);
+    all.filter(|data| is_cumulative(data) && !matches!(data, MetricData::Gauge(_) | MetricData::Summary(_)))
+        .flat_map(MetricData::headers)
 }
 
 /// Whether the attribute can tell two senders of one service apart. Those of the SDK itself are the same in all replicas.
@@ -139,8 +176,8 @@ fn tells_instance(key: &[u8]) -> bool {
 /// reveals nothing that a rule masks or a token hides.
 ///
 /// The hash is part of stored series, and must never change.
-fn derived_instance(attributes: &[KeyValue<'_>]) -> Option<Vec<u8>> {
-    let telling = attributes.iter().filter(|pair| tells_instance(&pair.key));
+fn derived_instance<'a>(attributes: impl Iterator<Item = &'a KeyValue<'a>>) -> Option<String> {
+    let telling = attributes.filter(|pair| tells_instance(&pair.key));
     let mut pairs: Vec<_> =
         telling.map(|pair| (&*pair.key, pair.value.text())).filter(|(_, value)| !value.is_empty()).collect();
     pairs.sort_unstable();
@@ -150,5 +187,5 @@ fn derived_instance(attributes: &[KeyValue<'_>]) -> Option<Vec<u8>> {
         // No UTF-8 has this byte.
         hasher.write(&[0xff]);
     }
-    (!pairs.is_empty()).then(|| format!("{:016x}", hasher.finish()).into_bytes())
+    (!pairs.is_empty()).then(|| format!("{:016x}", hasher.finish()))
 }
