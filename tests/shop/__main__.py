@@ -14,7 +14,7 @@ from urllib.parse import urlsplit
 from harness.ports import HOST, free_port
 from harness.server import PROGRAM, Server
 
-from . import events, recorder
+from . import counts, events, recorder
 from .places import FAULTS, HOME, LEDGER, LOGS, OUTPUT, RUN, SOURCES
 from .processes import Process
 from .programs import VERSIONS, Shop
@@ -37,7 +37,8 @@ def parse_options() -> argparse.Namespace:
     add("--server", help=f"the URL of a running server on {HOST}; by default the run starts its own")
     add("--stay", action="store_true", help="keep the run's own server until Ctrl-C")
     add("--record", type=Path, metavar="FOLDER", help="save the recording and the ledger")
-    add("--double", action="append", choices=list(VERSIONS), default=["web"], help="one more service with two replicas")
+    add("--double", action="append", choices=[*VERSIONS, "all"], default=["web"], help="one more service with two replicas")
+    add("--compare", action="store_true", help="compare counts with the ledger, and fail if they differ; leaves out the crash")
     add("--rate", type=float, default=3, help="requests a second (%(default)s)")
     add("--calm", type=float, default=20, help="seconds before the first event (%(default)s)")
     add("--length", type=float, default=10, help="seconds of each event (%(default)s)")
@@ -45,6 +46,9 @@ def parse_options() -> argparse.Namespace:
     options = parser.parse_args()
     if unknown := set(options.events) - set(events.EVENTS):
         parser.error(f"there is no event {', '.join(unknown)}; choose among {', '.join(events.EVENTS)}")
+    if options.compare and "crash" in options.events:
+        parser.error("--compare cannot have the event crash, because a process that crashes does not send its last counts")
+    options.events = options.events or [name for name in events.EVENTS if not (options.compare and name == "crash")]
     if options.server and urlsplit(options.server).hostname != HOST:
         parser.error(f"--server {options.server} must have the form http://{HOST}:PORT")
     if not options.trefoil.is_file():
@@ -67,7 +71,7 @@ def run_shop(options: argparse.Namespace, program: str, server_url: str) -> None
         otlp_port = free_port()
         watcher = recorder.Recorder(otlp_port)
         running.callback(watcher.stop)
-        shop = Shop(watcher.otlp_url, options.double)
+        shop = Shop(watcher.otlp_url, VERSIONS if "all" in options.double else options.double)
         agent = Process("agent", [program, "agent", f"--config.file={write_agent_config(server_url, otlp_port, shop.exporters)}"])
         running.callback(agent.stop)
         agent.wait_for_port(otlp_port)
@@ -79,7 +83,7 @@ def run_shop(options: argparse.Namespace, program: str, server_url: str) -> None
         running.callback(traffic.stop)
         print(f"the shop is at http://{HOST}:{shop.port}, and Trefoil at {server_url}", flush=True)
         time.sleep(options.calm)
-        for name in options.events or events.EVENTS:
+        for name in options.events:
             print(time.strftime("%T"), name, flush=True)
             events.play(name, events.Scene(shop, traffic, watcher, options.length))
             time.sleep(options.pause)
@@ -103,6 +107,8 @@ def main() -> None:
         print(f"{RUN} has the logs and the ledger", flush=True)
         if options.record:
             recorder.save(options.record)
+        if options.compare and not counts.compare(url) and not options.stay:
+            sys.exit("the counts differ from the ledger")
         if options.stay:
             print(f"Trefoil stays at {url} until Ctrl-C", flush=True)
             signal.pause()
