@@ -18,6 +18,7 @@
 mod block_caches;
 mod copied_streams;
 mod count;
+mod earlier_release;
 mod entries;
 mod follow;
 mod message;

@@ -1,7 +1,7 @@
 //! Counting of rows on other queriers, so that a query over a long time uses all of them.
 
-use super::Network;
 use super::message::{self, CountMessage, RunsHeader};
+use super::{Network, earlier_release};
 use crate::member::{Member, Role, State};
 use crate::transport::{MESSAGE_BYTES_MAX, Request, Service};
 use base::unit::HOUR_NS;
@@ -47,10 +47,14 @@ impl Network {
             return None;
         }
         let (body, stats) = (message::encode_count(selection), selection.stats.clone());
-        let completeness = selection.completeness.clone();
+        let (completeness, predicates) = (selection.completeness.clone(), selection.predicates.clone());
         Some(Box::pin(async move {
             let request = Request { operation: COUNT, body: body?, timeout: COUNT_TIMEOUT };
-            let answer = self.send(&member.address, request).await?;
+            let answer = self.send(&member.address, request).await.map_err(|error| {
+                // With this kind, the caller counts the rows itself.
+                let is_rejection = earlier_release::may_be_rejection(&error, &predicates);
+                if is_rejection { Error::unavailable(error.to_string()) } else { error }
+            })?;
             let (header, runs) = self.pool.run(move || message::decode_runs(&answer)).await??;
             stats.add_values(&header.counters);
             header.warnings.into_iter().try_for_each(|warning| completeness.report_missing(warning))?;

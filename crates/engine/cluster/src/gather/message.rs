@@ -54,7 +54,7 @@ enum PredicateMessage {
         any: Vec<NeedleMessage>,
     },
     Metadata(MatcherMessage),
-    /// Earlier releases reject it, which fails the query. Any form that they accept would give wrong rows.
+    /// [Earlier releases](super::earlier_release) reject it.
     Record {
         negated: bool,
         any: Vec<NeedleMessage>,

@@ -1,7 +1,7 @@
 //! A query to all ingesters: which nodes to query, and what their answers say about rows that are still
 //! missing.
 
-use super::{ANSWER_TIMEOUT, Network, RECENT, STREAMS, message};
+use super::{ANSWER_TIMEOUT, Network, RECENT, STREAMS, earlier_release, message};
 use crate::disk_list::UNKNOWN_INGESTERS;
 use crate::disks::{Disk, names_text};
 use crate::member::State;
@@ -284,8 +284,23 @@ impl PeerQuery {
     /// Errors of the node and of the way to it.
     pub async fn fetch_rows(&self, target: &Target, query: RecentQuery) -> Result<RecentRows> {
         let Some(address) = &target.address else { return self.local.recent_rows(query).await };
-        let request =
-            Request { operation: RECENT, body: message::encode_query(&query)?, timeout: target.timeout };
+        match self.request_rows(address, &query, target.timeout).await {
+            Err(error) if earlier_release::may_be_rejection(&error, &query.predicates) => {
+                let all = self.request_rows(address, &earlier_release::widen(&query), target.timeout).await?;
+                let narrow = move || RecentRows { rows: earlier_release::narrow(&all.rows, &query), ..all };
+                self.network.pool.run(narrow).await
+            }
+            answer => answer,
+        }
+    }
+
+    async fn request_rows(
+        &self,
+        address: &str,
+        query: &RecentQuery,
+        timeout: Duration,
+    ) -> Result<RecentRows> {
+        let request = Request { operation: RECENT, body: message::encode_query(query)?, timeout };
         let answer = self.network.send(address, request).await?;
         self.network.pool.run(move || message::decode_rows(answer)).await?
     }

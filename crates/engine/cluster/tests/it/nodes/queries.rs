@@ -3,16 +3,19 @@
 use super::cluster::{Cluster, batch, selection};
 use base::ByteBudget;
 use base::unit::HOUR_NS;
+use bytes::Bytes;
 use cluster::gather::{COUNT, RECENT};
 use cluster::memory_network::Fault;
+use cluster::transport::Service;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use model::{
-    Completeness, Direction, FollowEvent, Projection, Reduction, Run, Select as _, Selection, Signal,
-    StreamQuery, Tenant, TimeGrid, TimeRange,
+    BoxFuture, Completeness, Direction, FollowEvent, Predicate, Projection, RecordFilter, Reduction, Run,
+    Select as _, Selection, Signal, StreamQuery, Tenant, TimeGrid, TimeRange,
 };
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rows_of_all_nodes_are_found_once() {
@@ -286,4 +289,50 @@ async fn replaced_blocks_outlive_running_queries_although_their_tombstones_look_
         let objects = cluster.bucket.list("").await.unwrap();
         assert_eq!(objects.iter().filter(|object| object.name.ends_with(".block")).count(), blocks);
     }
+}
+
+/// A service of a release that knows no searches of text and metadata.
+struct EarlierRelease(Arc<dyn Service>);
+
+impl Service for EarlierRelease {
+    fn answer(&self, body: Bytes, timeout: Duration) -> BoxFuture<'_, base::Result<Bytes>> {
+        if String::from_utf8_lossy(&body).contains(r#"{"record":"#) {
+            return Box::pin(async { Err(base::Error::invalid("unknown variant `record`")) });
+        }
+        self.0.answer(body, timeout)
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn searches_work_beside_nodes_of_an_earlier_release() {
+    let cluster = Cluster::start(3, 1).await;
+    for node in [1, 2] {
+        for (operation, service) in cluster.process(node).joined.services() {
+            cluster.network.serve(&cluster.nodes[node].name, operation, Arc::new(EarlierRelease(service)));
+        }
+    }
+    let (padding, mut expected) = ("x".repeat(1000), Vec::new());
+    for ts_ns in 1..=600 {
+        let text = format!("{ts_ns} {} {padding}", if ts_ns % 50 == 0 { "Timeout" } else { "fine" });
+        cluster.push_to(1, "a", &[(ts_ns, text.as_str())]).await;
+        if ts_ns % 100 == 0 {
+            cluster.push_to(0, "a", &[(ts_ns, text.as_str())]).await;
+        }
+        expected.extend((ts_ns % 50 == 0).then_some(text));
+    }
+    let predicates = vec![Predicate::Record(Arc::new(RecordFilter::of_word("timeout", false).unwrap()))];
+    let search = Selection { predicates, ..selection(Direction::Forward) };
+    assert_eq!(cluster.query(0, search.clone()).await, (expected.clone(), Vec::new()));
+    let first = Selection { row_limit: Some(5), limit_hint: Some(5), ..search.clone() };
+    assert_eq!(cluster.query(0, first).await.0[..5], expected[..5]);
+    let grid = Some(TimeGrid { edge_ns: 0, width_ns: 100 });
+    let counted = Selection {
+        range: TimeRange::new(1, 601),
+        projection: Projection { body: false, metadata: false },
+        reduction: Some(Arc::new(Reduction { names: Some(Vec::new()), grid, ..Reduction::default() })),
+        ..search
+    };
+    let runs: Vec<Run> = cluster.process(0).store.select(counted).try_collect().await.unwrap();
+    let rows = runs.iter().map(|run| run.rows.as_ref());
+    assert_eq!(rows.map(|rows| rows.count_in(0..rows.len())).sum::<usize>(), expected.len());
 }
