@@ -13,12 +13,14 @@ use base::unit::MINUTE_NS;
 use base::{ByteBudget, Lease, Pool, Result};
 use blocks::BlockWriter;
 use futures_util::TryStreamExt as _;
+use model::span::{STATUS_CODES, SpanHead, TraceId};
 use model::{
     BoxFuture, Labels, MatchOp, Matcher, OwnStream, PerSignal, Predicate, RowColumns, Run, RunStream,
     ScanStats, Select, Selection, Signal, Tenant, TimeRange,
 };
+use query_shared::join::trace_id;
 use redact::Redactor;
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 use traceql::run::TraceEngine;
 
@@ -27,6 +29,9 @@ const SAMPLE_MARGIN_NS: i64 = 5 * MINUTE_NS;
 
 /// Memory of a trace id in the list and the set that have it.
 const TRACE_ID_BYTES: u64 = 80;
+
+/// Number of failed traces whose lines are taken from all services. Each id is a further text that is searched in their lines.
+const FAILED_TRACES_MAX: usize = 100;
 
 /// Labels by which series name a service. `client` and `server` are those of the service graph.
 const SERIES_LABELS: [&str; 9] = [
@@ -83,6 +88,7 @@ pub fn export(export: Export) -> BoxFuture<'static, Result<(IncidentFile, Lease)
             blocks: BlockWriter::new(&export)?,
             stats: Arc::default(),
             metric_names: HashSet::new(),
+            failed_traces: BTreeSet::new(),
             firing: FiringTimes::new(export.memory.lease(0)?),
             export,
         };
@@ -95,6 +101,9 @@ pub fn export(export: Export) -> BoxFuture<'static, Result<(IncidentFile, Lease)
             manifest.lines += collector.copy_history(range).await?;
         }
         (manifest.traces, manifest.spans) = collector.copy_traces(range).await?;
+        if collector.export.has_service_lines && !manifest.services.is_empty() {
+            manifest.lines += collector.copy_lines_of_failed_traces(range).await?;
+        }
         let Collector { export, blocks, metric_names, firing, .. } = collector;
         let redactor = export.redactor.clone();
         manifest.alerts = firing.into_alerts(&export.rules, redactor.as_deref(), &mut manifest);
@@ -114,6 +123,8 @@ struct Collector {
     blocks: BlockWriter,
     stats: Arc<ScanStats>,
     metric_names: HashSet<String>,
+    /// The lowest ids of the copied traces with a failed span. Ids are random, so these are a sample.
+    failed_traces: BTreeSet<TraceId>,
     firing: FiringTimes,
 }
 
@@ -217,11 +228,49 @@ impl Collector {
         while let Some(Run { stream, rows, .. }) = self.next_run(&mut runs).await? {
             let rows = rows.into_plain();
             count += rows.len() as u64;
+            for span in rows.rows().filter_map(|row| SpanHead::read(row.body)).filter(has_failed) {
+                self.failed_traces.insert(span.trace_id);
+                if self.failed_traces.len() > FAILED_TRACES_MAX {
+                    self.failed_traces.pop_last();
+                }
+            }
             self.blocks.add(Signal::Span, stream, rows).await?;
         }
         self.blocks.flush(Signal::Span).await?;
         Ok((ids.len() as u64, count))
     }
+
+    /// Copies the lines that `| trace` finds for the failed traces, unless their whole stream is chosen. Returns their number.
+    async fn copy_lines_of_failed_traces(&mut self, range: TimeRange) -> Result<u64> {
+        let ids = Vec::from_iter(self.failed_traces.iter().map(|id| base::hex::encode(id)));
+        if ids.is_empty() {
+            return Ok(0);
+        }
+        let filter = trace_id::lines_of_traces(&ids)?;
+        let with_id = vec![Matcher::any_of(trace_id::OTLP_LABEL, filter.ids.iter().map(String::as_str))?];
+        let parts = [(with_id, Vec::new()), (Vec::new(), vec![Predicate::Record(Arc::new(filter))])];
+        let (mut copied, mut count) = (self.selectors(Signal::Line)?, 0);
+        for (mut matchers, predicates) in parts {
+            // The server's own streams quote trace ids, but are no part of a trace.
+            matchers.push(OwnStream::matcher_of_others()?);
+            let selection = Selection { predicates, ..self.selection(Signal::Line, range, matchers.clone()) };
+            let mut runs = self.export.stores.logs.select(selection);
+            while let Some(Run { stream, rows, .. }) = self.next_run(&mut runs).await? {
+                if !is_selected(&copied, &stream.labels) {
+                    let rows = rows.into_plain();
+                    count += rows.len() as u64;
+                    self.blocks.add(Signal::Line, stream, rows).await?;
+                }
+            }
+            copied.push(matchers);
+        }
+        self.blocks.flush(Signal::Line).await?;
+        Ok(count)
+    }
+}
+
+fn has_failed(span: &SpanHead<'_>) -> bool {
+    STATUS_CODES.get(usize::from(span.status)) == Some(&"STATUS_CODE_ERROR")
 }
 
 fn is_selected(selectors: &[Vec<Matcher>], labels: &Labels) -> bool {

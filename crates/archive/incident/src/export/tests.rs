@@ -146,6 +146,35 @@ async fn a_file_has_exactly_the_rows_of_its_tenant_range_and_services() {
 }
 
 #[tokio::test]
+async fn failed_traces_bring_the_lines_of_other_services() {
+    let (store, ts_ns) = (MemoryStore::new(), START_NS + MINUTE_NS);
+    let mut expected = Vec::new();
+    for (digit, service, status) in [(1, "cart", 2), (2, "cart", 0), (3, "bank", 2)] {
+        let (trace_id, mut body) = ([digit; 16], Vec::new());
+        Span { trace_id, status, ..Span::default() }.encode_body(&mut body);
+        add(&store, "acme", &(2, Labels::from_pairs([("resource.service.name", service)]), ts_ns, body))
+            .await;
+        let id = base::hex::encode(&trace_id);
+        let (cart, bank) = (("service_name", "cart"), ("service_name", "bank"));
+        let lines = [
+            (Labels::from_pairs([cart]), format!("trace_id={id}")),
+            (Labels::from_pairs([bank]), format!("refused [{id}]")),
+            (Labels::from_pairs([bank, ("trace_id", &id)]), "refused".to_owned()),
+            (Labels::from_pairs([bank, ("trace_id", &id)]), format!("refused {id}")),
+        ];
+        for (at, (labels, text)) in lines.into_iter().enumerate() {
+            let row = (0, labels, ts_ns, text.into_bytes());
+            add(&store, "acme", &row).await;
+            expected.extend((at == 0 || digit == 1).then_some(row));
+        }
+    }
+    expected.sort();
+    let (file, _) = export(request(store, &["cart"])).await.unwrap();
+    assert_eq!(Vec::from_iter(rows_of(&file).into_iter().filter(|row| row.0 == 0)), expected);
+    assert_eq!(file.manifest.lines, 6);
+}
+
+#[tokio::test]
 async fn rows_that_exceed_the_memory_are_refused() {
     let store = MemoryStore::new();
     for number in 0..400 {
