@@ -51,6 +51,9 @@ pub struct Reader<'a> {
 /// Size of the buffer in `jsoniter`'s stream decoder.
 pub const STREAM_CHUNK_LEN: usize = 512;
 
+/// The error about a value that was skipped, and the JSON of that value.
+pub type Skipped<'a> = (WireError, &'a [u8]);
+
 impl<'a> Reader<'a> {
     /// Reads `input` like a Go program that has all of it in memory.
     pub fn new(input: &'a [u8]) -> Self {
@@ -108,13 +111,28 @@ impl<'a> Reader<'a> {
         &mut self,
         decode: impl FnOnce(&mut Self) -> Result<T, WireError>,
     ) -> Result<Result<T, WireError>, WireError> {
+        Ok(self.attempt_or_text(decode)?.map_err(|(error, _)| error))
+    }
+
+    /// Like [`Reader::attempt`], but the inner error comes with the JSON of the skipped value.
+    ///
+    /// # Errors
+    /// The errors of [`Reader::attempt`].
+    pub fn attempt_or_text<T>(
+        &mut self,
+        decode: impl FnOnce(&mut Self) -> Result<T, WireError>,
+    ) -> Result<Result<T, Skipped<'a>>, WireError> {
         let start = self.at;
         let error = match decode(self) {
             Ok(value) => return Ok(Ok(value)),
             Err(error) => error,
         };
         (self.at, self.is_at_end) = (start, false);
-        if self.skip().is_ok() { Ok(Err(error)) } else { Err(error) }
+        if self.skip().is_ok() {
+            Ok(Err((error, self.input.get(start..self.at).unwrap_or_default())))
+        } else {
+            Err(error)
+        }
     }
 
     /// Makes an error about the input before the current position. `operation` is the function of `jsoniter` that would

@@ -6,7 +6,7 @@ use crate::go_json::Reader;
 use crate::otlp::json::{id, number, severity};
 use crate::otlp::metrics::json::temporality;
 use crate::otlp::value::{DEPTH_MAX, from_base64};
-use crate::protobuf::put_message;
+use crate::protobuf::{put_bytes, put_message};
 use model::varint::{self, zigzag};
 use std::borrow::Cow;
 
@@ -201,17 +201,50 @@ fn put_fields(
     fields: &'static [Field],
     depth: usize,
 ) -> Result<(), WireError> {
+    let attributes = fields.iter().find(|field| matches!(field.0, "attributes" | "filteredAttributes"));
+    let has_ids = fields.iter().any(|field| matches!(field.2, TraceId));
+    let put = |out: &mut Vec<u8>, reader: &mut Reader<'_>, field, depth| match attributes.filter(|_| has_ids)
+    {
+        Some(attributes) => put_field_or_attribute(out, reader, (field, attributes), depth),
+        None => put_field(out, reader, field, depth),
+    };
     while let Some(name) = reader.next_field()? {
         match (fields.iter().find(|field| is_name(field.0, &name)), reader.peek_token()) {
             (None, _) | (_, b'n') => drop(reader.skip()?),
             (Some(field), b'[') => {
                 while reader.next_element()? {
-                    put_field(out, reader, field, depth)?;
+                    put(out, reader, field, depth)?;
                 }
             }
-            (Some(field), _) => put_field(out, reader, field, depth)?,
+            (Some(field), _) => put(out, reader, field, depth)?,
         }
     }
+    Ok(())
+}
+
+/// Appends a field of a log record or an exemplar. A value that does not fit its type must not fail the request, so its text becomes
+/// one of the `attributes`.
+fn put_field_or_attribute(
+    out: &mut Vec<u8>,
+    reader: &mut Reader<'_>,
+    (field, attributes): (&Field, &Field),
+    depth: usize,
+) -> Result<(), WireError> {
+    let Err((_, json)) = reader.attempt_or_text(|reader| put_field(out, reader, field, depth))? else {
+        return Ok(());
+    };
+    // The ids have the names under which a server keeps invalid ones.
+    let name = match field.2 {
+        TraceId => "trace_id",
+        SpanId => "span_id",
+        _ => field.0,
+    };
+    let json = json.trim_ascii_start();
+    let text = if json.starts_with(b"\"") { Reader::new(json).string()? } else { json.into() };
+    put_message(out, attributes.1, |pair| {
+        put_bytes(pair, 1, name.as_bytes());
+        put_message(pair, 2, |any| put_bytes(any, 1, &text));
+    });
     Ok(())
 }
 
@@ -269,8 +302,9 @@ fn put_number(
         Temporality => temporality(reader)? as u64,
         Severity => severity(reader)? as u64,
         Fixed32 => {
+            let bytes = number::<u32>(reader, "ReadUint32")?.to_le_bytes();
             varint::put(out, u64::from(field_number) << 3 | 5);
-            out.extend(number::<u32>(reader, "ReadUint32")?.to_le_bytes());
+            out.extend(bytes);
             return Ok(());
         }
         Fixed64 | SignedFixed64 | Double => {
@@ -330,6 +364,23 @@ pub(super) mod tests {
         assert_eq!(format!("{of_proto:?}"), format!("{of_json:?}"));
         let has = |bytes: &[u8]| rewritten.windows(bytes.len()).any(|window| window == bytes);
         assert!(has(&[[11 << 3 | 1].as_slice(), &1f64.to_le_bytes()].concat()), "the minimum is kept");
+    }
+
+    #[test]
+    fn no_value_of_a_log_record_fails_its_request() {
+        let values = [r#""abc""#, "-1.5", "true", r#"{"intValue": "x"}"#, r#"[{"key": 5}]"#];
+        for (Field(name, ..), value) in LOG_RECORD.iter().flat_map(|field| values.map(|value| (field, value)))
+        {
+            let records = format!(r#"[{{"severityText": "a", "{name}": {value}}}, {{"severityText": "b"}}]"#);
+            let request = format!(r#"{{"resourceLogs": [{{"scopeLogs": [{{"logRecords": {records}}}]}}]}}"#);
+            let rewritten = logs(request.as_bytes()).unwrap();
+            let decoded = crate::otlp::proto::logs(&rewritten).unwrap();
+            assert_eq!(decoded.record_count(), 2, "{request}");
+            if name.ends_with("Id") && value == values[0] {
+                let direct = crate::otlp::json::logs(request.as_bytes()).unwrap();
+                assert_eq!(format!("{decoded:?}"), format!("{direct:?}"));
+            }
+        }
     }
 
     #[test]
