@@ -23,7 +23,7 @@ const KNOWN_ISSUES: &[KnownIssue] = &[
         applies: |case| case.is_sender_cut_off(),
     },
     KnownIssue {
-        name: "span metrics are only in one node's memory",
+        name: "the journal of span metrics is not synced, and has no hashes of pushes",
         checks: &[DifferentSpanCount],
         applies: |case| {
             // A single server stores its counts when it stops, and gets every repeated push itself.

@@ -53,6 +53,7 @@ fn origins(target: &str) -> &'static [Origin] {
             Manual,
             Files("deploy/tests/values", ".yaml"),
         ],
+        "unpaired_spans" => &[Files("crates/ingestion/spanmetrics/src/journal", ".journal")],
         "disk_cache_page" => &[Files("crates/engine/bucket/src/disk_cache", ".page")],
         "document" => &[Files("crates/engine/tenant_state/src/documents/golden", "")],
         "go_template" => &[Tests("crates/core/template"), Tests("crates/alerting/alertmanager")],

@@ -353,8 +353,7 @@ fn span_metrics(node: &ClusterNode, core: &Core) -> Arc<SpanMetrics> {
     node.sources().add_span_metrics(append.clone());
     let (limits, name) = (core.limits.clone(), node.name_in_cluster());
     let metrics = SpanMetrics::new(append, limits, core.clock.clone(), core.registry.clone(), name);
-    let mark = std::path::Path::new(&core.config.common.path_prefix).join("counting-spans");
-    node.join_service_graphs(metrics.with_crash_mark(mark))
+    node.join_service_graphs(metrics.with_data_directory(core.config.common.path_prefix.as_ref()))
 }
 
 fn open_dashboards(

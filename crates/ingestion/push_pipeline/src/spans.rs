@@ -121,8 +121,8 @@ async fn count_in_metrics(context: &PushContext, batch: &Batch, ack: &Ack) -> Re
     let is_new_tenant = span_metrics.clone().count(stored, context.pool().clone(), is_short).await?;
     if is_new_tenant {
         context.admission().metric_metadata.put(batch.tenant(), metric_metadata());
-        span_metrics.update_crash_mark().await;
     }
+    span_metrics.keep_counts(batch.tenant()).await;
     Ok(())
 }
 

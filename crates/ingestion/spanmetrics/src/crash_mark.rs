@@ -1,5 +1,8 @@
-//! An empty file that exists while the process counts spans. A start that finds it knows that some counts were never stored.
+//! A file that exists while the process counts spans, by which the next start knows whether the [journals](crate::journal) are complete.
+//!
+//! It has the id of the machine's boot, because journals are not synced. It is empty if a journal could not be written.
 
+use crate::journal::Recovered;
 use base::{Warning, Warnings};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -9,51 +12,94 @@ use tokio::sync::Mutex;
 const WARNING_TIME: Duration = Duration::from_secs(3600);
 
 static LOST_COUNTS: Warning = Warning {
-    cause: "span metrics may lack the spans of the last collection interval before a crash or a failed shutdown, or count \
-            a push twice that its sender had to repeat",
+    cause: "span metrics may lack the spans of the last collection interval before a failure of the machine or its disk",
     fix: "use TraceQL metrics for exact counts of that time; this warning ends an hour after the start",
 };
 
+static LOST_WAITING_SPANS: Warning = Warning {
+    cause: "the last process crashed while spans waited, so the service graph may lack requests of its last seconds, or span \
+            metrics may lack spans that had arrived late",
+    fix: "use TraceQL metrics for exact counts of that time; this warning ends an hour after the start",
+};
+
+/// The state of the file.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum State {
+    Absent,
+    /// It has the id of this boot.
+    Trusting,
+    Distrusting,
+}
+
 pub struct CrashMark {
     path: PathBuf,
-    is_set: Mutex<bool>,
+    state: Mutex<State>,
     warnings: Warnings,
 }
 
 impl CrashMark {
-    /// Reports the loss if the previous process has left the file at `path`.
-    pub fn open(path: PathBuf, warnings: Warnings) -> Self {
-        let is_set = path.exists();
-        if is_set {
-            tracing::warn!("{}; {}", LOST_COUNTS.cause, LOST_COUNTS.fix);
-            warnings.set(&LOST_COUNTS, "", true);
+    /// Reports what the previous process has lost, which has left the journals `recovered` and perhaps a file at `path`.
+    pub fn open(path: PathBuf, recovered: &Recovered, warnings: Warnings) -> Self {
+        let state = match std::fs::read_to_string(&path) {
+            Ok(boot) if Some(&boot) == base::platform::boot_id().as_ref() => State::Trusting,
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => State::Absent,
+            _ => State::Distrusting,
+        };
+        let loss = if state == State::Distrusting || (state == State::Trusting && recovered.is_damaged) {
+            Some(&LOST_COUNTS)
+        } else {
+            recovered.has_waiting_spans.then_some(&LOST_WAITING_SPANS)
+        };
+        if let Some(loss) = loss {
+            tracing::warn!("{}; {}", loss.cause, loss.fix);
+            warnings.set(loss, "", true);
         }
-        Self { path, is_set: Mutex::new(is_set), warnings }
+        // The loss is reported, so the next update must write or remove the file.
+        let is_reported = state == State::Distrusting && std::fs::remove_file(&path).is_ok();
+        Self { path, state: Mutex::new(if is_reported { State::Absent } else { state }), warnings }
     }
 
-    /// Ends the warning when its time is over.
-    pub async fn expire_warning(&self) {
+    /// Ends the warnings when their time is over.
+    pub async fn expire_warnings(&self) {
         tokio::time::sleep(WARNING_TIME).await;
-        self.warnings.set(&LOST_COUNTS, "", false);
+        [&LOST_COUNTS, &LOST_WAITING_SPANS].into_iter().for_each(|loss| self.warnings.set(loss, "", false));
     }
 
     /// Creates or removes the file. `is_counting` is called under the lock, so that the last call leaves the current state.
     pub async fn update(&self, is_counting: impl Fn() -> bool) {
-        let mut is_set = self.is_set.lock().await;
-        let (path, is_wanted) = (self.path.clone(), is_counting());
-        if std::mem::replace(&mut *is_set, is_wanted) == is_wanted {
-            return;
+        self.change(|state| match (state, is_counting()) {
+            (_, false) => State::Absent,
+            (State::Absent, true) => State::Trusting,
+            (state, true) => state,
+        })
+        .await;
+    }
+
+    /// Notes that a journal lacks counts. Returns whether that is news.
+    pub async fn distrust(&self) -> bool {
+        self.change(|_| State::Distrusting).await
+    }
+
+    /// Returns whether the state has changed.
+    async fn change(&self, next: impl FnOnce(State) -> State) -> bool {
+        let mut state = self.state.lock().await;
+        let (path, wanted) = (self.path.clone(), next(*state));
+        if std::mem::replace(&mut *state, wanted) == wanted {
+            return false;
         }
-        let change = move || {
-            if is_wanted {
-                base::replace_file(&path, &[]).map_err(|error| error.to_string())
-            } else {
-                std::fs::remove_file(&path).map_err(|error| error.to_string())
+        let change = move || match wanted {
+            State::Absent => std::fs::remove_file(&path).map_err(|error| error.to_string()),
+            State::Trusting => {
+                let boot = base::platform::boot_id().unwrap_or_default();
+                base::replace_file(&path, boot.as_bytes()).map_err(|error| error.to_string())
             }
+            // Emptying a file needs no free space.
+            State::Distrusting => std::fs::write(&path, []).map_err(|error| error.to_string()),
         };
         if let Err(error) = task::run_blocking(change).await {
             let path = self.path.display();
             tracing::warn!(%path, error, "cannot change the file that tells the next start whether span metrics have lost counts");
         }
+        true
     }
 }

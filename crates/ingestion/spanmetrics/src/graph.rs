@@ -426,6 +426,11 @@ impl ServiceGraph {
         spans.iter().for_each(|span| self.waiting.remove(holder(&span.side.service).name, 1));
     }
 
+    /// Whether a span waits for its counterpart.
+    pub fn has_waiting(&self) -> bool {
+        !self.unpaired.is_empty()
+    }
+
     /// Whether no span waits or is remembered.
     pub fn is_empty(&self) -> bool {
         self.unpaired.is_empty()

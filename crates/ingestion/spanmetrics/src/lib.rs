@@ -12,13 +12,14 @@
 //!
 //! Every stored span counts with its sampling weight when its push is acknowledged, so rates stay true whatever
 //! is deleted later. Memory is bounded
-//! by a number of series and a number of unpaired spans for each tenant. A process that dies loses what it counted since the last
-//! collection, and its next start reports that. `docs/internals/design/ingest.md` has the reasons.
+//! by a number of series and a number of unpaired spans for each tenant. Between two collections, a journal on the local disk
+//! keeps the counts for the next start. `docs/internals/design/ingest.md` has the reasons.
 
 mod access_labels;
 mod attributes;
 mod crash_mark;
 mod graph;
+mod journal;
 mod limit_watch;
 mod meeting;
 mod moving_spans;
@@ -34,8 +35,14 @@ mod tenant;
 pub use access_labels::AccessLabels;
 pub use limit_watch::ReachedLimit;
 pub use meeting::MeetingPlaces;
-pub use moving_spans::decode_untrusted;
 pub use service::SpanMetrics;
+
+/// Decodes messages of other nodes and a journal's file, to test that damaged ones do no harm.
+pub fn decode_untrusted(bytes: &[u8]) {
+    let _ = moving_spans::decode(bytes);
+    let _ = repeats::Claim::decode(bytes);
+    let _ = journal::format::Content::decode(bytes).map(|content| content.samples());
+}
 
 /// Metrics that this crate makes, with their help texts: counters, then histograms without the suffix of their series.
 pub const COUNTERS: [(&str, &str); 6] = [

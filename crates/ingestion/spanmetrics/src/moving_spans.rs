@@ -81,12 +81,6 @@ pub fn decode(mut message: &[u8]) -> Result<Vec<MovingSpan>> {
     Ok(spans)
 }
 
-/// Decodes a message, to test that damaged ones do no harm.
-pub fn decode_untrusted(message: &[u8]) {
-    let _ = decode(message);
-    let _ = crate::repeats::Claim::decode(message);
-}
-
 /// Decodes one span. `last_tenant` is that of the span before, which most have too.
 fn decode_span(input: &mut &[u8], last_tenant: &mut Option<Tenant>) -> Option<MovingSpan> {
     let name = text(input)?;

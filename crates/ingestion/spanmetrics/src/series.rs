@@ -1,6 +1,7 @@
 //! Counters and histograms of one tenant, and their samples.
 
 mod late;
+mod notes;
 
 pub use late::LateCounts;
 
@@ -60,6 +61,7 @@ pub struct Group {
     room: Room,
     /// Empty unless the group counts late spans.
     timeline: late::Timeline,
+    note: notes::Note,
 }
 
 /// A group with fewer labels, which counts the spans of groups that exceed the limit on series.
@@ -131,6 +133,8 @@ pub struct SeriesTable {
     sample_ns: Option<i64>,
     /// In such a table, the memory of the counts that are not written yet.
     waiting_bytes: usize,
+    /// In other tables, the keys of the groups whose values the journal lacks.
+    unnoted: Vec<Vec<u8>>,
 }
 
 /// The service in limits that all services share.
@@ -169,6 +173,7 @@ impl Family<'_> {
             holder,
             room,
             timeline: late::Timeline::default(),
+            note: notes::Note::default(),
         }
     }
 }
@@ -291,6 +296,8 @@ impl SeriesTable {
         self.is_changed = true;
         if let Some(sample_ns) = self.sample_ns {
             self.waiting_bytes += group.count_at(sample_ns);
+        } else if !std::mem::replace(&mut group.note.is_outdated, true) {
+            self.unnoted.push(key.into_owned());
         }
         group
     }
@@ -337,7 +344,9 @@ impl SeriesTable {
     /// `rate` finds its first increase. Groups that got nothing for long end.
     pub fn collect(&mut self, batch: &mut BatchBuilder, now_ns: i64, last_ns: i64, trace_id_label: &str) {
         self.is_changed = false;
+        self.unnoted.clear();
         self.remove_groups(|group| {
+            group.note = notes::Note::default();
             let is_stale = now_ns.saturating_sub(group.updated_ns) > STALE_NS;
             group.collect(batch, now_ns, last_ns, is_stale, trace_id_label);
             is_stale

@@ -1,6 +1,8 @@
 //! The metrics of all tenants, and their way into the store.
 
-use crate::crash_mark::CrashMark;
+mod recovery;
+
+use crate::journal::Journal;
 use crate::limit_watch::{LimitWatch, ReachedLimit};
 use crate::repeats::{self, Claim, CountedStreams};
 use crate::settings::Settings;
@@ -10,14 +12,11 @@ use crate::{AccessLabels, MeetingPlaces};
 use base::metrics::{Metric, Registry};
 use base::unit::HOUR_NS;
 use base::{Clock, Error, ErrorKind, Pool, Result, Warning};
-use futures_util::future::OptionFuture;
 use hashbrown::HashMap;
 use model::stream::fingerprint;
-use model::{Append, Batch, BoxFuture, Tenant, TenantLimits};
+use model::{Ack, Append, Batch, BoxFuture, Tenant, TenantLimits};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use std::future::ready;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
@@ -81,9 +80,9 @@ pub struct SpanMetrics {
     access: Mutex<HashMap<Option<Tenant>, Arc<AccessLabels>>>,
     limit_watch: Mutex<LimitWatch>,
     counted: Mutex<CountedStreams>,
-    /// The next [`Claim::attempt`]. Each process begins at another number.
+    /// The next [`Claim::attempt`] or name of a journal. Each process begins at another number.
     attempt: AtomicU64,
-    crash_mark: Option<CrashMark>,
+    disk: Option<recovery::Disk>,
     /// Held during a collection, so that each tenant has one unconfirmed batch.
     collecting: tokio::sync::Mutex<()>,
     /// Monotonic time at which [`LATE_FOR_BUDGETS`] ends.
@@ -115,7 +114,7 @@ impl SpanMetrics {
             limit_watch: Mutex::default(),
             counted: Mutex::default(),
             attempt: fingerprint(format!("{instance:?} {}", clock.now_ns()).as_bytes()).into(),
-            crash_mark: None,
+            disk: None,
             collecting: tokio::sync::Mutex::default(),
             late_warning_end_ns: i64::MIN.into(),
             limits,
@@ -131,21 +130,6 @@ impl SpanMetrics {
     #[must_use]
     pub fn with_meeting_places(self, places: Arc<dyn MeetingPlaces>) -> Self {
         Self { meeting_places: Some(places), ..self }
-    }
-
-    /// Keeps a file at `path` while spans are counted, and warns if a crash has left it there.
-    #[must_use]
-    pub fn with_crash_mark(self, path: PathBuf) -> Self {
-        Self { crash_mark: Some(CrashMark::open(path, self.registry.warnings().clone())), ..self }
-    }
-
-    /// Notes on the disk whether a crash would lose counts. The first spans of a tenant wait for this before they are acknowledged.
-    pub fn update_crash_mark(&self) -> BoxFuture<'_, ()> {
-        Box::pin(async move {
-            if let Some(mark) = &self.crash_mark {
-                mark.update(|| !self.tenants.lock().is_empty()).await;
-            }
-        })
     }
 
     /// Replaces the SLOs whose requests are counted: tenant, service, and the latency threshold in nanoseconds if there is one.
@@ -241,19 +225,27 @@ impl SpanMetrics {
         if settings.is_off() {
             return false;
         }
+        let (metrics, is_new) = self.metrics_of(tenant, &settings);
         let now_ns = self.clock.now_ns();
-        let new = || TenantMetrics::new(settings.clone(), self.instance.clone(), now_ns);
-        let mut tenants = self.tenants.lock();
-        let is_new = !tenants.contains_key(tenant);
-        let metrics = tenants.entry(tenant.clone()).or_insert_with(|| Arc::new(Mutex::new(new())));
-        let metrics = metrics.clone();
-        drop(tenants);
         let mut metrics = metrics.lock();
         metrics.set_settings(settings);
         metrics.slos = self.slos.lock().get(tenant).cloned();
         metrics.access = self.access_labels(tenant);
         change(&mut metrics, now_ns);
         is_new
+    }
+
+    /// The metrics of `tenant`, and whether they had to be made with `settings`.
+    fn metrics_of(&self, tenant: &Tenant, settings: &Settings) -> (SharedMetrics, bool) {
+        let mut tenants = self.tenants.lock();
+        let is_new = !tenants.contains_key(tenant);
+        let metrics = tenants.entry(tenant.clone()).or_insert_with(|| {
+            let mut metrics =
+                TenantMetrics::new(settings.clone(), self.instance.clone(), self.clock.now_ns());
+            metrics.journal = self.new_journal(tenant);
+            Arc::new(Mutex::new(metrics))
+        });
+        (metrics.clone(), is_new)
     }
 
     /// The tenants whose spans have exceeded the limit on series in the last minutes.
@@ -271,13 +263,11 @@ impl SpanMetrics {
         Box::pin(async move {
             let collects = async {
                 loop {
+                    self.collect(TenantMetrics::is_due).await;
                     tokio::time::sleep(CHECK_INTERVAL).await;
-                    self.collect(|metrics, now_ns| metrics.is_due(now_ns)).await;
-                    self.update_crash_mark().await;
                 }
             };
-            let warning = OptionFuture::from(self.crash_mark.as_ref().map(CrashMark::expire_warning));
-            tokio::join!(collects, self.run_moves(), warning);
+            tokio::join!(collects, self.run_moves(), self.run_journals());
         })
     }
 
@@ -294,13 +284,11 @@ impl SpanMetrics {
         })
     }
 
-    /// Like [`SpanMetrics::finish`], when no more spans can arrive. Tells the next start whether counts were lost.
+    /// Like [`SpanMetrics::finish`], when no more spans can arrive. What the store does not take is left for the next start.
     pub fn shutdown(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             self.finish().await;
-            if let Some(mark) = &self.crash_mark {
-                mark.update(|| self.tenants().iter().any(|(_, metrics)| metrics.lock().has_unstored())).await;
-            }
+            self.close_journals().await;
         })
     }
 
@@ -337,7 +325,7 @@ impl SpanMetrics {
                 return;
             }
             let (batch, counts) = metrics.collect(tenant, now_ns);
-            metrics.unconfirmed = Some(batch).filter(|batch| !batch.is_empty());
+            metrics.unconfirmed = Some(batch);
             counts
         };
         self.report(tenant, counts);
@@ -364,7 +352,8 @@ impl SpanMetrics {
     async fn write_unconfirmed(&self, metrics: &SharedMetrics) {
         let Some(batch) = metrics.lock().unconfirmed.clone() else { return };
         let (tenant, series) = (batch.tenant().clone(), batch.stream_count());
-        match self.append.append(batch).await {
+        let appended = if batch.is_empty() { Ok(Ack::default()) } else { self.append.append(batch).await };
+        match appended {
             Ok(ack) if ack.rejected.is_empty() => {}
             Ok(ack) => {
                 let rejected = ack.rejected.len();
@@ -384,7 +373,7 @@ impl SpanMetrics {
                 }
             }
         }
-        metrics.lock().unconfirmed = None;
+        metrics.lock().confirm();
     }
 
     fn report(&self, tenant: &Tenant, counts: TenantCounts) {
@@ -419,20 +408,29 @@ impl SpanMetrics {
 impl Holder for SpanMetrics {
     fn erase<'a>(&'a self, erasure: &'a Erasure) -> BoxFuture<'a, Result<()>> {
         let metrics = self.tenants.lock().get(erasure.tenant()).cloned();
-        if metrics.is_some_and(|metrics| metrics.lock().erase(erasure, self.clock.now_ns())) {
+        if metrics.as_ref().is_some_and(|metrics| metrics.lock().erase(erasure, self.clock.now_ns())) {
             tracing::warn!(
                 tenant = %erasure.tenant(), requested = model::time::rfc3339(erasure.created_ns),
                 "span metrics have written deleted series again before this node learned of the delete request; repeat the request"
             );
         }
-        Box::pin(ready(Ok(())))
+        Box::pin(async move {
+            if let Some(metrics) = metrics {
+                self.write_journal(&metrics).await;
+            }
+            Ok(())
+        })
     }
 
     fn forget_tenant<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, ()> {
-        self.tenants.lock().remove(tenant);
+        let metrics = self.tenants.lock().remove(tenant);
         self.limit_watch.lock().forget_tenant(tenant);
         self.registry.remove(&SERIES, &[tenant.as_str()]);
-        Box::pin(ready(()))
+        Box::pin(async move {
+            let Some(metrics) = metrics else { return };
+            metrics.lock().journal.iter_mut().for_each(Journal::close);
+            self.write_journal(&metrics).await;
+        })
     }
 }
 

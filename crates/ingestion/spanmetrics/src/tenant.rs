@@ -2,13 +2,16 @@
 
 use crate::access_labels::{self, AccessLabels};
 use crate::graph::{RequestKey, ServiceGraph, WaitingSpan};
+use crate::journal::{Journal, Update};
 use crate::moving_spans::MovingSpan;
 use crate::series::{LateCounts, SeriesTable};
 use crate::settings::Settings;
 use crate::slo::{self, Thresholds};
 use crate::spans::{ResourceLabels, observe, observe_target};
+use base::unit::MS_NS;
 use model::span::{SpanHead, TraceId};
 use model::{Batch, BatchBuilder, Signal, Tenant};
+use std::path::PathBuf;
 use std::sync::Arc;
 use tenant_state::Erasure;
 
@@ -27,6 +30,8 @@ pub struct TenantMetrics {
     pub attempted_ns: i64,
     /// Samples that the store has not confirmed. No later batch has the first 0 of a counter or the counts of late spans again.
     pub unconfirmed: Option<Batch>,
+    /// `None` without a data directory.
+    pub journal: Option<Journal>,
     late: LateCounts,
     /// See [`TenantCounts::late_spans`].
     late_spans: LateSpans,
@@ -80,6 +85,7 @@ impl TenantMetrics {
             collected_ns: now_ns,
             attempted_ns: now_ns,
             unconfirmed: None,
+            journal: None,
             late: LateCounts::default(),
             late_spans: LateSpans::default(),
             filtered_spans: 0,
@@ -100,8 +106,8 @@ impl TenantMetrics {
         if settings != self.settings {
             self.late.retire();
             let (late, unconfirmed) = (std::mem::take(&mut self.late), self.unconfirmed.take());
-            *self =
-                Self { unconfirmed, late, ..Self::new(settings, self.table.instance(), self.collected_ns) };
+            let new = Self::new(settings, self.table.instance(), self.collected_ns);
+            *self = Self { unconfirmed, late, journal: self.journal.take(), ..new };
         }
     }
 
@@ -178,13 +184,19 @@ impl TenantMetrics {
         let series = self.table.len();
         self.table.erase(erasure);
         self.late.erase(erasure);
+        let mut is_journal_affected = self.table.len() < series;
         if let Some(batch) =
             self.unconfirmed.as_mut().filter(|_| erasure.covers_sample_times(i64::MIN, i64::MAX))
         {
             let covered =
                 batch.streams().enumerate().filter(|(_, stream)| erasure.rows.matches(stream.labels));
             let rest = batch.without_streams(&Vec::from_iter(covered.map(|(at, _)| at)));
+            is_journal_affected |= rest.stream_count() < batch.stream_count();
             *batch = rest;
+        }
+        if let Some(journal) = self.journal.as_mut().filter(|_| is_journal_affected) {
+            journal.confirm();
+            journal.restart(&mut self.table);
         }
         // The labels of a request are known only when its wait ends, so a waiting span is dropped if it has any value that the
         // selector requires.
@@ -200,6 +212,35 @@ impl TenantMetrics {
             self.graph.erase(|value| required.iter().any(|matcher| matcher.matches(value)));
         }
         self.table.len() < series && self.collected_ns > erasure.created_ns
+    }
+
+    /// Takes the samples that an earlier process has left in the files at `paths`. They are due at once.
+    pub fn recover(&mut self, batch: Batch, paths: Vec<PathBuf>) {
+        (self.unconfirmed, self.attempted_ns) = (Some(batch), i64::MIN);
+        if let Some(journal) = &mut self.journal {
+            journal.adopt(paths);
+        }
+    }
+
+    /// Notes that the store has the unconfirmed batch, or will never take it.
+    pub fn confirm(&mut self) {
+        self.unconfirmed = None;
+        self.journal.iter_mut().for_each(Journal::confirm);
+    }
+
+    /// What the files of the journal lack at `now_ns`.
+    pub fn journal_update(&mut self, now_ns: i64) -> Option<Update> {
+        // A value that has changed since a collection must not have the time of its sample.
+        self.note(now_ns.max(self.collected_ns.saturating_add(MS_NS)));
+        self.journal.as_mut()?.take_update()
+    }
+
+    fn note(&mut self, ts_ns: i64) {
+        let has_late_batch = self.unconfirmed.as_ref().is_some_and(Batch::is_backfill);
+        let has_waiting_spans = self.graph.has_waiting() || self.late.has_waiting() || has_late_batch;
+        if let Some(journal) = &mut self.journal {
+            journal.note(&mut self.table, self.collected_ns, ts_ns, has_waiting_spans);
+        }
     }
 
     /// Whether it is time for samples.
@@ -238,6 +279,8 @@ impl TenantMetrics {
     /// Samples of all series at `now_ns`.
     pub fn collect(&mut self, tenant: &Tenant, now_ns: i64) -> (Batch, TenantCounts) {
         let mut batch = BatchBuilder::new(tenant.clone(), Signal::Sample, now_ns);
+        self.note(now_ns);
+        self.journal.iter_mut().for_each(Journal::seal);
         self.table.collect(&mut batch, now_ns, self.collected_ns, &self.settings.trace_id_label);
         (self.collected_ns, self.attempted_ns) = (now_ns, now_ns);
         let counts = TenantCounts {
@@ -258,6 +301,7 @@ impl TenantMetrics {
         self.table.len() == 0
             && self.graph.is_empty()
             && !self.has_unstored()
+            && self.journal.as_ref().is_none_or(Journal::is_empty)
             && self.late_spans == LateSpans::default()
             && self.filtered_spans + self.graph.filtered == 0
     }

@@ -242,20 +242,25 @@ async fn a_stop_of_all_nodes_loses_no_span_metrics() {
 }
 
 #[tokio::test]
-async fn only_a_crash_after_spans_is_reported_as_a_loss_of_span_metrics() {
+async fn a_crash_loses_no_span_metrics_and_a_reboot_is_reported() {
     let mut server = Server::with_defaults();
     server.start().await;
-    for (has_spans, crashes) in [(false, true), (true, true), (true, false)] {
-        if has_spans {
-            send_span(&server, 1, now_ns()).await;
+    for (numbers, has_rebooted) in [(1..4, false), (4..9, true)] {
+        for number in numbers.clone() {
+            send_span(&server, number, now_ns()).await;
         }
-        if crashes {
-            server.kill()
-        } else {
-            server.terminate().await
+        server.kill();
+        if has_rebooted {
+            std::fs::write(server.dir().join("data/counting-spans"), "another boot").unwrap();
         }
         server.start().await;
-        assert_eq!(status_has(&server, "span metrics may lack").await, has_spans && crashes);
+        let (query, expected) = ([("query", "traces_spanmetrics_calls_total")], numbers.count().to_string());
+        wait_for("the counts of the journal", async || {
+            let answer = server.get("/prometheus/api/v1/query", &query).await;
+            (answer["result"][0]["value"][1] == expected.as_str()).then_some(())
+        })
+        .await;
+        assert_eq!(status_has(&server, "span metrics may lack").await, has_rebooted);
     }
 }
 

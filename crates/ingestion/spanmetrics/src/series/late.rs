@@ -172,6 +172,11 @@ impl LateCounts {
         self.retired.iter_mut().chain([&mut self.table]).for_each(|table| table.erase(erasure));
     }
 
+    /// Whether some counts are in no batch yet.
+    pub fn has_waiting(&self) -> bool {
+        self.retired.iter().chain([&self.table]).any(|table| table.waiting_bytes > 0)
+    }
+
     /// Whether there is nothing more to write.
     pub fn is_empty(&self) -> bool {
         self.retired.iter().chain([&self.table]).all(|table| table.len() == 0)

@@ -1,3 +1,4 @@
+mod crashes;
 mod late;
 
 use super::*;

@@ -1,9 +1,9 @@
 //! Every span counts once and at its own time, in counters that never fall, however its sender and the store behave.
 
 use super::*;
-use model::Ack;
 use model::attribute::Value;
 use model::sample::decode_float;
+use std::future::ready;
 use std::sync::atomic::AtomicBool;
 
 const INTERVAL_NS: i64 = 15 * SECOND_NS;
