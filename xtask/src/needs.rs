@@ -24,6 +24,7 @@ enum When {
 const NEEDS: &[(&str, When)] = &[
     ("an S3 server", When::Always),
     ("Azurite", When::Always),
+    ("SeaweedFS", When::Always),
     ("Prometheus", When::Always),
     ("Alertmanager", When::Always),
     ("etcd", When::Always),

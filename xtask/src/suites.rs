@@ -123,7 +123,7 @@ pub const SUITES: &[Suite] = &[
     },
     Suite {
         name: "object-stores",
-        content: Content::Ignored(&["an S3 server", "Azurite"]),
+        content: Content::Ignored(&["an S3 server", "Azurite", "SeaweedFS"]),
         paths: &[
             SETTINGS,
             &[

@@ -224,8 +224,6 @@ impl ClusterNode {
                 "common.replication_factor is 0, so no ingester would keep any data; set it to 1, 2, 3 or 5"
             );
         }
-        // The nodes write to the same catalogues.
-        crate::storage::check_bucket(bucket, bucket.check_concurrent_creates()).await?;
         let security = Security::open(config)?;
         let join = JoinAddresses::new(&config.memberlist.join_members, &name, bucket)?;
         let join = join.with_key_value_store(kvstore, &name, clock.clone())?;

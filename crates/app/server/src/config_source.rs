@@ -129,6 +129,7 @@ impl ConfigSource {
 
 /// Checks the sections that the crates which use them know best.
 fn check(config: &Config) -> Result<()> {
+    bucket::Writers::of(config).context("invalid configuration")?;
     sessions::settings::check(config).context("invalid configuration")?;
     scrape::Scraper::check(&config.global, &config.scrape_configs).context("invalid configuration")?;
     ingest_rules::RuleSet::check(&config.limits_config, &ingest_rules::HashKey::of_config(config))

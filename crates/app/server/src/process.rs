@@ -6,7 +6,7 @@ use crate::process_info::process_info;
 use crate::runtime_limits::RuntimeLimits;
 use crate::services::{self, Foundation, RunningServices};
 use crate::stop_signal::StopSignals;
-use crate::storage::{create_data_directory, open_bucket};
+use crate::storage::{create_data_directory, open_bucket, unless_refused};
 use crate::stores::{StartupProgress, Stores};
 use anyhow::Result;
 use api::context::{Build, LogLevel};
@@ -42,6 +42,7 @@ pub struct ServerOptions {
 pub struct RunningServer {
     http: api::Server,
     data: PathBuf,
+    bucket: bucket::Bucket,
     node: ClusterNode,
     stores: Stores,
     services: RunningServices,
@@ -76,7 +77,8 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
         (runtime_limits.clone(), config.runtime_config.period.duration(), registry.clone());
     task::spawn_restarting("runtime_config", move || watched.clone().watch(period, metrics.clone()));
     let release = format!("{} (commit {:.12})", build.version, build.revision);
-    let node = ClusterNode::open(&config, &bucket, &registry, release).await?;
+    let node =
+        unless_refused(&bucket, Box::pin(ClusterNode::open(&config, &bucket, &registry, release))).await?;
     let limits = runtime_limits.by_tenant();
     let pins = Arc::new(pins::PinStore::new(Documents::open(&bucket, StateKind::Pins)));
     let shared = SharedResources::new(
@@ -106,14 +108,14 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     let foundation =
         Foundation { config, clock, registry, pool, bucket, limits, tenancy, node, stores, time };
     let (context, services, handoff) = services::start(&foundation, pins, process, installation).await?;
-    let Foundation { node, stores, .. } = foundation;
+    let Foundation { bucket, node, stores, .. } = foundation;
     if let Some(audit) = context.access().audit.clone() {
         runtime_limits.note_changes(audit);
     }
     let http = api::Server::bind(context.clone()).await?;
     api::reports::start(&context, http.local_url())?;
     node.serve_http(&http);
-    Ok(RunningServer { http, data, node, stores, services, handoff, flush_on_shutdown })
+    Ok(RunningServer { http, data, bucket, node, stores, services, handoff, flush_on_shutdown })
 }
 
 impl RunningServer {
@@ -135,17 +137,19 @@ impl RunningServer {
     /// Serves until `signals` stop it, or until this process must leave its cluster. Then runs `after_requests` and stops all components.
     ///
     /// # Errors
-    /// The reason for which the process had to leave its cluster.
+    /// The reason for which the process had to leave its cluster, or for which its bucket was refused.
     pub fn run(
         self,
         signals: StopSignals,
         after_requests: BoxFuture<'static, ()>,
     ) -> BoxFuture<'static, Result<()>> {
-        let Self { http, node, stores, services, handoff, flush_on_shutdown, .. } = self;
+        let Self { http, bucket, node, stores, services, handoff, flush_on_shutdown, .. } = self;
         Box::pin(async move {
             let result = tokio::select! {
                 result = run_until_stopped(http, signals, &node, &stores, &services, &handoff, flush_on_shutdown) => result,
                 () = services.run() => Ok(()),
+                // No flush can succeed, so the rows stay in the write-ahead log for the next start.
+                error = bucket.refusal() => Err(error.into()),
             };
             tracing::info!("shutting down");
             after_requests.await;

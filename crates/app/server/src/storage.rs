@@ -4,18 +4,25 @@ use anyhow::{Context as _, Result};
 use backup::older_blocks;
 use base::metrics::Registry;
 use base::platform::{FileSystemKind, file_system_kind};
-use base::{Clock, Warning};
-use bucket::Bucket;
+use base::{Backoff, Clock, Warning, Warnings};
+use bucket::{Bucket, Verdict};
 use cluster::Members;
 use cluster::identity::presence::Presence;
 use config::{Config, Role};
-use model::BoxFuture;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// Time that the bucket may take for the check at startup.
 const BUCKET_CHECK_TIMEOUT: Duration = Duration::from_secs(5);
+/// Time between two attempts to check a bucket. It doubles with each.
+const CHECK_PAUSE: Duration = Duration::from_secs(1);
+const CHECK_PAUSE_MAX: Duration = Duration::from_secs(8);
+
+static UNCHECKED_BUCKET: Warning = Warning {
+    cause: "the bucket has not passed its check yet, so nothing is written to it, and new data stays in the write-ahead log",
+    fix: "run `trefoil check FILE --bucket` with the server's configuration to see which request fails",
+};
 
 static VOLATILE_DIRECTORY: Warning = Warning {
     cause: "data is stored on a tmpfs or in a container's own layer, so it is lost with the container or at a reboot",
@@ -52,7 +59,15 @@ pub async fn open_bucket(config: &Config, registry: &Registry, clock: &Clock) ->
     let bucket = Bucket::open(config, registry)?;
     bucket.set_clock(clock.clone());
     bucket.open_local_copy(config)?;
-    check_bucket(&bucket, bucket.check_create_only()).await?;
+    // The presence record refuses a second server.
+    bucket.become_writer();
+    check_bucket(&bucket).await?;
+    // The credentials of other roles may allow no writes on purpose.
+    let stores_blocks = |role: &Role| matches!(role, Role::Ingester | Role::Compactor);
+    if Role::of_target(&config.target)?.iter().any(stores_blocks) {
+        let (checked, warnings) = (bucket.clone(), registry.warnings().clone());
+        task::spawn_restarting("bucket_checks", move || keep_checked(checked.clone(), warnings.clone()));
+    }
     older_blocks::refuse_moved(&bucket).await?;
     Ok(bucket)
 }
@@ -66,19 +81,46 @@ pub async fn claim_for_single_server(bucket: &Bucket, members: &Members) -> Resu
     Ok(presence)
 }
 
-/// Rejects a bucket on which blocks could be lost, as `check` finds out. A bucket that does not answer is no reason not to start: rows
-/// stay in the write-ahead log until it does.
-pub async fn check_bucket(bucket: &Bucket, check: BoxFuture<'_, base::Result<()>>) -> Result<()> {
-    match tokio::time::timeout(BUCKET_CHECK_TIMEOUT, bucket.unless_away(check)).await {
-        Ok(Err(error)) if error.kind() == base::ErrorKind::Invalid => Err(error.into()),
-        Ok(Ok(())) => Ok(()),
-        Ok(Err(error)) => {
-            tracing::warn!(%error, "cannot check the bucket; starting without it");
-            Ok(())
-        }
+/// Waits briefly for the check of the bucket. A bucket that does not answer is no reason not to start: rows stay in the write-ahead log
+/// until it has passed.
+async fn check_bucket(bucket: &Bucket) -> Result<()> {
+    match tokio::time::timeout(BUCKET_CHECK_TIMEOUT, bucket.unless_away(bucket.check())).await {
+        Ok(Err(error)) if error.kind() == base::ErrorKind::Invalid => return Err(error.into()),
+        Ok(Ok(())) => {}
+        Ok(Err(error)) => tracing::warn!(%error, "cannot check the bucket yet; starting without it"),
         Err(_) => {
-            tracing::warn!(timeout = ?BUCKET_CHECK_TIMEOUT, "the bucket does not answer; starting without it");
-            Ok(())
+            tracing::warn!(timeout = ?BUCKET_CHECK_TIMEOUT, "the bucket does not answer; starting without it")
         }
+    }
+    Ok(())
+}
+
+/// Repeats the check of the bucket whenever it has no verdict, so that the verdict does not wait for the first flush.
+async fn keep_checked(bucket: Bucket, warnings: Warnings) {
+    let mut verdict = bucket.verdict();
+    while verdict.wait_for(|verdict| *verdict == Verdict::Pending).await.is_ok() {
+        let mut backoff = Backoff::new(CHECK_PAUSE, CHECK_PAUSE_MAX);
+        let mut has_warned = false;
+        while let Err(error) = bucket.check().await
+            && error.kind() != base::ErrorKind::Invalid
+        {
+            // An outage is reported by itself.
+            let holds = bucket.outage().is_none();
+            if holds && !std::mem::replace(&mut has_warned, true) {
+                tracing::warn!(%error, "{}", UNCHECKED_BUCKET.cause);
+            }
+            warnings.set(&UNCHECKED_BUCKET, "", holds);
+            tokio::time::sleep(backoff.pause()).await;
+        }
+        warnings.set(&UNCHECKED_BUCKET, "", false);
+    }
+}
+
+/// Waits for `work`, unless the bucket is refused first. Rows that were acknowledged before a refusal stay in the write-ahead log.
+pub async fn unless_refused<T>(bucket: &Bucket, work: impl Future<Output = Result<T>>) -> Result<T> {
+    tokio::select! {
+        biased;
+        error = bucket.refusal() => Err(error.into()),
+        result = work => result,
     }
 }

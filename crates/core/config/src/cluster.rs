@@ -182,5 +182,14 @@ impl Role {
     }
 }
 
+impl crate::Config {
+    /// Whether the process looks for other nodes, or needs them for the roles that it lacks.
+    pub fn is_cluster_node(&self) -> bool {
+        !self.memberlist.join_members.is_empty()
+            || self.common.ring.kvstore.is_used()
+            || Role::of_target(&self.target).is_ok_and(|roles| roles != Role::ALL)
+    }
+}
+
 #[cfg(test)]
 mod tests;

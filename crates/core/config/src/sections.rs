@@ -410,6 +410,9 @@ settings! {
         cache_dir: String = String::new(),
         /// Maximum size of the disk cache for object stores; 0 disables it.
         cache_size: ByteSize = ByteSize(10 << 30),
+        /// Run a single server on a store without conditional puts, such as Garage or Backblaze B2, or in a directory without hard
+        /// links. No other process may then write to that storage, so a cluster is refused.
+        single_writer: bool = false,
         /// Evaluate rules and notify receivers. Set it to `false` on all nodes of a second installation with the data of a running one.
         /// Empty: `true`, unless the storage is a backup or a restored copy.
         alerting_enabled: Option<bool> = None,

@@ -72,7 +72,8 @@ settings! {
         endpoint: String = String::new(),
         /// Name of the bucket. A list of several buckets, as Loki accepts it, is rejected.
         bucketnames: String = String::new(),
-        /// Region of the bucket. Empty: `AWS_REGION` from the environment, the region of the profile, or `us-east-1`.
+        /// Region of the bucket. Empty: the region in Amazon's endpoint, in `AWS_REGION` or in the profile, unless the store names
+        /// another one.
         region: String = String::new(),
         /// Access key ID. Empty: credentials from the environment, `~/.aws/credentials` or the host's identity.
         access_key_id: String = String::new(),
@@ -82,7 +83,7 @@ settings! {
         session_token: Secret = Secret::default(),
         /// Connect without TLS when `endpoint` has neither `http://` nor `https://`.
         insecure: bool = false,
-        /// Put the bucket name into the path instead of the host name, as MinIO expects it. Always on when the
+        /// Put the bucket name into the path instead of the host name, as most self-hosted stores expect it. Always on when the
         /// endpoint is an IP address or a name without a dot.
         s3forcepathstyle: bool = false,
         /// Server-side encryption. Empty: the default of the bucket.

@@ -8,8 +8,10 @@ mod gcs;
 mod listing;
 mod proxy;
 mod s3;
+mod single_writer;
 
 pub use directory::open_at as open_directory;
+pub use s3::REDIRECTED;
 
 use base::{Error, Result};
 use bytes::Bytes;
@@ -21,7 +23,8 @@ use listing::Pages;
 use object_store::list::PaginatedListStore;
 use object_store::memory::InMemory;
 use object_store::path::Path;
-use object_store::{Certificate, ClientOptions, ObjectStore, PutMode, RetryConfig};
+use object_store::{Certificate, ClientOptions, ObjectStore, ObjectStoreExt as _, PutMode, RetryConfig};
+use single_writer::SingleWriter;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,6 +44,8 @@ pub struct Backend {
     pub conflicts: Conflicts,
     /// Uploads with checksums. `None` for storage that never demands them.
     pub checksums: Option<Arc<ChecksumUploads>>,
+    /// Set if objects are created without conditional puts.
+    pub single_writer: Option<Arc<SingleWriter>>,
 }
 
 /// Meaning of status 409 as the answer to a put that must create its object.
@@ -64,15 +69,18 @@ const STORES: &[Open] = &[s3::open, azure::open, gcs::open];
 /// [`base::ErrorKind::Invalid`] for a wrong configuration, [`base::ErrorKind::Unavailable`] when the
 /// directory cannot be created.
 pub fn open(config: &Config) -> Result<Backend> {
-    let found = STORES.iter().find_map(|open| open(config).transpose());
-    found.unwrap_or_else(|| directory::open_at(&config.block_directory()))
+    open_store(config)?.map_or_else(|| directory::open_at(&config.block_directory()), Ok)
+}
+
+/// Like [`open`], but `None` if `config` names no object store.
+pub fn open_store(config: &Config) -> Result<Option<Backend>> {
+    STORES.iter().find_map(|open| open(config).transpose()).transpose()
 }
 
 /// Like [`open`], but the local directory is `chunks_directory`, and is not created.
 pub fn open_existing(config: &Config) -> Result<Backend> {
-    let found = STORES.iter().find_map(|open| open(config).transpose());
     let path = std::path::Path::new(&config.common.storage.filesystem.chunks_directory);
-    found.unwrap_or_else(|| directory::open_existing(path))
+    open_store(config)?.map_or_else(|| directory::open_existing(path), Ok)
 }
 
 /// An empty backend in memory, for tests. It counts as remote, so that tests take the same path as S3.
@@ -90,6 +98,7 @@ impl Backend {
             directory: None,
             conflicts: Conflicts::Exists,
             checksums: None,
+            single_writer: None,
         }
     }
 
@@ -106,11 +115,26 @@ impl Backend {
         mode: PutMode,
     ) -> BoxFuture<'a, object_store::Result<()>> {
         Box::pin(async move {
-            match &self.checksums {
-                Some(checksums) => checksums.put(&*self.store, path, bytes.into(), mode).await,
-                None => self.store.put_opts(path, bytes.into(), mode.into()).await.map(drop),
+            match (&self.single_writer, mode) {
+                (Some(writer), PutMode::Create) => writer.create(self, path, bytes).await,
+                (_, mode) => self.upload(path, bytes, mode).await,
             }
         })
+    }
+
+    async fn upload(&self, path: &Path, bytes: Bytes, mode: PutMode) -> object_store::Result<()> {
+        match &self.checksums {
+            Some(checksums) => checksums.put(&*self.store, path, bytes.into(), mode).await,
+            None => self.store.put_opts(path, bytes.into(), mode.into()).await.map(drop),
+        }
+    }
+
+    /// Makes one attempt to delete an object.
+    pub async fn delete(&self, path: &Path) -> object_store::Result<()> {
+        if let Some(writer) = &self.single_writer {
+            writer.release(path);
+        }
+        self.store.delete(path).await
     }
 }
 

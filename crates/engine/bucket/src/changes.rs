@@ -317,6 +317,7 @@ impl Bucket {
     async fn overwrite_mark(&self) -> Result<()> {
         sleep(OVERWRITE_DELAY).await;
         let path = self.path(NAME)?;
+        self.admit_put().await?;
         // Each attempt has new digits: an earlier one may have arrived, and been replaced by another writer.
         let put = || self.inner.backend.put(&path, new_mark(), PutMode::Overwrite);
         self.inner.requests.execute(Request::new(Operation::Upload, path.as_ref(), 0), put).await

@@ -1,26 +1,80 @@
-//! Checks that of several writers that create one object exactly one succeeds. The catalogues rely on it: otherwise two writers lose
+//! Probes whether of several writers that create one object exactly one succeeds. The catalogues rely on it: otherwise two writers lose
 //! each other's blocks.
 
 use crate::Bucket;
-use base::{Error, ErrorKind, Result};
+use crate::wrong_setting::proves_wrong_setting;
+use base::{ErrorKind, Result};
 use bytes::Bytes;
+use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
-use futures_util::future::join_all;
+use futures_util::stream::FuturesUnordered;
+use object_store::PutMode;
+use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
+use xxhash_rust::xxh3::xxh3_64;
 
-/// Object that is there once [`Bucket::check_create_only`] has succeeded.
+/// Object that is there once an object store has passed its check.
 pub(crate) const CHECK_NAME: &str = "create-only-check";
-/// Object that is there once [`Bucket::check_concurrent_creates`] has succeeded.
-const CONCURRENT_CHECK: &str = "create-only-check-concurrent";
+/// Beginning of the names of the objects of races.
+const RACE_NAME: &str = "create-only-check-concurrent";
 /// Writers that create one object at the same time, and how often they do. The first time, each may have to connect.
 const WRITERS: u8 = 8;
 const RACES: usize = 2;
-/// Timeout for the request of each of these writers.
-const RACE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Time that the other writers get after one has succeeded, in addition to twice the time that it took. Google limits how often one
+/// object is written, so they may get no other answer than that for long.
+const RACE_END: Duration = Duration::from_secs(2);
 
-const ADVICE: &str = "so blocks could be lost; use a store that supports conditional writes, such as Amazon S3 or a current MinIO";
+/// A way in which a store fails to create objects only once.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Flaw {
+    Overwrites,
+    /// With the answer of the store.
+    Rejects(String),
+    NotAtomic,
+    /// With the error of the file system.
+    NoHardLinks(String),
+}
+
+impl fmt::Display for Flaw {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Overwrites => {
+                f.write_str("overwrites objects that must be new (If-None-Match: * is ignored)")
+            }
+            Self::Rejects(answer) => {
+                write!(f, "rejects puts that must create an object (If-None-Match: *; {answer})")
+            }
+            Self::NotAtomic => f.write_str(
+                "lets several writers create one object at the same time (If-None-Match: * is not atomic)",
+            ),
+            Self::NoHardLinks(cause) => write!(f, "is on a file system without hard links ({cause})"),
+        }
+    }
+}
+
+impl Flaw {
+    /// The remedy for this flaw of the store at `address`.
+    pub fn advice(&self, address: &str) -> &'static str {
+        match self {
+            Self::NoHardLinks(_) => {
+                "use a file system with hard links, such as ext4, XFS or NFS, or set trefoil.single_writer: true to let a single server \
+                 store its data there"
+            }
+            _ if address.starts_with("s3 ") && address.contains("storage.googleapis.com") => {
+                "Google Cloud Storage has conditional puts only in its own API, so configure the bucket in the section gcs instead of s3"
+            }
+            Self::NotAtomic => {
+                "upgrade the store, use one with atomic conditional puts, such as Amazon S3 or SeaweedFS 4.18, or run a single server"
+            }
+            _ => {
+                "use a store with conditional puts, such as Amazon S3 or SeaweedFS, or set trefoil.single_writer: true to run a single \
+                 server on this one"
+            }
+        }
+    }
+}
 
 impl Bucket {
     /// Like [`Bucket::create`], for writers that may choose equal bytes, as two that delete the same record do. An equal object
@@ -49,97 +103,88 @@ impl Bucket {
         }
     }
 
-    /// Checks that the store refuses to overwrite an object that must be new. The catalogue relies on it: otherwise two
-    /// writers lose each other's blocks. Does nothing once the check has succeeded on this bucket.
-    ///
-    /// # Errors
-    /// [`ErrorKind::Invalid`] when the store overwrites, rejects such puts, or has no such bucket and this server has never
-    /// used it; otherwise as [`Self::put`].
-    pub fn check_create_only(&self) -> BoxFuture<'_, Result<()>> {
-        Box::pin(async move {
-            if self.inner.backend.directory.is_some() {
-                return Ok(());
-            }
-            let address = self.address();
-            let first = self.put_new(CHECK_NAME, Bytes::from_static(b"first")).await;
-            match first.as_ref().map_err(Error::kind) {
+    /// Finds out whether the store refuses to overwrite the object `name`, which stays. It takes one request if the object exists.
+    pub(crate) async fn try_conditional_puts(&self, name: &str) -> Result<Option<Flaw>> {
+        // A second success alone could be due to a deletion in between.
+        for _ in 0..3 {
+            match self.send_put(name, Bytes::from_static(b"first"), PutMode::Create).await {
                 Ok(()) => {}
-                Err(ErrorKind::Conflict) => return Ok(()),
-                Err(ErrorKind::Missing) => {
-                    // A proxy also answers 404 while the store behind it is down.
-                    if self.was_used().await {
-                        return Err(Error::unavailable(format!(
-                            "{address} is not found (status 404), although this server has used it before"
-                        )));
-                    }
-                    return Err(Error::invalid(format!(
-                        "{address} does not exist; create it, or correct its name and endpoint"
-                    )));
+                Err(error) if error.kind() == ErrorKind::Conflict => return Ok(None),
+                Err(error) if error.kind() == ErrorKind::Invalid => {
+                    let answer = crate::write_failures::public_cause(&error);
+                    return Ok(Some(Flaw::Rejects(answer.unwrap_or_else(|| error.to_string()))));
                 }
-                Err(ErrorKind::Invalid) => {
-                    let text = format!(
-                        "{address} rejects puts that must create an object (If-None-Match: *), {ADVICE}"
-                    );
-                    return first.map_err(|error| Error::invalid(text).with_source(error));
-                }
-                Err(_) => return first,
+                Err(error) => return Err(error),
             }
-            match self.put_new(CHECK_NAME, Bytes::from_static(b"second")).await {
-                Err(error) if error.kind() == ErrorKind::Conflict => return Ok(()),
-                second => second?,
-            }
-            Err(Error::invalid(format!(
-                "{address} overwrites objects that must be new (If-None-Match: * is ignored), {ADVICE}"
-            )))
-        })
+        }
+        Ok(Some(Flaw::Overwrites))
     }
 
-    /// Whether the local copy has objects of this bucket.
-    async fn was_used(&self) -> bool {
-        let Some(copy) = self.local_copy() else { return false };
-        copy.folders().await.is_ok_and(|folders| !folders.is_empty())
+    /// Finds out whether a single writer can use the store.
+    pub(crate) async fn try_plain_put(&self) -> Result<()> {
+        // The look before a put has no body in which the store could name a wrong setting.
+        match self.get(CHECK_NAME).await {
+            Ok(_) => return Ok(()),
+            Err(error) if proves_wrong_setting(&error) => return Err(error),
+            Err(_) => {}
+        }
+        self.send_put(CHECK_NAME, Bytes::from_static(b"first"), PutMode::Overwrite).await
     }
 
-    /// Checks that only one of several writers that create an object at the same time succeeds. Some stores look first whether it
-    /// exists, and replace it later. Does nothing once the check has succeeded on this bucket.
-    ///
-    /// # Errors
-    /// [`ErrorKind::Invalid`] when several succeed; otherwise as [`Self::put`].
-    pub fn check_concurrent_creates(&self) -> BoxFuture<'_, Result<()>> {
-        Box::pin(async move {
-            if self.inner.backend.directory.is_some() {
-                return Ok(());
+    /// Like [`Bucket::race`], unless an object says that this store has passed, and that is not `doubted`.
+    pub(crate) async fn race_once_for_store(&self, is_doubted: bool) -> Result<Option<Flaw>> {
+        // The name has the address, so that a copy of the object vouches for no other store.
+        let passed = &format!("{RACE_NAME}-passed-{:016x}", xxh3_64(self.address().as_bytes()));
+        match self.size(passed).await {
+            Ok(_) if !is_doubted => return Ok(None),
+            Err(error) if error.kind() != ErrorKind::Missing => return Err(error),
+            _ => {}
+        }
+        let flaw = self.race().await?;
+        // The object only saves the next process the race, so a failure does no harm.
+        let _ = match flaw {
+            Some(_) => self.delete(passed).await,
+            None => self.send_put(passed, Bytes::from_static(b"passed"), PutMode::Create).await,
+        };
+        Ok(flaw)
+    }
+
+    /// Finds out whether only one of several writers that create an object at the same time succeeds. Some stores look first whether
+    /// it exists, and replace it later.
+    pub(crate) async fn race(&self) -> Result<Option<Flaw>> {
+        for _ in 0..RACES {
+            // Other nodes may start at the same time.
+            let name = &format!("{RACE_NAME}-{:016x}", rand::random::<u64>());
+            let winners = self.count_winners(name).await;
+            // A failed deletion does no harm: the object is small, and nobody reads it.
+            let _ = self.delete(name).await;
+            if winners? > 1 {
+                return Ok(Some(Flaw::NotAtomic));
             }
-            match self.size(CONCURRENT_CHECK).await {
-                Err(error) if error.kind() == ErrorKind::Missing => {}
-                checked => return checked.map(drop),
+        }
+        Ok(None)
+    }
+
+    async fn count_winners(&self, name: &str) -> Result<usize> {
+        let put = |writer| self.send_put(name, Bytes::from(vec![writer]), PutMode::Create);
+        let (mut writers, started) = ((0..WRITERS).map(put).collect::<FuturesUnordered<_>>(), Instant::now());
+        // All writers lose if the answer to the winner is lost.
+        let mut failure = None;
+        loop {
+            match writers.next().await {
+                Some(Ok(())) => break,
+                Some(Err(error)) if error.kind() == ErrorKind::Conflict => {}
+                Some(Err(error)) => failure = Some(error),
+                None => return failure.map_or(Ok(0), Err),
             }
-            for _ in 0..RACES {
-                // Other nodes may start at the same time.
-                let name = &format!("{CONCURRENT_CHECK}-{:016x}", rand::random::<u64>());
-                let writers = (0..WRITERS).map(|writer| async move {
-                    let created = timeout(RACE_TIMEOUT, self.put_new(name, Bytes::from(vec![writer]))).await;
-                    created.unwrap_or_else(|_| Err(Error::unavailable(format!("{} is slow", self.address()))))
-                });
-                let created = join_all(writers).await;
-                // A failed deletion does no harm: the object is small, and nobody reads it.
-                let _ = self.delete(name).await;
-                let winners = created.iter().filter(|created| created.is_ok()).count();
-                if winners > 1 {
-                    let address = self.address();
-                    return Err(Error::invalid(format!(
-                        "{address} lets several writers create one object at the same time (If-None-Match: * is not atomic), {ADVICE}"
-                    )));
-                }
-                // Google limits how often one object is written. That does not matter if one writer succeeds.
-                let mut failed = created.into_iter().filter_map(Result::err);
-                if winners == 0
-                    && let Some(error) = failed.find(|error| error.kind() != ErrorKind::Conflict)
-                {
-                    return Err(error);
-                }
+        }
+        let mut winners = 1;
+        let others = async {
+            while let Some(created) = writers.next().await {
+                winners += usize::from(created.is_ok());
             }
-            self.put(CONCURRENT_CHECK, Bytes::from_static(b"passed")).await
-        })
+        };
+        let _ = timeout(RACE_END + 2 * started.elapsed(), others).await;
+        Ok(winners)
     }
 }

@@ -11,6 +11,8 @@
 //! [`ErrorKind::Unavailable`], with backend, operation and object in the message. Ranges of remote objects are
 //! joined, fetched in parallel and kept in a cache on the local disk.
 //!
+//! No put is sent before the store has passed its check: see [`Bucket::check`].
+//!
 //! Only operations that all backends support are used: no reads from the end of an object (Azure), no
 //! conditional replacement (local directory), no conditional copy (S3). An object is uploaded in one request.
 
@@ -18,12 +20,14 @@ mod access;
 mod availability;
 mod backend;
 mod changes;
+mod check;
 mod create_only;
 mod disk_cache;
 mod fault_injection;
 mod fetch;
 mod folder_outage;
 pub mod formats;
+mod hard_links;
 mod local_copy;
 mod local_file;
 mod lost_blocks;
@@ -37,10 +41,13 @@ mod read_only;
 mod repairs;
 mod request;
 mod temporary_files;
+mod trial;
 mod write_failures;
+mod wrong_setting;
 
 pub use access::Access;
 pub use changes::{ChangeCounters, ChangeCounts, ChangeCursor, ChangeMark, Coverage, OtherServers};
+pub use check::{Verdict, Writers};
 pub use disk_cache::page;
 pub use fault_injection::Connection;
 pub use formats::StoredFormat;
@@ -49,6 +56,7 @@ pub use metrics::RepairKind;
 pub use peer_caches::PeerCaches;
 pub use read_only::ReadOnlyBucket;
 pub use repairs::Repairs;
+pub use trial::Trial;
 pub use write_failures::{WriteFailure, copy_error};
 
 use backend::Backend;
@@ -91,6 +99,7 @@ struct Inner {
     requests: RequestExecutor,
     cache: Option<DiskCache>,
     changes: Changes,
+    check: check::StoreCheck,
     format_gate: formats::FormatGate,
     folder_probes: folder_outage::FolderProbes,
     local_copy: OnceLock<Bucket>,
@@ -113,6 +122,7 @@ impl Inner {
             requests,
             cache,
             changes,
+            check: check::StoreCheck::default(),
             format_gate: formats::FormatGate::default(),
             folder_probes: folder_outage::FolderProbes::default(),
             local_copy,
@@ -143,6 +153,19 @@ impl Bucket {
     /// [`ErrorKind::Invalid`] for a wrong configuration, [`ErrorKind::Unavailable`] when a local directory
     /// cannot be created.
     pub fn open(config: &Config, registry: &Registry) -> Result<Self> {
+        let writers = Writers::of(config)?;
+        let mut backend = backend::open(config)?;
+        backend.single_writer = (writers == Writers::SingleWriter).then(Arc::default);
+        let bucket = Self::open_backend(backend, config, registry)?;
+        bucket.require_check(writers);
+        Ok(bucket)
+    }
+
+    /// Like [`Bucket::open`], for objects that may be overwritten without harm. The store is not checked.
+    ///
+    /// # Errors
+    /// Errors of [`Bucket::open`].
+    pub fn open_unchecked(config: &Config, registry: &Registry) -> Result<Self> {
         Self::open_backend(backend::open(config)?, config, registry)
     }
 
@@ -312,9 +335,27 @@ impl Bucket {
         Box::pin(async move {
             self.check_formats_of(name, &bytes)?;
             let path = self.path(name)?;
+            self.admit_put().await?;
+            self.send_put_counting(&path, bytes, PutMode::Create, attempts).await
+        })
+    }
+
+    /// Sends a put without waiting for the check of the store.
+    async fn send_put(&self, name: &str, bytes: Bytes, mode: PutMode) -> Result<()> {
+        self.send_put_counting(&self.path(name)?, bytes, mode, &AtomicU64::new(0)).await
+    }
+
+    fn send_put_counting<'a>(
+        &'a self,
+        path: &'a Path,
+        bytes: Bytes,
+        mode: PutMode,
+        attempts: &'a AtomicU64,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
             let put = || {
                 attempts.fetch_add(1, Ordering::Relaxed);
-                self.inner.backend.put(&path, bytes.clone(), PutMode::Create)
+                self.inner.backend.put(path, bytes.clone(), mode.clone())
             };
             let size = bytes.len() as u64;
             self.inner.requests.execute(Request::new(Operation::Upload, path.as_ref(), size), put).await?;
@@ -572,7 +613,8 @@ impl Bucket {
     pub fn delete<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             let path = self.path(name)?;
-            let delete = || self.inner.backend.store.delete(&path);
+            self.check_is_writer()?;
+            let delete = || self.inner.backend.delete(&path);
             let request = Request::new(Operation::Delete, path.as_ref(), 0);
             match self.inner.requests.execute(request, delete).await {
                 Err(e) if e.kind() == ErrorKind::Missing => Ok(()),

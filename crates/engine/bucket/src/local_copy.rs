@@ -5,7 +5,7 @@
 
 use crate::metrics::BucketMetrics;
 use crate::request::RequestExecutor;
-use crate::{Bucket, Inner, backend};
+use crate::{Bucket, Inner, backend, hard_links};
 use base::Result;
 use base::metrics::Registry;
 use config::Config;
@@ -13,6 +13,7 @@ use config::storage::FaultInjectionConfig;
 use std::fs::Permissions;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Folder in the data directory. It has one folder for each bucket, so that nothing moves from one bucket to another.
@@ -42,7 +43,9 @@ impl Bucket {
                  of an earlier storage unless it is copied to this one"
             );
         }
-        let backend = backend::open_directory(&folder)?;
+        let mut backend = backend::open_directory(&folder)?;
+        // Only this process writes there, so the copy can do without hard links.
+        backend.single_writer = matches!(hard_links::find_flaw(&folder), Ok(Some(_))).then(Arc::default);
         // Documents have the secrets of receivers. Some volumes have no permissions, which is no reason not to start.
         if let Err(error) = std::fs::set_permissions(data.join(FOLDER), Permissions::from_mode(0o700)) {
             tracing::warn!(%error, "cannot make {FOLDER} in the data directory private; other users may read secrets there");

@@ -11,7 +11,7 @@ impl Bucket {
     /// directory, whose times may come from this host's clock, and for a store whose clock is not seen to move.
     ///
     /// # Errors
-    /// [`base::ErrorKind::Unavailable`]; [`base::ErrorKind::Missing`] before [`Bucket::check_create_only`] has succeeded.
+    /// [`base::ErrorKind::Unavailable`]; [`base::ErrorKind::Missing`] if the object of [`Bucket::check`] was deleted.
     pub fn own_time_ns(&self) -> BoxFuture<'_, Result<Option<i64>>> {
         Box::pin(async move {
             if self.local_directory().is_some() {

@@ -31,6 +31,9 @@ impl Bucket {
             self.address()
         );
         self.inner.requests.count_repair(kind);
+        if kind == RepairKind::Catalogue {
+            self.doubt_check();
+        }
         let mut log = self.inner.repairs.0.lock();
         let count = log.get(&kind).map_or(0, |repairs| repairs.count) + 1;
         log.insert(kind, Repairs { kind, count, last_name, last_ns: self.clock().now_ns() });

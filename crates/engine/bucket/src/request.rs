@@ -7,6 +7,7 @@ use crate::backend::{Backend, Conflicts};
 use crate::fault_injection::FaultInjector;
 use crate::metrics::{BucketMetrics, Operation, RepairKind};
 use crate::mount_guard::MountGuard;
+use crate::wrong_setting::WrongSetting;
 use base::{Backoff, Error, ErrorKind, ErrorReason, Result};
 use config::storage::FaultInjectionConfig;
 use futures_util::future::BoxFuture;
@@ -307,20 +308,24 @@ impl RequestExecutor {
             StoreError::AlreadyExists { .. } | StoreError::Precondition { .. } => ErrorKind::Conflict,
             StoreError::InvalidPath { .. } => ErrorKind::Invalid,
             StoreError::NotSupported { .. } | StoreError::NotImplemented { .. } => ErrorKind::Bug,
-            _ if status_of(e) == Some(NOT_IMPLEMENTED) => ErrorKind::Invalid,
+            _ if is_not_implemented(e) => ErrorKind::Invalid,
             // Rejected credentials are included: they may be replaced while the process runs.
             _ => ErrorKind::Unavailable,
         };
         // Only the text of `e` is kept: the error itself may hold a response with its connection.
         let error = Error::new(kind, format!("{}: {} {name}: {e}", self.address, operation.name()));
-        if is_disk_full(e) { error.with_reason(ErrorReason::DiskFull) } else { error }
+        match WrongSetting::of(e) {
+            Some(advice) => error.with_source(advice),
+            None if is_disk_full(e) => error.with_reason(ErrorReason::DiskFull),
+            None => error,
+        }
     }
 
     fn retry_after(&self, e: &StoreError) -> Retry {
         match e {
             StoreError::AlreadyExists { .. } if self.asks_to_repeat(e) => Retry::Soon,
             StoreError::Generic { .. } | StoreError::JoinError { .. } => match status_of(e) {
-                Some(NOT_IMPLEMENTED) => Retry::Never,
+                _ if is_not_implemented(e) => Retry::Never,
                 Some(TOO_MANY_REQUESTS | SERVICE_UNAVAILABLE) => Retry::Later,
                 // Amazon also reports it in the text of a response with status 200.
                 _ if e.to_string().contains("<Code>SlowDown</Code>") => Retry::Later,
@@ -346,6 +351,11 @@ fn status_of(e: &StoreError) -> Option<u16> {
     let text = e.to_string();
     let (_, status) = text.split_once("status code: ")?;
     status.get(..3)?.parse().ok()
+}
+
+/// Some stores send this code with status 400.
+fn is_not_implemented(e: &StoreError) -> bool {
+    status_of(e) == Some(NOT_IMPLEMENTED) || e.to_string().contains("<Code>NotImplemented</Code>")
 }
 
 fn is_disk_full(e: &StoreError) -> bool {

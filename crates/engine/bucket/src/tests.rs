@@ -5,6 +5,7 @@ use config::storage::S3Config;
 use std::path::Path as FilePath;
 
 mod faults;
+mod s3_checks;
 mod s3_faults;
 mod s3_listings;
 mod s3_server;
@@ -154,6 +155,15 @@ async fn real_s3_server() {
     wrong.common.storage.s3.secret_access_key = Secret::new("wrong");
     let refused = open(&wrong).get("anything").await.unwrap_err();
     assert_eq!(refused.kind(), ErrorKind::Unavailable, "{refused}");
+}
+
+#[tokio::test]
+#[ignore = "needs SeaweedFS"]
+async fn real_seaweedfs() {
+    let config = s3_config(server_address("TREFOIL_TEST_SEAWEEDFS_ENDPOINT"));
+    let trial = Trial::run(&config).await.unwrap();
+    assert_eq!(trial.safe_for, Some(Writers::Cluster), "{trial:?}");
+    suite::all(&random_prefix(&open(&config))).await;
 }
 
 #[tokio::test]

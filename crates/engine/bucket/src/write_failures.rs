@@ -9,6 +9,12 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::time::Instant;
 
+/// Parts of the answers with which Ceph, MinIO, Garage and Backblaze B2 reject a put to a full bucket.
+const FULL_BUCKET: [&str; 4] =
+    ["quotaexceeded</code>", "storagefull</code>", " quota is reached", "storage cap exceeded"];
+const FULL_BUCKET_CAUSE: &str = "the bucket is full, and retention cannot free it, because it must write first; raise the bucket's \
+                                 quota or add space, and then shorten the retention period";
+
 /// The failing writes of a process.
 pub(crate) type WriteFailures = Mutex<Vec<Weak<WriteFailure>>>;
 
@@ -46,6 +52,11 @@ pub(crate) fn public_cause(error: &Error) -> Option<String> {
     let text = error.to_string();
     let word_after = |mark: &str| text.split_once(mark)?.1.split(|c: char| !c.is_ascii_alphanumeric()).next();
     let system_error = word_after("(os error ").and_then(|number| number.parse::<i32>().ok());
+    let lower_case = text.to_ascii_lowercase();
+    let answer = lower_case.split_once("status code: ").map_or("", |(_, answer)| answer);
+    if FULL_BUCKET.iter().any(|sign| answer.contains(sign)) {
+        return Some(FULL_BUCKET_CAUSE.to_owned());
+    }
     Some(match (word_after("status code: "), word_after("<Code>"), system_error) {
         (Some(status), Some(code), _) => format!("the bucket answers {status} {code:.64}"),
         (Some(status), None, _) => format!("the bucket answers {status}"),
@@ -90,6 +101,18 @@ impl Bucket {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_full_bucket_is_named_with_its_remedy() {
+        for answer in [
+            "403 Forbidden: <Code>QuotaExceeded</Code>",
+            "400 Bad Request: <Code>XMinioAdminBucketQuotaExceeded</Code>",
+            "403 Forbidden: <Code>AccessDenied</Code><Message>Forbidden: Bucket size quota is reached",
+        ] {
+            let cause = public_cause(&Error::unavailable(format!("upload a: status code: {answer}")));
+            assert!(cause.unwrap().contains("raise the bucket's quota"), "{answer}");
+        }
+    }
 
     #[tokio::test(start_paused = true)]
     async fn the_success_of_one_write_does_not_hide_another_failure() {

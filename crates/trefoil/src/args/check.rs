@@ -12,6 +12,9 @@ pub struct CheckOptions {
     /// trefoil.yaml`
     #[arg(long)]
     pub translate: bool,
+    /// Test the configured bucket instead: write, read and delete a few small objects, and say whether a server or a cluster can use it
+    #[arg(long, conflicts_with = "translate")]
+    pub bucket: bool,
     /// Chart or product that the file is written for, such as `loki-stack` or `tempo`, if its keys do not tell
     #[arg(long, value_name = "NAME")]
     pub from: Option<String>,

@@ -2,6 +2,7 @@
 
 mod pipelines;
 mod report;
+mod store;
 mod values;
 
 use crate::args::CheckOptions;
@@ -24,6 +25,9 @@ use server::{ConfigSource, Installation, error_text};
 /// Runs `trefoil check`.
 pub async fn run(options: &CheckOptions) -> Result<()> {
     let (chart, product) = named_origin(options)?;
+    if options.bucket {
+        return check_bucket(options, product).await;
+    }
     // `loki`, `mimir` and `tempo` name both a chart and a product. The file decides, unless values are asked for.
     let is_chart = chart.is_some() && (product.is_none() || options.translate);
     if let Some(file) = migrate::read_values(&options.file, options.expand_env, is_chart) {
@@ -169,14 +173,29 @@ fn choose_product(source: &mut ConfigSource, suggested: Product) -> Result<Produ
     Ok(suggested)
 }
 
-fn check_config(options: &CheckOptions, suggested: Product, file: &Value) -> Result<()> {
-    let mut source = ConfigSource {
+fn config_source(options: &CheckOptions) -> ConfigSource {
+    ConfigSource {
         config_file: Some(options.file.clone()),
         product: options.from.as_deref().and_then(Product::named),
         expand_env: options.expand_env,
         data: options.data.clone(),
         ..ConfigSource::default()
+    }
+}
+
+async fn check_bucket(options: &CheckOptions, product: Option<Product>) -> Result<()> {
+    let file = migrate::read_yaml(&options.file, options.expand_env)?;
+    let kind = product.map_or_else(|| FileKind::of(&file), FileKind::Server);
+    let FileKind::Server(suggested) = kind else {
+        bail!("{} is {kind}, but --bucket needs the configuration of a server", options.file.display());
     };
+    let mut source = config_source(options);
+    choose_product(&mut source, suggested)?;
+    store::check(&source.load()?.config).await
+}
+
+fn check_config(options: &CheckOptions, suggested: Product, file: &Value) -> Result<()> {
+    let mut source = config_source(options);
     let product = choose_product(&mut source, suggested)?;
     let mut effects = product::translate(product, file).effects;
     let sources =

@@ -1,6 +1,6 @@
 //! The requests that idle servers make to their object store. `docs/internals/design/measurements.md` has the figures.
 
-mod object_store;
+pub mod object_store;
 
 use crate::harness::{HOUR, MINUTE, Server, TestClock, free_ports, http_client, now_ns, run, trefoil};
 use base::unit::{DAY_NS, HOUR_NS, MS_NS};

@@ -103,6 +103,7 @@ mod span_metrics_limit;
 mod span_pages;
 mod statsd;
 mod stopped_sources;
+mod store_checks;
 mod stored_ingest_rules;
 mod suite;
 mod targets;

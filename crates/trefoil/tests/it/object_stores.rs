@@ -27,6 +27,14 @@ async fn lines_in_s3_survive_the_loss_of_the_server() {
 }
 
 #[tokio::test]
+#[ignore = "needs SeaweedFS"]
+async fn lines_in_seaweedfs_survive_the_loss_of_the_server() {
+    let endpoint = endpoint_from_env("TREFOIL_TEST_SEAWEEDFS_ENDPOINT");
+    let s3 = format!("s3: {{endpoint: '{endpoint}', bucketnames: {BUCKET}, {S3}}}");
+    survives_loss_of_server(Server::new(&format!("storage: {{{}, {s3}}}", own_prefix("seaweedfs")))).await;
+}
+
+#[tokio::test]
 #[ignore = "needs an S3 server"]
 async fn a_profile_in_the_files_of_amazon_opens_the_bucket() {
     let endpoint = endpoint_from_env("TREFOIL_TEST_S3_ENDPOINT");

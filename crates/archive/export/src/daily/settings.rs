@@ -153,7 +153,7 @@ impl Settings {
         (place.filesystem.chunks_directory, place.object_store.storage_prefix) =
             (export.directory, export.prefix);
         // Its requests must not count in the metrics of the storage.
-        let bucket = Bucket::open(&own, &Registry::default()).map_err(|error| {
+        let bucket = Bucket::open_unchecked(&own, &Registry::default()).map_err(|error| {
             Error::invalid(format!("{SECTION}: {}", error.to_string().replace("common.storage.", "")))
         })?;
         let folder =

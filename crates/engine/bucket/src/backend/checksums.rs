@@ -1,31 +1,21 @@
 //! Checksums of uploads to S3. A bucket with Object Lock rejects uploads without one, and some compatible stores reject uploads with
 //! one. So they are sent from the moment when the bucket asks for them.
 
-use object_store::aws::{AmazonS3, AmazonS3Builder, Checksum};
 use object_store::path::Path;
 use object_store::{ObjectStore, PutMode, PutPayload, Result};
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Uploads with checksums, for a bucket that demands them.
+#[derive(Debug)]
 pub struct ChecksumUploads {
-    builder: AmazonS3Builder,
-    client: OnceLock<AmazonS3>,
+    client: Box<dyn ObjectStore>,
     is_required: AtomicBool,
 }
 
-// The builder holds secrets.
-impl std::fmt::Debug for ChecksumUploads {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("ChecksumUploads").field("is_required", &self.is_required).finish_non_exhaustive()
-    }
-}
-
 impl ChecksumUploads {
-    /// `builder` has the settings of the client without checksums.
-    pub fn new(builder: AmazonS3Builder) -> Self {
-        let builder = builder.with_checksum_algorithm(Checksum::SHA256);
-        Self { builder, client: OnceLock::new(), is_required: AtomicBool::new(false) }
+    /// `client` sends checksums.
+    pub fn new(client: impl ObjectStore) -> Self {
+        Self { client: Box::new(client), is_required: AtomicBool::new(false) }
     }
 
     /// Uploads through `plain`, the client without checksums, unless the bucket demands one.
@@ -42,7 +32,7 @@ impl ChecksumUploads {
                 answer => return answer.map(drop),
             }
         }
-        let answer = self.client()?.put_opts(path, payload, mode.into()).await;
+        let answer = self.client.put_opts(path, payload, mode.into()).await;
         let is_accepted = matches!(answer, Ok(_) | Err(object_store::Error::AlreadyExists { .. }));
         if is_accepted && !self.is_required.swap(true, Ordering::Relaxed) {
             tracing::info!(
@@ -50,14 +40,6 @@ impl ChecksumUploads {
             );
         }
         answer.map(drop)
-    }
-
-    fn client(&self) -> Result<&AmazonS3> {
-        if let Some(client) = self.client.get() {
-            return Ok(client);
-        }
-        let client = self.builder.clone().build()?;
-        Ok(self.client.get_or_init(|| client))
     }
 }
 

@@ -30,5 +30,6 @@ pub fn open_existing(path: &Path) -> Result<Backend> {
         directory: Some(path.to_owned()),
         conflicts: Conflicts::Exists,
         checksums: None,
+        single_writer: None,
     })
 }

@@ -1,5 +1,9 @@
 //! Amazon S3 and compatible services.
 
+mod region;
+
+pub use region::REDIRECTED;
+
 use super::checksums::ChecksumUploads;
 use super::listing::TruncationConnector;
 use super::proxy::ProxyConnector;
@@ -8,10 +12,11 @@ use base::{Error, Result};
 use config::Config;
 use config::storage::{Encryption, EncryptionConfig, S3Config};
 use connect::{AmazonProfile, ProfileCredentials, service_url, with_token_service};
-use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
+use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, Checksum};
+use region::{RegionConnector, RegionalClient, region_of_host};
 use std::sync::Arc;
 
-/// Region when nothing names one.
+/// Region of the first request when nothing names one.
 const DEFAULT_REGION: &str = "us-east-1";
 
 /// Opens the bucket in the section `s3`, if there is one.
@@ -35,11 +40,11 @@ pub fn open(config: &Config) -> Result<Option<Backend>> {
     let settings = "endpoint (or AWS_ENDPOINT_URL), region or bucketnames in common.storage.s3";
     check_url(&format!("{service}/{}", config.bucketnames), settings)?;
     let (options, retry) = client_options(&config.http_config, endpoint.is_plain_http)?;
+    let signed_for = region::Region::new(region.clone(), !config.region.is_empty());
     let mut builder = with_token_service(builder, &region)
         .with_client_options(options)
         .with_retry(retry)
-        .with_http_connector(TruncationConnector(ProxyConnector))
-        .with_region(region)
+        .with_http_connector(TruncationConnector(RegionConnector(ProxyConnector, signed_for.clone())))
         .with_bucket_name(&config.bucketnames)
         .with_virtual_hosted_style_request(endpoint.is_virtual_hosted)
         // Not all services know the request that deletes several objects, and here one is deleted at a time.
@@ -52,9 +57,11 @@ pub fn open(config: &Config) -> Result<Option<Backend>> {
     if let Some(encryption) = encryption {
         builder = with_encryption(builder, encryption)?;
     }
-    let checksums = Some(Arc::new(ChecksumUploads::new(builder.clone())));
-    let store =
-        builder.build().map_err(|e| Error::invalid("wrong settings in common.storage.s3").with_source(e))?;
+    let with_checksums = builder.clone().with_checksum_algorithm(Checksum::SHA256);
+    let checksums =
+        Some(Arc::new(ChecksumUploads::new(RegionalClient::new(with_checksums, signed_for.clone()))));
+    let store = RegionalClient::new(builder, signed_for);
+    store.current().map_err(|e| Error::invalid("wrong settings in common.storage.s3").with_source(e))?;
     let at = endpoint.url.map_or_else(String::new, |url| format!(" at {url}"));
     let backend = Backend::paginated(store, format!("s3 bucket {}{at}", config.bucketnames));
     // An object that exists is status 412 here.
@@ -91,6 +98,7 @@ fn with_identity(mut builder: AmazonS3Builder, config: &S3Config) -> Result<(Ama
         if known.iter().flatten().any(|value| !value.is_empty()) { None } else { AmazonProfile::find()? };
     let region = first_non_empty([
         &config.region,
+        region_of_host(&config.endpoint).unwrap_or_default(),
         &builder.get_config_value(&Region).unwrap_or_default(),
         profile.as_ref().map_or("", |profile| &profile.region),
         DEFAULT_REGION,

@@ -6,6 +6,8 @@ use super::*;
 async fn start() -> (S3Server, Bucket) {
     let server = S3Server::start().await;
     let bucket = open(&s3_config(server.url.clone()));
+    bucket.check().await.unwrap();
+    server.requests();
     (server, bucket)
 }
 
@@ -30,34 +32,6 @@ async fn a_store_that_is_too_busy_gets_a_pause() {
     let started = std::time::Instant::now();
     bucket.put("a", Bytes::from_static(b"x")).await.unwrap();
     assert!(started.elapsed() > Duration::from_millis(1500), "{:?}", started.elapsed());
-}
-
-#[tokio::test]
-async fn a_store_without_conditional_puts_is_refused() {
-    let (server, bucket) = start().await;
-    server.refuse("PUT", 501, "NotImplemented", 9);
-    let refused = bucket.check_create_only().await.unwrap_err();
-    assert_eq!(refused.kind(), ErrorKind::Invalid);
-    assert!(refused.message().contains("If-None-Match"), "{refused}");
-    assert_eq!(server.requests().len(), 1, "a retry would not help");
-}
-
-#[tokio::test]
-async fn a_store_in_which_two_writers_create_one_object_is_refused() {
-    let (server, bucket) = start().await;
-    bucket.check_concurrent_creates().await.unwrap();
-    server.requests();
-    bucket.check_concurrent_creates().await.unwrap();
-    assert_eq!(server.requests().len(), 1, "the result is remembered");
-
-    let (server, bucket) = start().await;
-    server.create_slowly();
-    bucket.check_create_only().await.unwrap();
-    for _ in 0..2 {
-        let refused = bucket.check_concurrent_creates().await.unwrap_err();
-        assert_eq!(refused.kind(), ErrorKind::Invalid);
-        assert!(refused.message().contains("not atomic"), "{refused}");
-    }
 }
 
 #[tokio::test]
@@ -100,18 +74,6 @@ async fn a_proxy_that_answers_404_to_everything_is_an_outage() {
     bucket.get("a").await.unwrap();
     assert_eq!(bucket.get("b").await.unwrap_err().kind(), ErrorKind::Missing);
     assert_eq!(bucket.outage(), None);
-}
-
-#[tokio::test]
-async fn a_missing_bucket_is_an_outage_if_the_disk_has_used_it() {
-    let (server, bucket) = start().await;
-    let copy = Bucket::memory();
-    bucket.set_local_copy(copy.clone());
-    server.refuse("", 404, "NoSuchBucket", usize::MAX);
-    assert_eq!(bucket.check_create_only().await.unwrap_err().kind(), ErrorKind::Invalid);
-    copy.put("catalogue/logs", Bytes::from_static(b"x")).await.unwrap();
-    let error = bucket.unless_away(bucket.check_create_only()).await.unwrap_err();
-    assert!(bucket.is_outage(&error), "{error}");
 }
 
 #[tokio::test]

@@ -20,11 +20,25 @@ struct State {
     /// Methods and paths of all requests.
     requests: Vec<String>,
     refusals: Vec<Refusal>,
-    /// Time between the look whether an object exists and its creation.
-    creation: Duration,
+    conditions: Conditions,
+    /// The region for which requests must be signed, and the status for others.
+    region: Option<(&'static str, u16)>,
     /// With Object Lock, uploads need a checksum. Without it, this store rejects one.
     has_object_lock: bool,
     paging: Option<Paging>,
+}
+
+/// The way in which a store treats `If-None-Match: *`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Conditions {
+    #[default]
+    Atomic,
+    /// It creates objects some time after it has looked whether they exist.
+    NotAtomic,
+    /// As Garage does.
+    Ignored,
+    /// As Backblaze B2 does.
+    Rejected,
 }
 
 /// The way in which a listing goes on after a page of [`PAGE_ENTRIES`].
@@ -77,9 +91,13 @@ impl S3Server {
         self.state.lock().refusals.clear();
     }
 
-    /// Creates objects some time after it has looked whether they exist.
-    pub fn create_slowly(&self) {
-        self.state.lock().creation = Duration::from_millis(20);
+    pub fn set_conditions(&self, conditions: Conditions) {
+        self.state.lock().conditions = conditions;
+    }
+
+    /// Answers requests that are signed for another region with `status`.
+    pub fn set_region(&self, region: &'static str, status: u16) {
+        self.state.lock().region = Some((region, status));
     }
 
     pub fn enable_object_lock(&self) {
@@ -115,16 +133,25 @@ async fn answer(mut stream: TcpStream, state: Arc<Mutex<State>>) {
     }
     let first = String::from_utf8_lossy(&received).lines().next().unwrap_or_default().to_owned();
     let request = first.rsplit_once(' ').unwrap().0.to_owned();
-    let creation = state.lock().creation;
-    if !creation.is_zero() && !state.lock().has(&request) {
-        tokio::time::sleep(creation).await;
+    let conditions = state.lock().conditions;
+    let is_racing = conditions == Conditions::NotAtomic && !state.lock().has(&request);
+    if is_racing {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+    if is_racing || conditions == Conditions::Ignored {
         head = head.replace("if-none-match", "none");
     }
-    let (status, body) = state.lock().respond(&request, &head, &received[body_start..]);
+    let (mut status, mut body) = state.lock().respond(&request, &head, &received[body_start..]);
+    let asked = head.split("range: bytes=").nth(1).and_then(|rest| rest.lines().next()?.split_once('-'));
+    let mut range = String::new();
+    if let Some((first, last)) = asked.filter(|_| status == 200) {
+        range = format!("content-range: bytes {first}-{last}/{}\r\n", body.len());
+        (status, body) = (206, body[first.parse::<usize>().unwrap()..=last.parse().unwrap()].to_vec());
+    }
     let size = body.len();
     let head = format!(
         "HTTP/1.1 {status} Answer\r\ncontent-length: {size}\r\nconnection: close\r\netag: \"x\"\r\n\
-         last-modified: Wed, 01 Jan 2025 00:00:00 GMT\r\n\r\n"
+         last-modified: Wed, 01 Jan 2025 00:00:00 GMT\r\n{range}\r\n"
     );
     let body: &[u8] = if request.starts_with("HEAD ") { &[] } else { &body };
     // The client may be gone.
@@ -146,6 +173,16 @@ impl State {
         if let Some(refusal) = refusal {
             refusal.remaining -= 1;
             return (refusal.status, error(refusal.code));
+        }
+        if let Some((region, status)) =
+            self.region.filter(|(region, _)| !head.contains(&format!("/{region}/s3/")))
+        {
+            let answer =
+                format!("<Error><Code>AuthorizationHeaderMalformed</Code><Region>{region}</Region></Error>");
+            return (status, answer.into_bytes());
+        }
+        if self.conditions == Conditions::Rejected && head.contains("if-none-match: *") {
+            return (501, error("NotImplemented"));
         }
         let (method, name) = request.split_once(' ').unwrap();
         let has_checksum = head.contains("x-amz-checksum-sha256:");

@@ -55,7 +55,7 @@ async fn creations(bucket: &Bucket) {
     bucket.delete("create/one").await.unwrap();
 }
 
-async fn concurrent_creations(bucket: &Bucket) {
+pub async fn concurrent_creations(bucket: &Bucket) {
     for round in 0..5 {
         let name = format!("create/{round}");
         let tries = (0..8).map(|who| {

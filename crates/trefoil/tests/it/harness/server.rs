@@ -184,7 +184,7 @@ impl Server {
         process
     }
 
-    fn has_ended(&mut self) -> bool {
+    pub fn has_ended(&mut self) -> bool {
         match self.running.as_mut().expect("the server does not run") {
             Running::Child(process) => process.exit_status().is_some(),
             Running::InProcess(server) => server.has_ended(),

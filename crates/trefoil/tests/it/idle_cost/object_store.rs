@@ -24,6 +24,8 @@ struct Content {
     /// By bucket and key, with a `/` between them.
     objects: BTreeMap<String, Bytes>,
     requests: Requests,
+    is_down: bool,
+    ignores_conditions: bool,
 }
 
 impl ObjectStore {
@@ -44,6 +46,16 @@ impl ObjectStore {
         })
     }
 
+    /// Lets all requests fail, or work again.
+    pub fn set_down(&self, is_down: bool) {
+        self.content.lock().unwrap().is_down = is_down;
+    }
+
+    /// Overwrites objects in spite of `If-None-Match: *`, as Garage does.
+    pub fn ignore_conditions(&self) {
+        self.content.lock().unwrap().ignores_conditions = true;
+    }
+
     /// The requests since the last call.
     pub fn take_requests(&self) -> Requests {
         std::mem::take(&mut self.content.lock().unwrap().requests)
@@ -58,7 +70,10 @@ async fn answer(
     headers: HeaderMap,
     body: Bytes,
 ) -> Response {
-    let Content { objects, requests } = &mut *content.lock().unwrap();
+    let Content { objects, requests, is_down, ignores_conditions } = &mut *content.lock().unwrap();
+    if *is_down {
+        return StatusCode::BAD_GATEWAY.into_response();
+    }
     let path = uri.path().trim_matches('/').replace("%3D", "=").replace("%40", "@");
     let (operation, name) = if query.contains_key("list-type") {
         ("LIST", format!("{path}/{}", query.get("prefix").map_or("", String::as_str)))
@@ -69,7 +84,7 @@ async fn answer(
     *requests.entry((operation.to_owned(), folder)).or_default() += 1;
     match (operation, objects.get(&name)) {
         ("LIST", _) => list(objects, &name, query.contains_key("delimiter")).into_response(),
-        ("PUT", Some(_)) if headers.contains_key("if-none-match") => {
+        ("PUT", Some(_)) if headers.contains_key("if-none-match") && !*ignores_conditions => {
             StatusCode::PRECONDITION_FAILED.into_response()
         }
         ("PUT", _) => {

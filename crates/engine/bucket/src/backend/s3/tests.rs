@@ -40,6 +40,26 @@ fn regions_with_a_domain_of_their_own_are_found_there() {
     assert_eq!(token_service("eu-west-1").as_deref(), Some("https://sts.eu-west-1.amazonaws.com"));
 }
 
+#[test]
+fn the_region_is_taken_from_a_host_of_amazon() {
+    for (endpoint, region) in [
+        ("s3.eu-west-1.amazonaws.com", "eu-west-1"),
+        ("https://s3.dualstack.us-east-2.amazonaws.com:443/", "us-east-2"),
+        ("s3-ap-southeast-2.amazonaws.com", "ap-southeast-2"),
+        ("s3-fips.us-gov-west-1.amazonaws.com", "us-gov-west-1"),
+        ("logs.s3.cn-north-1.amazonaws.com.cn", "cn-north-1"),
+        ("bucket.vpce-1a2b-3c4d.s3.eu-central-1.vpce.amazonaws.com", "eu-central-1"),
+        ("s3.amazonaws.com", ""),
+        ("s3-external-1.amazonaws.com", ""),
+        ("s3.eu-west-1.example", ""),
+    ] {
+        assert_eq!(region_of_host(endpoint).unwrap_or_default(), region, "{endpoint}");
+    }
+    let endpoint = "s3.eu-west-1.amazonaws.com".to_owned();
+    let config = S3Config { endpoint, access_key_id: "k".to_owned(), ..S3Config::default() };
+    assert_eq!(with_identity(AmazonS3Builder::new(), &config).unwrap().1, "eu-west-1");
+}
+
 #[tokio::test]
 async fn objects_are_put_with_the_configured_encryption() {
     use object_store::{ObjectStoreExt as _, path::Path};

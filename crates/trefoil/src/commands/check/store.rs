@@ -1,0 +1,36 @@
+//! `trefoil check --bucket`: tries the storage of a configuration, and says what it is good for.
+
+use anyhow::{Result, bail};
+use bucket::{Trial, Writers};
+use config::Config;
+
+/// Prints what the storage of `config` can do. Fails unless a server with `config` can use it.
+pub async fn check(config: &Config) -> Result<()> {
+    let (needed, trial) = (Writers::of(config)?, Trial::run(config).await?);
+    println!("Tested {}:\n", trial.address);
+    for (ability, failure) in &trial.abilities {
+        match failure {
+            None => println!("  works  {ability}"),
+            Some(reason) => println!("  fails  {ability}: {reason}"),
+        }
+    }
+    println!();
+    let advice = trial.advice.unwrap_or_default();
+    let conclusion = match (trial.safe_for, needed) {
+        (None, _) => bail!("the server cannot use this storage until all of these requests work"),
+        (Some(Writers::Cluster), Writers::SingleWriter) => {
+            "A single server or a cluster can use this storage. It does not need trefoil.single_writer."
+        }
+        (Some(Writers::Cluster), _) => "A single server or a cluster can use this storage.",
+        (Some(Writers::SingleServer), Writers::SingleServer | Writers::SingleWriter) => {
+            "A single server can use this storage, but a cluster cannot."
+        }
+        (Some(Writers::SingleWriter), Writers::SingleWriter) => {
+            "A single server can use this storage, because trefoil.single_writer is set. A cluster cannot."
+        }
+        (Some(_), Writers::Cluster) => bail!("a cluster cannot use this storage; {advice}"),
+        (Some(_), _) => bail!("the server does not start on this storage; {advice}"),
+    };
+    println!("{conclusion}");
+    Ok(())
+}
