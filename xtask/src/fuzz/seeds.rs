@@ -63,6 +63,7 @@ fn origins(target: &str) -> &'static [Origin] {
         "ingest_rule" => {
             &[Tests("crates/ingestion/ingest_rule_store"), Tests("crates/serve/ingest_rule_preview"), Manual]
         }
+        "installation" => &[Files("crates/engine/cluster/src/installation", ".txt")],
         "key_index" => &[
             Files("crates/engine/index/src/keys", ".manifest"),
             Files("crates/engine/index/src/keys", ".keys"),

@@ -18,6 +18,7 @@ pub mod gossip;
 pub mod handoff;
 pub mod health;
 pub mod identity;
+pub mod installation;
 pub mod join;
 pub mod losses;
 pub mod lost_rows;
