@@ -114,7 +114,7 @@ fn blocks_text(signal: &str, lost: &LostBlocks) -> String {
     format!(
         "{} {blocks} of {signal} with data from {} to {} {verb} {condition} in the bucket: {}{others} (the server's log has the \
          tenants); {first_step}run `trefoil restore` with a backup (again, if it ran before this report), or accept the loss of the data \
-         that no restore returns with {CONFIRM}",
+         that no restore returns with {CONFIRM}; after a change of common.storage, the earlier storage has the blocks",
         lost.count(),
         rfc3339(lost.min_ns),
         rfc3339(lost.max_ns),

@@ -34,7 +34,7 @@ mod repair;
 mod state;
 mod union;
 
-pub(crate) use blocks::{Day, ListedBlock, NameHash, TenantBlocks, date_of};
+pub(crate) use blocks::{Day, ListedBlock, NameHash, TenantBlocks, date_of, folder_of};
 pub use entry::{
     Change, Checkpoint, Header, ObjectKind, PartList, PartMeta, TakenRecords, Tombstone, decode, decode_part,
     decode_with_parts, encode, encode_part, encode_with_parts,

@@ -61,6 +61,7 @@ pub mod disk_id;
 mod disk_space;
 mod division;
 mod downsampling;
+mod earlier_bucket;
 mod engine;
 mod flush;
 mod flush_pace;

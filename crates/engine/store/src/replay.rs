@@ -233,6 +233,7 @@ impl Engine {
 
     async fn try_start(self: &Arc<Self>, replay: Replay) -> Result<()> {
         let has_local_copy = self.catalogue.open_local().await;
+        self.mark_earlier_buckets();
         let refreshed = || async {
             let opening = self.catalogue.open_recent();
             match if has_local_copy { self.catalogue.unless_away(opening).await } else { opening.await } {
@@ -246,6 +247,9 @@ impl Engine {
             }
         };
         self.retry_until_done("read the catalogue", refreshed).await??;
+        // This comes before the first flush, whose blocks would hide older ones that are missing.
+        let is_compared = self.catalogue.is_read()
+            && self.catalogue.unless_away(self.compare_earlier_buckets()).await.is_ok();
         let (engine, name) = (self.clone(), self.catalogue.writer());
         let records = task::run_blocking(move || engine.replay(replay)).await?;
         let has_records = !records.is_empty();
@@ -266,6 +270,7 @@ impl Engine {
         self.enter_phase(Phase::Ready);
         self.wake.notify_one();
         self.read_catalogue().await?;
+        let is_compared = is_compared || self.compare_earlier_buckets().await.is_ok();
         if lacks_checkpoints && let Err(error) = self.repeat_checkpoints(&name).await {
             tracing::warn!(%error, "cannot repeat the checkpoints of a write-ahead log under its new name");
         }
@@ -274,6 +279,12 @@ impl Engine {
                 self.write_replayed().await;
             }
             self.retire_name(&name).await;
+        }
+        if !is_compared {
+            self.retry_until_done("compare the bucket with the earlier one", || {
+                self.compare_earlier_buckets()
+            })
+            .await?;
         }
         Ok(())
     }

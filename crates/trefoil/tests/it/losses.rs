@@ -156,6 +156,83 @@ async fn blocks_that_are_lost_with_their_catalogue_are_reported_until_they_are_r
     assert_eq!(server.lines_of("fake").await, ["flushed"]);
 }
 
+/// Gives the stopped `server` the bucket `to` instead of `from`.
+fn change_bucket(server: &Server, from: &Path, to: &Path) {
+    let config = fs::read_to_string(server.config()).unwrap();
+    server.write_config(&config.replace(from.to_str().unwrap(), to.to_str().unwrap()));
+}
+
+fn restore(server: &Server) {
+    let config = format!("-config.file={}", server.config().display());
+    crate::harness::run(trefoil(&["restore"]).arg(server.dir().join("backup")).arg(config));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn blocks_that_a_move_has_left_behind_are_reported_until_they_follow() {
+    let [old, new] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let mut server = start_server(old.path()).await;
+    flush_all_signals(&server).await;
+    assert_eq!(backup(&server).0, Some(0));
+    server.push_as("fake", "after the backup").await;
+    server.flush().await;
+    server.terminate().await;
+    change_bucket(&server, old.path(), new.path());
+    restore(&server);
+    for _ in ["the start that finds out", "a later one"] {
+        server.start().await;
+        let text = problems(&server).await;
+        assert!(text.contains("1 block of logs") && !text.contains("of traces"), "{text}");
+        assert!(warnings(&server).await.contains(".block"));
+        server.terminate().await;
+    }
+    change_bucket(&server, new.path(), old.path());
+    assert_eq!(backup(&server).0, Some(0));
+    change_bucket(&server, old.path(), new.path());
+    restore(&server);
+    server.start().await;
+    wait_until_healthy(&server).await;
+    assert_eq!(server.lines_of("fake").await, ["flushed", "after the backup"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_wrong_bucket_is_reported_until_the_server_returns_or_the_loss_is_confirmed() {
+    let [right, wrong] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let mut server = start_server(right.path()).await;
+    server.push_as("fake", "flushed").await;
+    server.flush().await;
+    let switch = async |server: &mut Server, from: &tempfile::TempDir, to: &tempfile::TempDir| {
+        server.terminate().await;
+        change_bucket(server, from.path(), to.path());
+        server.start().await;
+        problems(server).await
+    };
+    assert!(switch(&mut server, &right, &wrong).await.contains("1 block of logs"));
+    assert_eq!(switch(&mut server, &wrong, &right).await, "");
+    assert_eq!(server.lines_of("fake").await, ["flushed"]);
+    assert!(switch(&mut server, &right, &wrong).await.contains("1 block of logs"));
+    run_on(&server, &["cluster", "confirm-loss", "--all"]);
+    assert_eq!(switch(&mut server, &wrong, &wrong).await, "");
+    assert_eq!(warnings(&server).await, "");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_compaction_between_the_backup_and_the_move_is_no_loss() {
+    let [old, new] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let mut server = start_server(old.path()).await;
+    for line in ["first", "second"] {
+        server.push_as("fake", line).await;
+        server.flush().await;
+    }
+    assert_eq!(backup(&server).0, Some(0));
+    assert!(post(&server, "/compact", "text/plain", String::new()).await < 300);
+    server.terminate().await;
+    change_bucket(&server, old.path(), new.path());
+    restore(&server);
+    server.start().await;
+    assert_eq!(problems(&server).await, "");
+    assert_eq!(server.lines_of("fake").await, ["first", "second"]);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lost_disk_fails_the_backup_until_it_returns_or_is_given_up() {
     let bucket = tempfile::tempdir().unwrap();

@@ -228,7 +228,7 @@ impl PartialEq for TenantBlocks {
 
 impl Eq for TenantBlocks {}
 
-pub(super) fn folder_of(name: &str) -> &str {
+pub(crate) fn folder_of(name: &str) -> &str {
     name.rsplit_once('/').map_or("", |(folder, _)| folder)
 }
 

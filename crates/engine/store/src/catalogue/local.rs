@@ -5,7 +5,7 @@
 
 use super::load::LogObject;
 use super::outline::{OUTLINE_BLOCKS, OUTLINE_ENTRIES};
-use super::{Catalogue, ObjectKind, key_prefix, object_name, parse_name};
+use super::{Catalogue, ObjectKind, State, key_prefix, object_name, parse_name};
 use base::Result;
 use bucket::{Bucket, OtherServers};
 use bytes::Bytes;
@@ -53,6 +53,17 @@ impl Catalogue {
             }
             true
         })
+    }
+
+    /// Whether [`Catalogue::open_local`] has found a state, so that this disk has used the bucket before.
+    pub(crate) fn was_opened_from_copy(&self) -> bool {
+        self.local.was_whole.load(Ordering::Acquire)
+    }
+
+    /// The last state in `copy`, which is the local copy of another bucket.
+    pub(crate) async fn state_in_copy(&self, copy: &Bucket) -> Result<Arc<State>> {
+        let other = Self::new(copy.clone(), self.signal, String::new(), self.clock.clone());
+        other.read_local(copy).await.map(|_| other.state())
     }
 
     async fn read_local(&self, copy: &Bucket) -> Result<bool> {

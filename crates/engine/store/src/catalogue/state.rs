@@ -274,7 +274,7 @@ impl State {
         !change.reset && (is_flushed || is_replaced || is_taken)
     }
 
-    pub(super) fn has_reached(&self, checkpoint: &Checkpoint) -> bool {
+    pub(crate) fn has_reached(&self, checkpoint: &Checkpoint) -> bool {
         self.checkpoint(&checkpoint.writer, &checkpoint.tenant) >= Some(checkpoint.position())
     }
 
