@@ -4,74 +4,146 @@
 //! installation. A second server on that data sees no new rows, so it would resolve the alerts that fire in production, and page for
 //! absent data.
 
+use crate::noted_disk::NotedDisk;
 use anyhow::{Context as _, Result};
-use backup::restored_copy::{has_storage_mark, remove_storage_mark};
-use bucket::Bucket;
+use backup::restored_copy::{StorageMark, read_storage_mark, remove_storage_mark};
+use bucket::{Bucket, ChangeCursor};
 use config::Config;
-use std::path::Path;
+use parking_lot::Mutex;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
 
-/// Empty file in a data directory whose first start has found the mark of [`backup::restored_copy`].
+/// Empty file in a data directory whose server has found the mark of [`backup::restored_copy`], and is not the original.
 const DISK_MARK: &str = "restored-copy";
+/// Time between two checks for a restore beside the running server. They share the requests of the other checks for changes.
+const WATCH_INTERVAL: Duration = Duration::from_millis(500);
+/// Time after which a mark that could not be read is requested again.
+const RETRY_PAUSE: Duration = Duration::from_secs(2);
 
-/// Whether alerting is on, and why not. Nobody has chosen the last two, so they count as problems: the server may be meant to replace
-/// a lost one.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum AlertingSwitch {
+/// Whether alerting is on. A restore can switch it off while the server runs.
+#[derive(Clone, Default)]
+pub struct AlertingSwitch(Arc<Mutex<Position>>);
+
+/// Nobody has chosen the last two, so they count as problems: the server may be meant to replace a lost one.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum Position {
+    #[default]
     On,
     OffBySetting,
     OffOnBackup,
     OffOnRestoredCopy,
 }
 
+/// Applies the mark of a restore to the switch.
+#[derive(Clone)]
+struct MarkWatch {
+    switch: AlertingSwitch,
+    bucket: Bucket,
+    /// `trefoil.alerting_enabled`.
+    setting: Option<bool>,
+    disk: Arc<NotedDisk>,
+    disk_mark: PathBuf,
+}
+
+impl MarkWatch {
+    /// Returns false if the bucket does not answer. `is_first` says that it has not answered before.
+    async fn look(&self, is_first: bool) -> Result<bool> {
+        let Ok(mark) = read_storage_mark(&self.bucket).await else { return Ok(false) };
+        let Some(StorageMark { origin }) = mark else { return Ok(true) };
+        // The disk of the original has only lost its bucket.
+        let is_original = match &origin {
+            Some(id) => self.disk.has_belonged_to(id) || self.disk.has_unknown_past && is_first,
+            None => !(self.disk.is_new && is_first),
+        };
+        if self.setting != Some(true) && !is_original {
+            let mut position = self.switch.0.lock();
+            if *position == Position::On {
+                *position = Position::OffOnRestoredCopy;
+            }
+            if !self.disk_mark.exists() {
+                base::replace_file(&self.disk_mark, b"").with_context(|| cannot_change(&self.disk_mark))?;
+            }
+        } else if self.switch.is_on() {
+            if let Some(id) = &origin {
+                self.disk.change(|note| note.add(id));
+            }
+            task::spawn_job("restored_copy", remove_storage_mark(self.bucket.clone()));
+        }
+        Ok(true)
+    }
+
+    /// Looks again after each change of the bucket, for as long as alerting is on.
+    async fn run(self, mut has_looked: bool) {
+        let mut cursor = ChangeCursor::default();
+        // The changes of other folders are no restores.
+        let folder = self.bucket.with_prefix("cluster").unwrap_or_else(|_| self.bucket.clone());
+        while self.switch.is_on() {
+            tokio::time::sleep(WATCH_INTERVAL).await;
+            if folder.may_have_changed(&mut cursor).await {
+                let has_answered = self.look(!has_looked).await.unwrap_or_else(|error| {
+                    tracing::warn!("{error:#}");
+                    true
+                });
+                has_looked |= has_answered;
+                if !has_answered {
+                    cursor = ChangeCursor::default();
+                    tokio::time::sleep(RETRY_PAUSE).await;
+                }
+                if let Some(problem) = self.switch.problem() {
+                    tracing::warn!("{problem}");
+                }
+            }
+        }
+        std::future::pending::<()>().await;
+    }
+}
+
+fn cannot_change(path: &Path) -> String {
+    format!("cannot change {}", path.display())
+}
+
 impl AlertingSwitch {
-    /// `is_new_disk` says that no server has run in the data directory. Any other disk without a mark belongs to the original
-    /// installation, which has only lost its bucket.
-    ///
     /// # Errors
     /// The mark in the data directory cannot be changed.
-    pub async fn open(config: &Config, bucket: &Bucket, is_new_disk: bool) -> Result<Self> {
+    pub async fn open(config: &Config, bucket: &Bucket, disk: Arc<NotedDisk>) -> Result<Self> {
         let (setting, disk_mark) =
             (config.trefoil.alerting_enabled, Path::new(&config.common.path_prefix).join(DISK_MARK));
-        let cannot_change = || format!("cannot change {}", disk_mark.display());
         if setting == Some(true) && disk_mark.exists() {
-            std::fs::remove_file(&disk_mark).with_context(cannot_change)?;
-        } else if setting != Some(true) && is_new_disk && has_storage_mark(bucket).await {
-            base::file::create_directory(Path::new(&config.common.path_prefix))
-                .with_context(cannot_change)?;
-            base::replace_file(&disk_mark, b"").with_context(cannot_change)?;
+            std::fs::remove_file(&disk_mark).with_context(|| cannot_change(&disk_mark))?;
         }
-        let switch = match setting {
-            Some(false) => Self::OffBySetting,
-            None if bucket.local_directory().is_some_and(backup::has_states) => Self::OffOnBackup,
-            None if disk_mark.exists() => Self::OffOnRestoredCopy,
-            Some(true) | None => Self::On,
-        };
-        if switch.is_on() && (setting.is_some() || !is_new_disk) {
-            task::spawn_job("restored_copy", remove_storage_mark(bucket.clone()));
-        }
+        let switch = Self(Arc::new(Mutex::new(match setting {
+            Some(false) => Position::OffBySetting,
+            None if bucket.local_directory().is_some_and(backup::has_states) => Position::OffOnBackup,
+            None if disk_mark.exists() => Position::OffOnRestoredCopy,
+            Some(true) | None => Position::On,
+        })));
+        let watch = MarkWatch { switch: switch.clone(), bucket: bucket.clone(), setting, disk, disk_mark };
+        let has_looked = watch.look(true).await?;
+        task::spawn_restarting("restored_copy_watch", move || watch.clone().run(has_looked));
         Ok(switch)
     }
 
-    pub fn is_on(self) -> bool {
-        self == Self::On
+    pub fn is_on(&self) -> bool {
+        *self.0.lock() == Position::On
     }
 
     /// The sentence among the notes of the status.
-    pub fn note(self) -> Option<&'static str> {
-        (self == Self::OffBySetting).then_some(
+    pub fn note(&self) -> Option<&'static str> {
+        (*self.0.lock() == Position::OffBySetting).then_some(
             "no rules are evaluated and nobody is notified, because trefoil.alerting_enabled is false",
         )
     }
 
     /// The sentence among the problems of the status.
-    pub fn problem(self) -> Option<&'static str> {
-        match self {
-            Self::On | Self::OffBySetting => None,
-            Self::OffOnBackup => Some(
+    pub fn problem(&self) -> Option<&'static str> {
+        match *self.0.lock() {
+            Position::On | Position::OffBySetting => None,
+            Position::OffOnBackup => Some(
                 "no rules are evaluated and nobody is notified, because the storage is a backup; set trefoil.alerting_enabled to \
                  false to only query it, or to true if this server replaces the one whose data it has",
             ),
-            Self::OffOnRestoredCopy => Some(
+            Position::OffOnRestoredCopy => Some(
                 "no rules are evaluated and nobody is notified, because the storage is a restored copy; set trefoil.alerting_enabled \
                  to false to only query it, or start once with true if this server replaces the one whose data it has",
             ),

@@ -10,6 +10,7 @@ mod ha_keepers;
 mod http;
 mod ingest_rule_peers;
 mod peer_reports;
+mod record;
 mod rules;
 mod scrape_peers;
 mod service_graph;
@@ -25,6 +26,7 @@ pub use slos::SloPeers;
 pub use time_peers::ClusterTime;
 
 use crate::alerting_switch::AlertingSwitch;
+use crate::noted_disk::NotedDisk;
 use crate::sources::Sources;
 use crate::stores::{StartupProgress, Stores};
 use ::rules::Ruler;
@@ -43,8 +45,8 @@ use cluster::format_version::FormatVersion;
 use cluster::gather::share_block_caches;
 use cluster::gossip::{self, Gossip, MemberMetrics};
 use cluster::handoff::Handoff;
-use cluster::identity::Identity;
-use cluster::identity::presence::Presence;
+use cluster::identity::{Identity, SingleServerClaim};
+use cluster::installation::{IdSource, InstallationRecord};
 use cluster::join::{JoinAddresses, local_address};
 use cluster::losses::Losses;
 use cluster::lost_rows::LostRows;
@@ -56,6 +58,7 @@ use cluster::transport::{NoTransport, Transport};
 use config::Config;
 use disk_watch::DiskWatch;
 use model::{Append, BoxFuture, PerSignal, Signal, TenantLimits};
+use record::RecordUpkeep;
 use spanmetrics::SpanMetrics;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -98,8 +101,9 @@ pub struct ClusterNode {
     readiness: Readiness,
     /// `None` for a process without a cluster.
     network: Option<Network>,
-    /// Tells a process without a cluster of clusters on its bucket.
-    presence: Option<Arc<Presence>>,
+    /// `None` for a node of a cluster, whose gossip keeps the id and the presence record.
+    claim: Option<Arc<SingleServerClaim>>,
+    record: Arc<InstallationRecord>,
     /// Set by [`ClusterNode::open`].
     format: OnceLock<Arc<FormatVersion>>,
     /// Disks that may have rows in no block.
@@ -147,10 +151,27 @@ impl ClusterNode {
         let (traces, reads) = (disk_traces::read(&config.wal_directory()), bucket::formats::NEWEST_VERSION);
         let record = FormatRecord { release, reads, stored: None, wait: Wait::default() };
         let mut node = Self::find_members(config, bucket, registry, record).await?;
-        node.alerting = AlertingSwitch::open(config, bucket, traces.version.is_none()).await?;
         let data = Path::new(&config.common.path_prefix);
+        let disk = NotedDisk::open(data.to_owned(), traces.version.is_none());
+        let (record, id) = (node.record().clone(), node.id_source());
+        RecordUpkeep { bucket: bucket.clone(), record, disk: disk.clone(), id }.start().await;
+        node.alerting = AlertingSwitch::open(config, bucket, disk).await?;
         let _ = node.format.set(FormatVersion::open(bucket, &node.members, data, traces, registry).await?);
         Ok(node)
+    }
+
+    fn id_source(&self) -> IdSource {
+        let (gossip, claim) =
+            (self.network.as_ref().map(|network| network.gossip.clone()), self.claim.clone());
+        Arc::new(move || match &gossip {
+            Some(gossip) => gossip.installation_id(),
+            None => claim.as_ref()?.installation_id(),
+        })
+    }
+
+    /// The record of the installation.
+    pub fn record(&self) -> &Arc<InstallationRecord> {
+        &self.record
     }
 
     async fn find_members(
@@ -171,11 +192,14 @@ impl ClusterNode {
             clock.clone(),
         );
         bucket.guard_mount(config);
-        let presence = Some(crate::storage::claim_for_single_server(bucket, &members).await?);
-        let node = Self::new(config, bucket, registry, members, Arc::new(NoTransport));
+        let record = InstallationRecord::open(bucket).await;
+        let claim =
+            SingleServerClaim::open(bucket, &members, &config.memberlist.cluster_label, record.clone())
+                .await?;
+        let node = Self::new(config, bucket, registry, members, record, Arc::new(NoTransport));
         find_lost(&node.disks, &node.members).await;
         watch_other_servers(bucket, &node.members, OtherServers::None);
-        Ok(Self { presence, ..node })
+        Ok(Self { claim: Some(claim), ..node })
     }
 
     /// A node that has not looked for others.
@@ -184,6 +208,7 @@ impl ClusterNode {
         bucket: &Bucket,
         registry: &Registry,
         members: Members,
+        record: Arc<InstallationRecord>,
         transport: Arc<dyn Transport>,
     ) -> Self {
         let disks =
@@ -198,10 +223,11 @@ impl ClusterNode {
             copies: 1,
             readiness: Readiness::default(),
             network: None,
-            presence: None,
+            claim: None,
+            record,
             format: OnceLock::new(),
             disks: Arc::new(disks),
-            alerting: AlertingSwitch::On,
+            alerting: AlertingSwitch::default(),
             warnings: registry.warnings().clone(),
             wal_directory: config.wal_directory(),
             stores: OnceLock::new(),
@@ -252,7 +278,8 @@ impl ClusterNode {
         // A joining node rejects an empty bucket directory, so that it does not take over work that the other nodes can do.
         bucket.guard_mount(config);
         let original = ask_witnesses(&*client, &members).await;
-        let node = Self::new(config, bucket, registry, members, client.clone());
+        let record = InstallationRecord::open(bucket).await;
+        let node = Self::new(config, bucket, registry, members, record, client.clone());
         tokio::join!(
             find_missing(&node.disks, &node.members),
             document_repair::ask_peers(&client, &node.members)
@@ -375,9 +402,11 @@ impl ClusterNode {
                 count: ranked.len(),
             })
         };
-        match self.network {
-            Some(_) => Division::new(Arc::new(rank_for), bucket),
-            None => Division::alone(bucket),
+        match self.claim.clone() {
+            Some(claim) => {
+                Division::new(Arc::new(move |_| claim.is_undisputed().then_some(Rank::ALONE)), bucket)
+            }
+            None => Division::new(Arc::new(rank_for), bucket),
         }
     }
 
@@ -395,7 +424,7 @@ impl ClusterNode {
     }
 
     pub fn alerting(&self) -> AlertingSwitch {
-        self.alerting
+        self.alerting.clone()
     }
 
     /// Lets other nodes pass requests of clients to `server`.
@@ -471,11 +500,12 @@ impl ClusterNode {
         Losses::of(&self.name(), self.disks.bucket()).with_rows(rows)
     }
 
-    /// Exchanges records with other members. Returns only when this process must stop, with the reason.
+    /// Exchanges records with other members, and keeps the presence record. Returns only when this process must stop, with the reason.
     async fn gossip(&self) -> base::Error {
-        match &self.network {
-            Some(network) => network.gossip.clone().run().await,
-            None => std::future::pending().await,
+        match (&self.network, &self.claim) {
+            (Some(network), _) => network.gossip.clone().run().await,
+            (None, Some(claim)) => claim.run().await,
+            (None, None) => std::future::pending().await,
         }
     }
 
@@ -579,8 +609,11 @@ impl ClusterNode {
         }
     }
 
-    /// Stops answering other nodes.
+    /// Stops answering other nodes, and leaves the bucket to the next server.
     pub async fn stop(self) {
+        if let Some(claim) = self.claim {
+            claim.withdraw().await;
+        }
         if let Some(network) = self.network {
             let _ = network.stop.send(());
             let _ = network.server.await;

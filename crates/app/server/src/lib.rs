@@ -25,6 +25,7 @@ mod integration_alerts;
 mod kafka;
 mod kubernetes;
 mod lifecycle;
+mod noted_disk;
 mod pinning;
 mod process;
 mod process_info;

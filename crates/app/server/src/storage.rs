@@ -6,11 +6,8 @@ use base::metrics::Registry;
 use base::platform::{FileSystemKind, file_system_kind};
 use base::{Backoff, Clock, Warning, Warnings};
 use bucket::{Bucket, Verdict};
-use cluster::Members;
-use cluster::identity::presence::Presence;
 use config::{Config, Role};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::time::Duration;
 
 /// Time that the bucket may take for the check at startup.
@@ -70,15 +67,6 @@ pub async fn open_bucket(config: &Config, registry: &Registry, clock: &Clock) ->
     }
     older_blocks::refuse_moved(&bucket).await?;
     Ok(bucket)
-}
-
-/// Rejects the bucket of a running cluster for a server without one, and goes on looking for such a cluster.
-pub async fn claim_for_single_server(bucket: &Bucket, members: &Members) -> Result<Arc<Presence>> {
-    let presence = Arc::new(Presence::new(bucket.clone(), members.clone()));
-    presence.admit_single_server().await?;
-    let watched = presence.clone();
-    task::spawn_restarting("presence", move || watched.clone().watch_as_single_server());
-    Ok(presence)
 }
 
 /// Waits briefly for the check of the bucket. A bucket that does not answer is no reason not to start: rows stay in the write-ahead log

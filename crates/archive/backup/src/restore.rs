@@ -14,7 +14,7 @@ mod report;
 
 pub use report::{Change, Outcome, ReopenedRequest, Report};
 
-use crate::restored_copy::mark_restored_copy;
+use crate::restored_copy::{makes_copy, mark_restored_copy};
 use crate::states::State;
 use anyhow::Result;
 use bucket::Bucket;
@@ -47,7 +47,7 @@ pub struct Options {
 /// The current work of a restore.
 #[derive(Clone, Copy, Debug)]
 pub enum Progress {
-    /// It waits this long for running servers to apply the delete requests, ingest rules and pins.
+    /// It waits this long for running servers to apply the delete requests, ingest rules and pins, or to stop alerting on a copy.
     Waiting(Duration),
     Copying {
         signal: Signal,
@@ -69,9 +69,10 @@ pub async fn restore(
 ) -> Result<Report> {
     let is_empty = storage.folders().await?.is_empty();
     let may_have_servers = !options.is_offline && !is_empty;
+    let is_copy = makes_copy(state, storage, options.tenant.is_none()).await?;
     prepare_format(state, storage, options.dry_run).await?;
-    if is_empty && !options.dry_run {
-        mark_restored_copy(storage).await?;
+    if is_copy && !options.dry_run {
+        mark_restored_copy(storage, state.installation()).await?;
     }
     let planned = state.restore_blocks(storage, true, &mut |_, _, _| {}).await?;
     let mut documents =
@@ -80,7 +81,8 @@ pub async fn restore(
 
     let has_changed_requests = requests.restore(&planned.tenants, &documents.tenants()).await?;
     let has_changed_documents = documents.restore(Step::BeforeData, &requests.erasures).await?;
-    let needs_notice = has_changed_requests || (has_changed_documents && !planned.tenants.is_empty());
+    let needs_notice =
+        is_copy || has_changed_requests || (has_changed_documents && !planned.tenants.is_empty());
     if needs_notice && may_have_servers && !options.dry_run {
         let notice = if storage.local_directory().is_some() { DIRECTORY_NOTICE } else { OBJECT_STORE_NOTICE };
         on_progress(Progress::Waiting(notice));
@@ -103,7 +105,7 @@ pub async fn restore(
     let mut report = documents.finish().await;
     (report.blocks, report.reopened) = (blocks.stats, requests.into_reopened());
     report.notes.extend(blocks.notes);
-    report.notes.extend(report.alerting_note(is_empty));
+    report.notes.extend(report.alerting_note(is_copy));
     report.omissions.extend(blocks.omissions);
     if let Err(error) = storage.finish_announcements().await {
         report.notes.push(format!(

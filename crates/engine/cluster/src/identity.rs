@@ -11,6 +11,9 @@
 mod home;
 mod place;
 pub mod presence;
+mod single_server;
+
+pub use single_server::SingleServerClaim;
 
 use base::{Error, ErrorKind, Result};
 use bucket::{Bucket, RepairKind};
@@ -98,6 +101,11 @@ impl Identity {
     /// Whether the bucket has confirmed the id.
     pub fn is_complete(&self) -> bool {
         self.is_complete
+    }
+
+    /// The id, if the bucket has confirmed it.
+    pub fn confirmed_id(&self) -> Option<String> {
+        self.id.clone().filter(|_| self.is_complete)
     }
 
     /// Whether the disk, the bucket or a member has reported the id.
@@ -338,6 +346,19 @@ impl Identity {
             _ => Ok(()),
         }
     }
+}
+
+/// The id of the installation in `bucket`. `None` if no server has stored one, or if its object is damaged.
+///
+/// # Errors
+/// Errors of the bucket.
+pub fn stored_id(bucket: &Bucket) -> BoxFuture<'_, Result<Option<String>>> {
+    Box::pin(async move {
+        match IdObject::read(bucket).await {
+            Err(error) if error.kind() == ErrorKind::Corrupt => Ok(None),
+            read => Ok(read?.map(|object| object.id)),
+        }
+    })
 }
 
 /// Whether both labels are given and not the same.

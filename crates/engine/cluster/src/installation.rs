@@ -5,19 +5,24 @@
 //! has lost. `docs/internals/format/cluster.md` has the format.
 
 mod description;
+mod disk_note;
 mod revisions;
 
 pub use description::{Description, ExpectedMember};
+pub use disk_note::DiskNote;
 pub use revisions::{Revision, decode_untrusted};
 
 use base::{Error, Result};
 use bucket::{Bucket, RepairKind};
 use model::BoxFuture;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use tokio::sync::{Mutex, watch};
 
 /// Number of revisions that one change tries to write while other nodes keep winning.
 const ATTEMPTS_MAX: usize = 32;
+
+/// Returns the id of the installation, once the bucket has confirmed it.
+pub type IdSource = Arc<dyn Fn() -> Option<String> + Send + Sync>;
 
 /// The record in a bucket, as one process knows it.
 pub struct InstallationRecord {
@@ -25,6 +30,7 @@ pub struct InstallationRecord {
     known: watch::Sender<Arc<Revision>>,
     /// Held during requests, so that a slow reader does not replace a newer revision.
     turn: Mutex<()>,
+    id: OnceLock<IdSource>,
 }
 
 impl InstallationRecord {
@@ -43,7 +49,14 @@ impl InstallationRecord {
             bucket: bucket.clone(),
             known: watch::Sender::new(Arc::new(known)),
             turn: Mutex::new(()),
+            id: OnceLock::new(),
         })
+    }
+
+    /// Makes reads and changes fail until `id` is known, because the bucket may be that of another installation. From then on, a record
+    /// with another id begins anew. Only the first call counts.
+    pub fn require_id(&self, id: IdSource) {
+        let _ = self.id.set(id);
     }
 
     /// The newest revision that this process has seen. Its number is 0 if it has seen none.
@@ -74,6 +87,9 @@ impl InstallationRecord {
         edit: &'a (dyn Fn(&mut Description) + Sync),
     ) -> BoxFuture<'a, Result<Arc<Revision>>> {
         Box::pin(async move {
+            let unconfirmed =
+                || Error::unavailable("the bucket has not confirmed the id of the installation yet");
+            let id = self.id.get().map(|id| id().ok_or_else(unconfirmed)).transpose()?;
             let _turn = self.turn.lock().await;
             // A successful write is read again too, because a slow writer can create a number that others have already deleted.
             for _ in 0..ATTEMPTS_MAX {
@@ -87,6 +103,10 @@ impl InstallationRecord {
                 };
                 let base = stored.newest.filter(|_| !is_lost).unwrap_or_else(|| Revision::clone(&known));
                 let mut description = base.description.clone();
+                if let Some(id) = id.as_ref().filter(|id| **id != description.id) {
+                    description = Description::default();
+                    description.id.clone_from(id);
+                }
                 edit(&mut description);
                 if description == base.description && !is_lost {
                     self.keep(base).await;

@@ -67,10 +67,7 @@ impl Engine {
         let Some((prefix, _)) = objects.iter().find_map(|object| object.name.rsplit_once(&outlines)) else {
             return Ok(());
         };
-        let copy = match prefix.strip_suffix('/') {
-            Some(prefix) => root.with_prefix(prefix)?,
-            None => root,
-        };
+        let copy = crate::folder_bucket(&folder.join(prefix))?;
         match self.catalogue.state_in_copy(&copy).await {
             Ok(earlier) => self.add_lost_blocks(self.blocks_left_in(&earlier).await?).await?,
             Err(error) => {
@@ -125,7 +122,7 @@ impl Engine {
     }
 }
 
-/// Those of the `earlier` blocks of a tenant with rows that were received after all `present` blocks of their day. Names alone do not
+/// Returns the `earlier` blocks of a tenant with rows that were received after all `present` blocks of their day. Names alone do not
 /// tell, because either side may have compacted the day since the backup.
 fn newer_blocks<'a>(earlier: &'a [Arc<BlockMeta>], present: &[Arc<BlockMeta>]) -> Vec<&'a BlockMeta> {
     let mut newest_ns: HashMap<&str, i64> = HashMap::new();

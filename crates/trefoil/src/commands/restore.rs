@@ -85,7 +85,7 @@ fn show_progress() -> impl FnMut(Progress) + Send {
     let mut current: Option<(Signal, ProgressBar)> = None;
     move |progress| match progress {
         Progress::Waiting(time) => eprintln!(
-            "Waiting {} seconds, so that running servers apply the delete requests, ingest rules and pins first.",
+            "Waiting {} seconds, so that running servers apply the delete requests, ingest rules and pins first, and stop alerting on a copy.",
             time.as_secs()
         ),
         Progress::Copying { signal, done_bytes, total_bytes } => {

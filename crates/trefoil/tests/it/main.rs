@@ -92,6 +92,7 @@ mod sampling;
 mod search;
 mod security;
 mod senders;
+mod shared_bucket;
 mod shop;
 mod shop_incident;
 mod sign_in;

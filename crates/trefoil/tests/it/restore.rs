@@ -207,6 +207,40 @@ async fn a_restored_copy_pages_nobody_until_it_is_told_to() {
 }
 
 #[tokio::test]
+async fn a_server_that_has_run_before_the_restore_is_a_copy_unless_it_has_rules() {
+    let clock = TestClock::start();
+    let mut old = Server::with_defaults();
+    old.start().await;
+    let rules = objects::rule_group("pager", &json!([{"alert": "Always", "expr": "vector(1)"}]));
+    Caller::administrator(&old, "fake").send_all([rules]).await;
+    let folder = old.dir().join("backup");
+    assert!(command(&old, &folder, &["backup"]).await.0);
+    old.terminate().await;
+    for (is_running, has_rules) in [(false, false), (true, false), (true, true)] {
+        let mut server = Server::with_defaults();
+        server.start().await;
+        server.push_as("fake", "a line of its own").await;
+        server.flush().await;
+        let caller = Caller::administrator(&server, "fake");
+        caller.send_all(has_rules.then(|| rule_group("own"))).await;
+        if !is_running {
+            server.terminate().await;
+        }
+        let (is_complete, text) = command(&server, &folder, &["restore"]).await;
+        assert!(is_complete && text.contains("notifies nobody") != has_rules, "{text}");
+        if !is_running {
+            server.start().await;
+        }
+        wait_until_found(&caller, &[("/prometheus/config/v1/rules", "Always")]).await;
+        clock.advance_in_steps(Duration::from_secs(130), Duration::from_secs(10)).await;
+        let pages = caller.text(&Call::get("/api/v2/alerts")).await.contains("Always");
+        let is_copy = caller.text(&Call::get("/cluster/status")).await.contains("is a restored copy");
+        assert_eq!((pages, is_copy), (has_rules, !has_rules), "running: {is_running}");
+        server.terminate().await;
+    }
+}
+
+#[tokio::test]
 async fn a_backup_without_blocks_warns_and_is_not_listed_as_complete() {
     let server = Server::with_defaults();
     let folder = server.dir().join("backup");

@@ -71,7 +71,7 @@ impl Rulers {
     pub fn new(node: &super::ClusterNode, config: Arc<Config>) -> Arc<Self> {
         let network = node.network.as_ref().map(|network| (network.client.clone(), network.services.clone()));
         Arc::new(Self {
-            alerting: node.alerting,
+            alerting: node.alerting(),
             config,
             members: node.members.clone(),
             network,

@@ -69,13 +69,13 @@ impl HttpCluster {
             handoff: node.handoff.get().cloned(),
             older_blocks,
             network: node.network.as_ref().map(connect),
-            presence: node.presence.clone(),
+            presence: node.claim.as_ref().map(|claim| claim.presence()),
             time,
             disks: PeerReports::new(node, "disk_space", move || disks.get()),
             maintenance: PeerReports::new(node, "maintenance", move || {
                 own_stores.maintenance_reports(&own_name)
             }),
-            alerting: node.alerting,
+            alerting: node.alerting(),
             warnings: node.warnings.clone(),
         }
     }

@@ -14,6 +14,9 @@ const MAGIC: &str = "trefoil backup state";
 pub struct Record {
     /// Time before the run listed the blocks, in Unix nanoseconds.
     pub created_ns: i64,
+    /// Id of the installation that the run has copied. Earlier releases do not record it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub installation: Option<String>,
     /// The only tenant that the run has copied.
     pub tenant: Option<Tenant>,
     /// Whether the state was made from content that a run found in the folder, rather than copied from the storage.
@@ -80,6 +83,7 @@ impl Record {
             self.listed_ns(&meta.tenant).is_some() == other.listed_ns(&meta.tenant).is_some()
         };
         (self.is_found, &self.blocks, &self.lost) == (other.is_found, &other.blocks, &other.lost)
+            && self.installation == other.installation
             && self.blocks.iter().all(has_origin)
     }
 }

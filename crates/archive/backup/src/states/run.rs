@@ -11,6 +11,7 @@ use super::{documents, messages};
 use anyhow::{Result, bail};
 use bucket::Bucket;
 use cluster::format_version::copy_version;
+use cluster::identity::stored_id;
 use model::{Signal, Tenant};
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -78,6 +79,7 @@ pub async fn back_up(
     let CopiedData { live, listed_ns, documents } = copy(storage, &draft, tenant, on_progress).await?;
     let (blocks, lost) = (live.stats, live.lost.clone());
     let record = next_record(before.as_ref().map(|(_, record)| record), live, tenant, listed_ns);
+    let record = Record { installation: stored_id(storage).await?, ..record };
     // Such a state would be restored by default, and pruning would then remove all data.
     let is_empty = |record: &Record| record.blocks.is_empty() && record.lost.is_empty();
     if is_empty(&record) && before.as_ref().is_some_and(|(_, before)| !is_empty(before)) {

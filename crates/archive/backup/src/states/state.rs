@@ -6,6 +6,7 @@ use super::record::{Record, is_of};
 use crate::older_blocks;
 use anyhow::{Context as _, Result, bail};
 use bucket::Bucket;
+use cluster::identity::stored_id;
 use deletion::deletes::condition::RowDeletion;
 use deletion::deletes::{DeleteRequests, fully_erased, is_alert_log};
 use deletion::sampling::{SAMPLED_ENTRY, WINDOW_NS};
@@ -179,11 +180,12 @@ impl State {
 
     async fn unrecorded(folder: &Folder, tenant: Option<&Tenant>) -> Result<Self> {
         let (root, blocks) = (folder.bucket(&folder.path)?, folder.listed_blocks().await?);
+        let installation = stored_id(&root).await?;
         Ok(Self {
             place: folder.path.display().to_string(),
             tenant: tenant.cloned(),
             notes: Vec::new(),
-            record: of_tenant(Record { is_found: true, blocks, ..Record::default() }, tenant),
+            record: of_tenant(Record { is_found: true, installation, blocks, ..Record::default() }, tenant),
             is_unrecorded: true,
             blocks: root.clone(),
             newest_documents: root.clone(),
@@ -191,6 +193,11 @@ impl State {
             omissions: Vec::new(),
             _held: Vec::new(),
         })
+    }
+
+    /// Id of the installation of which this is a state; `None` for the backup of an earlier release.
+    pub fn installation(&self) -> Option<&str> {
+        self.record.installation.as_deref()
     }
 
     /// A bucket with the documents and the format version of this state.

@@ -35,6 +35,11 @@ pub fn boot_id() -> Option<String> {
     Some(fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?.trim().to_owned())
 }
 
+/// Names the host, its boot and the namespace within which the ids of processes are unique.
+pub fn process_id_space() -> Option<String> {
+    Some(format!("{} {}", boot_id()?, fs::read_link("/proc/self/ns/pid").ok()?.display()))
+}
+
 /// Raises the soft limit of open files to the hard one.
 ///
 /// # Errors

@@ -33,6 +33,11 @@ pub fn boot_id() -> Option<String> {
     Some(CStr::from_bytes_until_nul(&bytes).ok()?.to_str().ok()?.to_owned())
 }
 
+/// Names the host and its boot, within which the ids of processes are unique. There are no namespaces.
+pub fn process_id_space() -> Option<String> {
+    boot_id()
+}
+
 /// Bytes of memory of the host. macOS has no control groups.
 pub fn memory_limit_bytes() -> Option<u64> {
     sysctl(c"hw.memsize").map(u64::from_ne_bytes)

@@ -47,6 +47,9 @@ impl Gossip {
         let is_foreign =
             |other: &Record| !own.shares_key(other) || must_share_address && !own.shares_join_address(other);
         let Some(other) = self.presence.find_running(&listing, &is_foreign).await? else { return Ok(()) };
+        if other.is_of_single_server() {
+            return Err(self.presence.refusal(&other, "this node cannot join it"));
+        }
         if !own.shares_key(&other) {
             return Err(self
                 .presence

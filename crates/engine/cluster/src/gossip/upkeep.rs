@@ -37,6 +37,11 @@ struct Schedule {
 }
 
 impl Gossip {
+    /// The id of the cluster, once the bucket has confirmed it.
+    pub fn installation_id(&self) -> Option<String> {
+        self.identity.lock().confirmed_id()
+    }
+
     /// The member that maintains the id and the presence record; `None` when all are leaving.
     pub(super) fn keeper(&self) -> Option<Arc<str>> {
         let view = self.members.view();

@@ -1,8 +1,8 @@
-//! Presence records, by which a second cluster on the same bucket is recognised.
+//! Presence records, by which a second installation on the same bucket is recognised.
 //!
 //! ```text
-//! one node of a running cluster: looks whether its record exists; if not, writes a new one and deletes all others
-//! a starting process:            renames the record of a cluster that is not its own, and waits for a new one
+//! one process of an installation: looks whether its record exists; if not, writes a new one and deletes all others
+//! a starting process:             renames the record of an installation that is not its own, and waits for a new one
 //! ```
 //!
 //! Only a living process that uses this very bucket writes a new record. So the record of a dead cluster, or one in a copy of the
@@ -12,15 +12,14 @@ mod record;
 
 pub use record::Record;
 
-use super::OBJECT;
 use super::place::Place;
+use crate::member::Member;
 use crate::members::Members;
 use base::{Error, ErrorKind, Result};
 use bucket::{Bucket, Object};
 use model::BoxFuture;
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
@@ -32,15 +31,14 @@ const RECORDS_MAX: usize = 8;
 /// Time between two looks of a cluster at its record: in an object store, and in a directory, where requests cost nothing.
 const INTERVAL: Duration = Duration::from_secs(10);
 const DIRECTORY_INTERVAL: Duration = Duration::from_secs(2);
+/// The same for a single server in an object store, whose other requests are few.
+const SINGLE_INTERVAL: Duration = Duration::from_secs(20);
 /// Time that a cluster has for a new record, in addition to the interval.
 const ANSWER_TIME: Duration = Duration::from_secs(4);
 /// Time between two listings while a starting process waits for a new record.
 const ANSWER_PAUSE: Duration = Duration::from_millis(500);
 /// Intervals without a new record after which another cluster counts as gone.
 const SILENT_INTERVALS: u32 = 4;
-/// Time until a single server first looks for a cluster again, and between its later looks.
-const SINGLE_FIRST_PAUSE: Duration = Duration::from_secs(30);
-const SINGLE_PAUSE: Duration = Duration::from_secs(300);
 /// How two installations are separated, as a part of messages.
 const SEPARATE: &str =
     "give each cluster or server its own bucket or its own common.storage.object_store.storage_prefix";
@@ -49,6 +47,7 @@ const SEPARATE: &str =
 pub struct Presence {
     bucket: Bucket,
     members: Members,
+    is_single_server: bool,
     state: Mutex<State>,
 }
 
@@ -56,6 +55,8 @@ pub struct Presence {
 struct State {
     /// Name and content of the last record of this process.
     own: Option<(String, Record)>,
+    /// Name of a newer record whose renewal has not finished.
+    unfinished: Option<String>,
     /// Records at the last listing; `None` if this process has not been watching since.
     listed: Option<BTreeSet<String>>,
     stranger: Option<Sighting>,
@@ -79,7 +80,24 @@ pub struct Listing {
 impl Presence {
     /// The records in `bucket`. The records of healthy `members` are no strangers.
     pub fn new(bucket: Bucket, members: Members) -> Self {
-        Self { bucket, members, state: Mutex::default() }
+        Self { bucket, members, is_single_server: false, state: Mutex::default() }
+    }
+
+    /// The records in `bucket` for a single server, which is the only one of `members`.
+    pub(super) fn of_single_server(bucket: Bucket, members: Members) -> Self {
+        Self { is_single_server: true, ..Self::new(bucket, members) }
+    }
+
+    /// Names the cluster or server that is running on `bucket`, for a command. Waits as a starting server does.
+    ///
+    /// # Errors
+    /// Errors of the bucket.
+    pub fn running_owner(bucket: &Bucket) -> BoxFuture<'_, Result<Option<String>>> {
+        Box::pin(async move {
+            let nobody = Members::new(Member::new("", "", Vec::new()), bucket.clock().clone());
+            let presence = Self::new(bucket.clone(), nobody);
+            Ok(presence.find_running(&presence.read().await?, &|_| true).await?.map(|record| record.owner()))
+        })
     }
 
     /// The bucket with the records.
@@ -87,9 +105,28 @@ impl Presence {
         &self.bucket
     }
 
-    /// Longest time between two calls of [`Presence::renew`] by a running cluster.
+    /// Longest time between two calls of [`Presence::renew`] by this process.
     pub fn interval(&self) -> Duration {
-        if self.bucket.local_directory().is_some() { DIRECTORY_INTERVAL } else { INTERVAL }
+        self.interval_of(self.is_single_server)
+    }
+
+    fn interval_of(&self, is_single_server: bool) -> Duration {
+        match self.bucket.local_directory() {
+            Some(_) => DIRECTORY_INTERVAL,
+            None if is_single_server => SINGLE_INTERVAL,
+            None => INTERVAL,
+        }
+    }
+
+    /// Whether `record` is that of a single server with the disk of this process. Only one process can use a disk, so that server has
+    /// ended, unless the disk is a clone.
+    pub(super) fn is_of_own_disk(&self, record: &Record) -> bool {
+        record.single.as_ref().is_some_and(|single| single.disk == self.members.own().disk_id())
+    }
+
+    /// Whether `listing` has a record that [`Presence::find_running`] passes over although its writer may be running.
+    pub(super) fn may_have_clone(&self, listing: &Listing) -> bool {
+        listing.records.iter().any(|record| record.may_answer() && self.is_of_own_disk(record))
     }
 
     /// Whether the writer of `record` is a member of this process's cluster.
@@ -130,7 +167,7 @@ impl Presence {
         Box::pin(async move { self.list(&BTreeSet::new()).await })
     }
 
-    /// Returns a new record of a running cluster that `is_foreign`. Waits only if `listing` has such a record.
+    /// Returns a new record of a running installation that `is_foreign`. Waits only if `listing` has such a record.
     ///
     /// # Errors
     /// Errors of the bucket.
@@ -140,12 +177,17 @@ impl Presence {
         is_foreign: &'a (dyn Fn(&Record) -> bool + Sync),
     ) -> BoxFuture<'a, Result<Option<Record>>> {
         Box::pin(async move {
-            let is_wanted =
-                |record: &Record| record.id.is_some() && !self.is_member(record) && is_foreign(record);
+            let is_wanted = |record: &Record| {
+                record.may_answer()
+                    && !self.is_member(record)
+                    && !self.is_of_own_disk(record)
+                    && is_foreign(record)
+            };
             let Some(record) = listing.records.iter().find(|record| is_wanted(record)) else {
                 return Ok(None);
             };
-            let (bucket, timeout) = (&self.bucket, self.interval() + ANSWER_TIME);
+            let (bucket, timeout) =
+                (&self.bucket, self.interval_of(record.is_of_single_server()) + ANSWER_TIME);
             tracing::info!(?timeout, "checking whether {} still uses this bucket", record.owner());
             let mut renamed = Vec::new();
             for object in listing.objects.iter().rev().take(RECORDS_MAX) {
@@ -170,15 +212,18 @@ impl Presence {
         })
     }
 
-    /// The error for a process that must not start beside the cluster of `record`, for this `reason`.
+    /// The error for a process that must not start beside the writer of `record`, for this `reason`.
     pub fn refusal(&self, record: &Record, reason: &str) -> Error {
-        let text = format!(
-            "{} is running on {}, and {reason}; {SEPARATE}, or stop that cluster first; to join it, use its \
-             memberlist.join_members and trefoil.cluster_secret",
-            record.owner(),
-            Place::of(&self.bucket)
-        );
-        Error::new(ErrorKind::Conflict, text)
+        let other_way = if record.is_of_single_server() {
+            "stop that server first; to make it a cluster, restart it with memberlist.join_members before you start other nodes"
+        } else {
+            "stop that cluster first; to join it, use its memberlist.join_members and trefoil.cluster_secret"
+        };
+        let (owner, place) = (record.owner(), Place::of(&self.bucket));
+        Error::new(
+            ErrorKind::Conflict,
+            format!("{owner} is running on {place}, and {reason}; {SEPARATE}, or {other_way}"),
+        )
     }
 
     /// Makes sure that the bucket has `record` and no other one. Returns whether somebody had removed the last one.
@@ -201,6 +246,7 @@ impl Presence {
                 }
             }
             let name = format!("{PREFIX}/{:020}-{:016x}", bucket.clock().now_ns(), rand::random::<u64>());
+            self.state.lock().unfinished = Some(name.clone());
             bucket.unless_away(bucket.put(&name, record.encode()?)).await?;
             let mut known = listed.clone().unwrap_or_default();
             known.insert(name.clone());
@@ -212,6 +258,7 @@ impl Presence {
             }
             {
                 let mut state = self.state.lock();
+                state.unfinished = None;
                 (state.own, state.listed) = (Some((name.clone(), record)), Some(listing.names()));
             }
             for object in listing.objects.iter().rev().filter(|object| object.name != name).take(RECORDS_MAX)
@@ -230,9 +277,14 @@ impl Presence {
     /// Deletes the record of this process, so that the next one need not wait for an answer.
     pub fn withdraw(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            let Some((name, _)) = self.state.lock().own.take() else { return };
-            // A record that stays only costs that wait.
-            let _ = self.bucket.unless_away(self.bucket.delete(&name)).await;
+            let names = {
+                let mut state = self.state.lock();
+                [state.own.take().map(|(name, _)| name), state.unfinished.take()]
+            };
+            for name in names.into_iter().flatten() {
+                // A record that stays only costs that wait.
+                let _ = self.bucket.unless_away(self.bucket.delete(&name)).await;
+            }
         })
     }
 
@@ -275,46 +327,9 @@ impl Presence {
         })
     }
 
-    /// Checks that a server without a cluster may start. It starts also when the bucket does not answer.
-    ///
-    /// # Errors
-    /// [`ErrorKind::Conflict`] when a cluster is running on the bucket.
-    pub fn admit_single_server(&self) -> BoxFuture<'_, Result<()>> {
-        Box::pin(async move {
-            match async { self.find_running(&self.read().await?, &|_| true).await }.await {
-                Ok(Some(record)) => return Err(self.refusal(&record, "this server is not part of it")),
-                Ok(None) => {}
-                Err(error) => tracing::warn!(%error, "cannot check yet whether a cluster uses this bucket"),
-            }
-            Ok(())
-        })
-    }
-
-    /// Looks now and then whether a cluster has begun to use the bucket of a single server. The server has a record only while
-    /// it finds another one, so that a quiet server makes few requests. Never returns.
-    pub fn watch_as_single_server(self: Arc<Self>) -> BoxFuture<'static, ()> {
-        Box::pin(async move {
-            sleep(SINGLE_FIRST_PAUSE).await;
-            loop {
-                // The size of the cluster's id object is requested first, because a listing costs more than ten such requests.
-                if self.bucket.size(OBJECT).await.is_ok()
-                    && self.read().await.is_ok_and(|listing| !listing.records.is_empty())
-                {
-                    for round in 0.. {
-                        if round >= SILENT_INTERVALS && self.conflict().is_none() {
-                            break;
-                        }
-                        if let Err(error) = self.renew(Record::of_single_server(&self.members.own())).await {
-                            tracing::debug!(%error, "cannot renew the presence record");
-                        }
-                        sleep(self.interval()).await;
-                    }
-                    self.withdraw().await;
-                    self.pause();
-                }
-                sleep(SINGLE_PAUSE).await;
-            }
-        })
+    /// The last record that another installation has written while this process was watching.
+    pub(super) fn stranger(&self) -> Option<Record> {
+        self.state.lock().stranger.as_ref().map(|sighting| sighting.record.clone())
     }
 }
 

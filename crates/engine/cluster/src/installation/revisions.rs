@@ -1,4 +1,4 @@
-//! The objects that hold the revisions of the record, in a bucket or in its local copy.
+//! The objects that hold the revisions of the record, in a bucket or in its local copy (`docs/internals/format/cluster.md`).
 
 use super::Description;
 use crate::checked_json;
@@ -104,8 +104,9 @@ pub async fn replace(copy: &Bucket, revision: &Revision) -> Result<()> {
     Ok(())
 }
 
-/// Decodes `bytes` as a revision, and checks that it can be written again, for the fuzz target.
+/// Decodes `bytes` as a revision and as the note of a disk, for the fuzz target.
 pub fn decode_untrusted(bytes: &[u8]) {
+    let _ = super::DiskNote::decode(bytes);
     let whole = checked_json::decode::<Description>(MAGIC, "", bytes).ok();
     // A fuzzer rarely finds a checksum.
     for description in whole.into_iter().chain(serde_json::from_slice(bytes).ok()) {

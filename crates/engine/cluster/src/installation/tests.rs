@@ -84,3 +84,22 @@ async fn a_damaged_revision_is_passed_over() {
     let changed = add(&*InstallationRecord::open(&bucket).await, "b").await.unwrap();
     assert_eq!((changed.number, names(&changed)), (3, vec!["a", "b"]));
 }
+
+#[test]
+fn the_golden_note_stays_readable() {
+    let note = DiskNote::decode(include_bytes!("installation-note-1.txt")).unwrap();
+    assert_eq!(note, DiskNote { ids: vec!["00ff".to_owned()], is_new: true });
+}
+
+#[tokio::test]
+async fn nothing_is_written_without_the_id_and_another_id_begins_anew() {
+    let bucket = Bucket::memory();
+    bucket.put(&revisions::object_name(1), GOLDEN.into()).await.unwrap();
+    for (id, expected) in
+        [(None, None), (Some("00ff"), Some(vec!["a", "b"])), (Some("1234"), Some(vec!["b"]))]
+    {
+        let record = InstallationRecord::open(&bucket).await;
+        record.require_id(Arc::new(move || id.map(str::to_owned)));
+        assert_eq!(add(&record, "b").await.ok().as_deref().map(names), expected);
+    }
+}

@@ -36,6 +36,15 @@ unsafe extern "C" fn open64(path: *const c_char, flags: c_int, mode: libc::mode_
     descriptor
 }
 
+/// Hides the namespaces, because each simulated host has its own processes, and their real ids differ from run to run.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn readlink(path: *const c_char, target: *mut c_char, length: usize) -> isize {
+    if unsafe { CStr::from_ptr(path) }.to_bytes().starts_with(b"/proc/self/ns/") {
+        return fail(libc::ENOENT);
+    }
+    unsafe { real!(readlink(path, target, length)) }
+}
+
 /// Lets `write_first` write as many of `length` bytes as the disk has space for.
 pub fn append(
     kernel: &mut Kernel,

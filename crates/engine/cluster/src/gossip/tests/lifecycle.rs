@@ -2,6 +2,8 @@
 //! time.
 
 use super::*;
+use crate::identity::SingleServerClaim;
+use crate::installation::InstallationRecord;
 use crate::memory_network::{Fault, MemoryNetwork};
 use bucket::Connection;
 use config::cluster::{ConsulConfig, KvStoreConfig};
@@ -94,6 +96,12 @@ impl World {
 
     async fn refusal(&self, setup: &Setup) -> String {
         self.start(setup).await.err().expect("the node has started").to_string()
+    }
+
+    async fn single_server(&self) -> Result<Arc<SingleServerClaim>> {
+        let (members, bucket) =
+            (Members::new(Member::new("single", "", Vec::new()), Clock::System), self.bucket.reconnect());
+        SingleServerClaim::open(&bucket, &members, "", InstallationRecord::open(&bucket).await).await
     }
 
     async fn id(&self) -> Bytes {
@@ -248,8 +256,7 @@ async fn a_second_cluster_and_a_single_server_are_refused() {
     }
     let error = world.refusal(&world.setup("c", 13, &[13])).await;
     assert!(error.contains("join_members of this node does not lead to it"), "{error}");
-    let single = Members::new(Member::new("single", "", Vec::new()), Clock::System);
-    let error = Presence::new(world.bucket.clone(), single).admit_single_server().await.unwrap_err();
+    let error = world.single_server().await.err().unwrap();
     assert!(error.to_string().contains("storage_prefix"), "{error}");
     assert_eq!(a.gossip.members.view().members().len(), 2);
     assert_eq!(a.gossip.notices().await.problems(), [""; 0]);
@@ -330,20 +337,22 @@ async fn both_sides_of_a_partition_say_so_and_remember_each_other() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_cluster_starts_beside_a_single_server_and_both_say_so() {
+async fn a_node_is_refused_beside_a_single_server_until_that_has_stopped() {
     let world = World::new();
-    let members = Members::new(Member::new("single", "", Vec::new()), Clock::System);
-    let single = Arc::new(Presence::new(world.bucket.reconnect(), members));
-    tokio::spawn(single.clone().watch_as_single_server());
+    let single = world.single_server().await.unwrap();
+    let kept = single.clone();
+    let running = tokio::spawn(async move { kept.run().await });
     sleep(Duration::from_secs(100)).await;
-    assert_eq!(world.bucket.list("").await.unwrap(), []);
+    let error = world.refusal(&world.setup("a", 1, &[1])).await;
+    assert!(
+        error.starts_with("the single server single is running")
+            && error.contains("restart it with memberlist"),
+        "{error}"
+    );
+    running.abort();
+    single.withdraw().await;
     let a = world.start_at_once(&world.setup("a", 1, &[1])).await;
-    sleep(Duration::from_secs(300)).await;
-    assert!(a.gossip.notices().await.problems()[0].starts_with("the single server single is also running"));
-    assert!(single.conflict().unwrap().starts_with("another cluster (nodes a;"));
-    drop(a);
-    sleep(Duration::from_secs(70)).await;
-    assert_eq!((single.conflict(), world.bucket.list("cluster/presence").await.unwrap()), (None, Vec::new()));
+    assert_eq!(a.gossip.installation_id(), single.installation_id());
 }
 
 #[tokio::test]

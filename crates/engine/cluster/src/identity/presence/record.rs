@@ -4,7 +4,7 @@ use crate::checked_json;
 use crate::identity::Identity;
 use crate::member::Member;
 use crate::view::View;
-use base::Result;
+use base::{Result, platform};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -34,25 +34,61 @@ pub struct Record {
     keys: Vec<String>,
     /// Settings by which the writer finds other nodes.
     join: Vec<String>,
+    /// Set by a single server that keeps its record for as long as it runs. Those of earlier releases do not.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) single: Option<SingleServer>,
+}
+
+/// The facts by which a later start knows without a wait that a single server has ended.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct SingleServer {
+    /// Id of its disk.
+    pub disk: Arc<str>,
+    /// Its [`platform::process_id_space`] and its id there, if the system tells.
+    process: Option<(String, u32)>,
+}
+
+impl SingleServer {
+    /// Whether it is certain that the process has ended. A process with its id proves nothing, because ids are used again.
+    pub fn has_ended(&self) -> bool {
+        self.process.as_ref().is_some_and(|(space, pid)| {
+            platform::process_id_space().as_ref() == Some(space) && platform::has_process_ended(*pid)
+        })
+    }
 }
 
 impl Record {
     /// The record of the server `own`, which has no cluster.
     pub fn of_single_server(own: &Member) -> Self {
-        Self { node: own.name.clone(), incarnation: own.incarnation, ..Self::default() }
+        let process = platform::process_id_space().map(|space| (space, std::process::id()));
+        let single = SingleServer { disk: own.disk_id(), process };
+        Self { node: own.name.clone(), incarnation: own.incarnation, single: Some(single), ..Self::default() }
     }
 
     /// The record of the node `own`, which finds others by the settings `join`.
     pub fn of_node(own: &Member, view: &View, identity: &Identity, join: &[String]) -> Self {
         let healthy = view.members().iter().filter(|status| status.is_healthy);
         Self {
+            node: own.name.clone(),
+            incarnation: own.incarnation,
             address: own.address.clone(),
             id: identity.id.clone(),
             members: healthy.map(|status| status.member.name.clone()).take(NAMES_MAX).collect(),
             keys: identity.keys.clone(),
             join: join.to_vec(),
-            ..Self::of_single_server(own)
+            single: None,
         }
+    }
+
+    /// Whether the writer is a single server.
+    pub fn is_of_single_server(&self) -> bool {
+        self.id.is_none()
+    }
+
+    /// Whether the writer, or another node of its cluster, may be running, and would then replace a record that is removed.
+    pub(super) fn may_answer(&self) -> bool {
+        self.id.is_some() || self.single.as_ref().is_some_and(|single| !single.has_ended())
     }
 
     /// Whether the writers of both records have a key in common.

@@ -1,16 +1,9 @@
 use super::*;
-use crate::member::Member;
-use base::Clock;
-use bucket::Connection;
 
 const STORED: &str = concat!(
     "trefoil presence 1 121458c6f5295ad2\n",
     r#"{"node":"a","incarnation":7,"address":"10.0.0.7:9095","id":"00ff","members":["a","b"],"keys":["none"],"join":["bucket"]}"#
 );
-
-fn single_server(bucket: &Bucket) -> Presence {
-    Presence::new(bucket.clone(), Members::new(Member::new("single", "", Vec::new()), Clock::System))
-}
 
 #[test]
 fn a_stored_record_stays_readable() {
@@ -29,16 +22,8 @@ async fn the_record_of_a_dead_cluster_delays_one_start() {
     bucket.put("cluster/presence/1", STORED.into()).await.unwrap();
     for waited_s in [14, 0] {
         let started = Instant::now();
-        single_server(&bucket).admit_single_server().await.unwrap();
+        assert_eq!(Presence::running_owner(&bucket).await.unwrap(), None);
         assert_eq!(started.elapsed().as_secs(), waited_s);
     }
     assert_eq!(bucket.list("").await.unwrap(), []);
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_single_server_starts_without_the_bucket() {
-    let (bucket, started) = (Bucket::memory(), Instant::now());
-    bucket.set_connection(Connection::Hangs);
-    single_server(&bucket).admit_single_server().await.unwrap();
-    assert_eq!(started.elapsed().as_secs(), 3);
 }

@@ -1,0 +1,78 @@
+//! Keeps the record of the installation, and the note about it on the disk, for a single server and for a node alike.
+
+use crate::noted_disk::NotedDisk;
+use base::Result;
+use bucket::Bucket;
+use cluster::installation::{IdSource, InstallationRecord};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Time between two looks at a record that is stored. They put it back if a lifecycle rule has deleted it.
+const INTERVAL: Duration = Duration::from_secs(3600);
+/// Shortest and longest pause after a failure. During an outage it does not grow, because attempts cost no request.
+const PAUSE_MIN: Duration = Duration::from_secs(1);
+const PAUSE_MAX: Duration = Duration::from_secs(60);
+
+#[derive(Clone)]
+pub struct RecordUpkeep {
+    pub bucket: Bucket,
+    pub record: Arc<InstallationRecord>,
+    pub disk: Arc<NotedDisk>,
+    pub id: IdSource,
+}
+
+impl RecordUpkeep {
+    /// Stores the record if the bucket answers, and keeps it from then on. Call it before anything else is written to the bucket.
+    pub async fn start(self) {
+        self.record.require_id(self.id.clone());
+        let is_stored = self.store().await.unwrap_or(false);
+        if !is_stored {
+            self.disk.change(|_| {});
+        }
+        task::spawn_restarting("installation_record", move || self.clone().run(is_stored));
+    }
+
+    async fn run(self, is_stored: bool) {
+        let mut pause = if is_stored { INTERVAL } else { PAUSE_MIN };
+        loop {
+            tokio::time::sleep(pause).await;
+            pause = match self.store().await {
+                Ok(true) => INTERVAL,
+                Err(error) if self.bucket.outage().is_none() => {
+                    tracing::warn!(%error, "cannot store the record of the installation; will try again");
+                    (2 * pause).min(PAUSE_MAX)
+                }
+                Ok(false) | Err(_) => PAUSE_MIN,
+            };
+        }
+    }
+
+    /// Makes sure that the bucket has the record with its id. Returns false while the id is unknown.
+    async fn store(&self) -> Result<bool> {
+        let Some(id) = (self.id)() else { return Ok(false) };
+        let known = self.record.current();
+        let is_new = match known.description.is_new.filter(|_| known.description.id == id) {
+            Some(is_new) => is_new,
+            None => self.is_new().await?,
+        };
+        let revision =
+            self.record.change(&|description| _ = description.is_new.get_or_insert(is_new)).await?;
+        self.disk.change(|note| {
+            note.add(&id);
+            note.is_new = revision.description.is_new == Some(true);
+        });
+        Ok(true)
+    }
+
+    /// Whether an installation without a record begins now. A disk that moves to an empty bucket brings its answer along.
+    async fn is_new(&self) -> Result<bool> {
+        let folders = self.bucket.unless_away(self.bucket.folders()).await?;
+        // These folders belong to the start itself, or to the file system.
+        let is_no_data = |folder: &String| {
+            ["cluster", "lost+found"].contains(&&**folder)
+                || folder.starts_with("create-only-")
+                || folder.starts_with('.')
+        };
+        Ok(self.disk.is_installation_new() && folders.iter().all(is_no_data))
+    }
+}

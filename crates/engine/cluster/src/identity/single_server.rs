@@ -1,0 +1,202 @@
+//! A single server as a cluster of one: it has the id and the presence record of a cluster, and is their keeper without any gossip.
+//!
+//! A server that is found running at the start refuses the new one. Three starts cannot know in time: one without the bucket, one on a
+//! clone of the other's disk, and one at the same moment as the other. So each start is followed by a probation, in which the later of two
+//! servers stops when it sees a record of the earlier one.
+
+use super::Identity;
+use super::presence::{Presence, Record};
+use crate::installation::InstallationRecord;
+use crate::members::Members;
+use base::{Error, ErrorKind, Result};
+use bucket::Bucket;
+use model::BoxFuture;
+use parking_lot::Mutex;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{Instant, sleep, timeout};
+
+/// Length of the probation in intervals of the presence record. Two servers see each other's records within two.
+const PROBATION_INTERVALS: u32 = 3;
+/// Time between two attempts to finish a start without the bucket. They cost no request during an outage.
+const OUTAGE_PAUSE: Duration = Duration::from_secs(1);
+/// Time between two looks at the id, unless the presence record has vanished.
+const ID_INTERVAL: Duration = Duration::from_secs(3600);
+/// Time that the bucket has to delete the presence record of a server that stops.
+const WITHDRAW_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Makes sure that a server without a cluster is the only one on its bucket.
+pub struct SingleServerClaim {
+    presence: Arc<Presence>,
+    members: Members,
+    label: String,
+    record: Arc<InstallationRecord>,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// `None` until the presence records were read.
+    admission: Option<Admission>,
+    /// Set by the first round after the admission.
+    probation_end: Option<Instant>,
+    /// The id, with the time at which the bucket last had it.
+    id: Option<(String, Instant)>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Admission {
+    /// No other server was running.
+    Certain,
+    /// Only the probation can tell.
+    Presumed,
+}
+
+impl SingleServerClaim {
+    /// Checks that the only one of `members` may start on `bucket`, and makes sure that the bucket has an id. `label` is
+    /// `memberlist.cluster_label`. The server starts also when the bucket does not answer.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Conflict`] when another server or a cluster is running on the bucket.
+    pub fn open<'a>(
+        bucket: &'a Bucket,
+        members: &'a Members,
+        label: &'a str,
+        record: Arc<InstallationRecord>,
+    ) -> BoxFuture<'a, Result<Arc<Self>>> {
+        Box::pin(async move {
+            let presence = Arc::new(Presence::of_single_server(bucket.clone(), members.clone()));
+            let claim = Self {
+                presence,
+                members: members.clone(),
+                label: label.to_owned(),
+                record,
+                state: Mutex::default(),
+            };
+            if claim.admit().await? {
+                claim.keep_id().await;
+            } else {
+                tracing::warn!("cannot check yet whether another server uses this bucket");
+            }
+            Ok(Arc::new(claim))
+        })
+    }
+
+    /// The presence records of the bucket.
+    pub fn presence(&self) -> Arc<Presence> {
+        self.presence.clone()
+    }
+
+    /// The id of the installation, once the bucket has confirmed it.
+    pub fn installation_id(&self) -> Option<String> {
+        self.state.lock().id.as_ref().map(|(id, _)| id.clone())
+    }
+
+    /// Whether this server knows that it is the only one. Until then it must not delete or rewrite blocks, which may be another's.
+    pub fn is_undisputed(&self) -> bool {
+        let is_settled = {
+            let state = self.state.lock();
+            state.admission == Some(Admission::Certain)
+                || state.probation_end.is_some_and(|end| Instant::now() >= end)
+        };
+        is_settled && self.presence.conflict().is_none()
+    }
+
+    /// Keeps the presence record and the id. Returns only when this process must stop, because another server was there first. Call it
+    /// when the data directory is locked, so that a second process in that directory leaves the record alone.
+    pub fn run(&self) -> BoxFuture<'_, Error> {
+        Box::pin(async move {
+            loop {
+                if let Err(refusal) = self.round().await {
+                    return refusal;
+                }
+                let is_waiting =
+                    self.state.lock().admission.is_none() && self.presence.bucket().outage().is_some();
+                sleep(if is_waiting { OUTAGE_PAUSE } else { self.presence.interval() }).await;
+            }
+        })
+    }
+
+    /// Deletes the presence record, so that the next server need not wait for an answer.
+    pub fn withdraw(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let _ = timeout(WITHDRAW_TIMEOUT, self.presence.withdraw()).await;
+        })
+    }
+
+    async fn round(&self) -> Result<()> {
+        if self.state.lock().admission.is_none() && !self.admit().await? {
+            return Ok(());
+        }
+        // The probation ends even if no record can be written, because retention has to run on a full disk.
+        let (now, own) = (Instant::now(), self.members.own());
+        let probation_end = *self
+            .state
+            .lock()
+            .probation_end
+            .get_or_insert(now + PROBATION_INTERVALS * self.presence.interval());
+        let was_removed = self.presence.renew(Record::of_single_server(&own)).await.unwrap_or_else(|error| {
+            tracing::debug!(%error, "cannot renew the presence record");
+            false
+        });
+        if let Some(other) = self.presence.stranger()
+            && now < probation_end
+            && other.incarnation < own.incarnation
+        {
+            self.state.lock().admission = Some(Admission::Presumed);
+            return Err(self.refusal(&other));
+        }
+        let is_id_due = self.state.lock().id.as_ref().is_none_or(|(_, at)| at.elapsed() >= ID_INTERVAL);
+        if was_removed || is_id_due {
+            self.keep_id().await;
+        }
+        Ok(())
+    }
+
+    /// Returns false if the bucket does not answer.
+    async fn admit(&self) -> Result<bool> {
+        let Ok(listing) = self.presence.read().await else { return Ok(false) };
+        let admission = match self.presence.find_running(&listing, &|_| true).await {
+            Ok(Some(other)) => return Err(self.refusal(&other)),
+            Ok(None) if !self.presence.may_have_clone(&listing) => Admission::Certain,
+            Ok(None) | Err(_) => Admission::Presumed,
+        };
+        self.state.lock().admission = Some(admission);
+        Ok(true)
+    }
+
+    fn refusal(&self, other: &Record) -> Error {
+        let reason = if other.is_of_single_server() {
+            "two servers would delete each other's data"
+        } else {
+            "this server is not part of it"
+        };
+        self.presence.refusal(other, reason)
+    }
+
+    /// Reads the id, creates the first one, or puts back that of the installation's record. Unlike a node, a single server takes any
+    /// id that it finds, because no other process has to agree with it.
+    async fn keep_id(&self) {
+        let bucket = self.presence.bucket();
+        let completing = async {
+            // The label of a cluster that has stopped rejects no single server.
+            let mut identity = Identity::new(bucket, "").read(bucket).await?;
+            if !identity.is_stored {
+                identity.id = Some(self.record.current().description.id.clone()).filter(|id| !id.is_empty());
+                identity.label.clone_from(&self.label);
+                identity = identity.store(bucket).await?;
+            }
+            Ok::<_, Error>(identity.id)
+        };
+        match completing.await {
+            Ok(id) => self.state.lock().id = id.map(|id| (id, Instant::now())),
+            Err(error) if error.kind() == ErrorKind::Unavailable => {
+                tracing::debug!(%error, "cannot store the id yet")
+            }
+            Err(error) => tracing::warn!(%error, "cannot read the id of the installation; backups lack it"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;
