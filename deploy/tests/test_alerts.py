@@ -368,16 +368,14 @@ def test_rows_at_risk(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("witness", ["up", "kube_pod_status_ready"])
 def test_node_stays_away(witness: str, tmp_path: Path) -> None:
-    """The others forget a killed node after ten minutes. It is warned of until it is removed on purpose."""
+    """Prometheus and Kubernetes notice a node that the cluster has forgotten. It is warned of until it is removed there too."""
     with three_nodes(tmp_path) as nodes:
         before = nodes[0].metrics() | nodes[2].metrics()
         nodes[2].kill()
-        wait_for(
-            "a healthy cluster without the node",
-            lambda: is_missed(nodes[0]) and nodes[0].status("/cluster/status?wait=30", timeout_s=60) == 200,
-        )
+        wait_for("the node is missed", lambda: is_missed(nodes[0]) and is_missed(nodes[1]))
         for node in nodes[:2]:
             node.status("/ring?forget=node-2", b"")
+        assert nodes[0].status("/cluster/status?wait=30", timeout_s=60) == 200
         wait_for("the node is forgotten", lambda: not is_missed(nodes[0]))
         readings = nodes[0].observe(use)
     # Prometheus cannot scrape it, or Kubernetes finds no node for the pod, which then has no address to scrape.

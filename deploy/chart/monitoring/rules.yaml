@@ -224,7 +224,7 @@ groups:
           action: '`lastError` in /prometheus/api/v1/rules has the reason. Bring back the nodes or the object store. If a disk is lost for good, `trefoil cluster confirm-loss NODE` lets the rules resume.'
       - alert: TrefoilNodeAway
         # A process of the last week that Prometheus still scrapes, or a pod that Kubernetes still wants, as kube-state-metrics tells.
-        # Where neither is known, the other nodes miss it for ten minutes.
+        # Where neither is known, the other nodes miss it until it is replaced or forgotten.
         expr: |
           group by (cluster, namespace, pod) (
             last_over_time(loki_build_info{goversion=~"rustc.+", pod!=""}[1w])

@@ -114,6 +114,11 @@ def measure(program: str, factor: int, megabytes: int) -> tuple[float, float]:
     return cpu_s, blocks
 
 
+def is_safe(status: bytes) -> bool:
+    """Whether the only problems in `status` are missing nodes, whose data is in blocks."""
+    return all(" is missing, " in problem for problem in json.loads(status)["problems"])
+
+
 def measure_healing(program: str, megabytes: int) -> None:
     with cluster(program, NODES, "trefoil.flush_bytes=3GB", "trefoil.head_memory=6GB") as (nodes, _):
         for number, (_, body) in enumerate(pushes(NODES * megabytes * 2)):
@@ -123,7 +128,7 @@ def measure_healing(program: str, megabytes: int) -> None:
         heads = ", ".join(f"{metric(node, 'trefoil_store_head_bytes') / (1 << 20):.0f}" for node in nodes)
         nodes[-1].kill()
         started, was_at_risk = time.monotonic(), False
-        while not (is_healthy := json.loads(nodes[0].call("/cluster/status"))["healthy"]) or not was_at_risk:
+        while not (is_healthy := is_safe(nodes[0].call("/cluster/status"))) or not was_at_risk:
             was_at_risk |= not is_healthy
             assert time.monotonic() - started < 600, f"after ten minutes, healthy is {is_healthy}"
             time.sleep(0.2)

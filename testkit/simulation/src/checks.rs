@@ -2,6 +2,7 @@
 
 mod comparison;
 mod maintenance;
+mod members;
 mod objects;
 mod pages;
 mod recovery;
@@ -29,6 +30,7 @@ pub async fn run(world: &Rc<World>) {
     });
     tokio::join!(
         join_all(workloads),
+        members::run(world),
         pages::run(world),
         services::check_scrapes(world),
         recovery::run(world)

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 /// The folder that a power cut hits.
 pub const DISK: &str = "disk";
+pub const RUNTIME_FILE: &str = "limits.yaml";
 pub const HTTP_PORT: u16 = 3100;
 pub const SCRAPE_INTERVAL_S: Second = 15;
 /// The default of routes. Only a sleep makes a history this long.
@@ -40,14 +41,7 @@ pub fn files(history: &History, node: NodeId) -> Vec<(&'static str, Value)> {
         ("trefoil.yaml", server(history, node)),
         ("routes.yaml", routes(settings)),
         ("tokens.json", json!({"version": 2, "tokens": [token]})),
-        (
-            "limits.yaml",
-            json!({"overrides": {
-                LIMITED_TENANT: {"max_global_streams_per_user": settings.streams_max},
-                TEAM_TENANT: {"accept_ha_samples": true},
-                ARCHIVE_TENANT: {"retention_period": format!("{ARCHIVE_RETENTION_DAYS}d"), "max_pinned_size_bytes": 1 << 30},
-            }}),
-        ),
+        (RUNTIME_FILE, runtime_file(settings, false)),
     ];
     if history.node(node).has_rule_file {
         let scraped = Service::ALL.into_iter().filter(|service| service.is_scraped());
@@ -57,6 +51,16 @@ pub fn files(history: &History, node: NodeId) -> Vec<(&'static str, Value)> {
         ));
     }
     files
+}
+
+/// With `keeps_less`, all lines of earlier days have expired.
+pub fn runtime_file(settings: &Settings, keeps_less: bool) -> Value {
+    let retention = if keeps_less { "12h".to_owned() } else { format!("{ARCHIVE_RETENTION_DAYS}d") };
+    json!({"overrides": {
+        LIMITED_TENANT: {"max_global_streams_per_user": settings.streams_max},
+        TEAM_TENANT: {"accept_ha_samples": true},
+        ARCHIVE_TENANT: {"retention_period": retention, "max_pinned_size_bytes": 1 << 30},
+    }})
 }
 
 fn server(history: &History, id: NodeId) -> Value {
@@ -76,7 +80,7 @@ fn server(history: &History, id: NodeId) -> Value {
         "ruler": {"evaluation_interval": period(settings.evaluation_interval_s), "resend_delay": period(settings.evaluation_interval_s)},
         "rule_files": ["rules/*.yaml"],
         "alertmanager": {"fallback_config_file": "routes.yaml"},
-        "runtime_config": {"file": "limits.yaml"},
+        "runtime_config": {"file": RUNTIME_FILE},
         "trefoil": {
             "require_token": true, "token_file": "tokens.json", "flush_bytes": settings.flush_bytes, "cache_size": settings.cache_bytes,
         },

@@ -176,6 +176,8 @@ pub enum NodeFault {
     Down(Stop),
     Link(Link, LinkFault),
     Reload,
+    /// Its runtime file gives old lines a shorter retention than those of the other compactors.
+    ShortRetention,
     WrongClock {
         ahead_s: i32,
     },

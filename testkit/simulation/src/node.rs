@@ -3,7 +3,7 @@
 mod process;
 
 use crate::disk::{Disk, Image, Luck, PendingSync};
-use crate::history::{Host, NodeFault, NodeId, PlantedBug, Second, Stop};
+use crate::history::{FaultKind, Host, NodeFault, NodeId, PlantedBug, Second, Stop};
 use crate::world::{Check, START_SINCE_UNIX_EPOCH, World, milliseconds, seconds};
 use crate::{configuration, network};
 use anyhow::{Context as _, Result};
@@ -50,6 +50,8 @@ pub struct Node {
     snapshot_times: Vec<Second>,
     /// The free space that the process was last told of.
     free_bytes: u64,
+    /// Whether the runtime file has the short retention.
+    keeps_less: bool,
     /// The second of the last turn.
     last_turn: Second,
     /// A sync that a planted bug skips has no content.
@@ -81,6 +83,7 @@ impl Node {
             snapshots,
             snapshot_times: snapshot_times.collect(),
             free_bytes: DISK_BYTES,
+            keeps_less: false,
             last_turn: 0,
             pending_syncs: BTreeMap::new(),
             syncs_until_kill: None,
@@ -207,6 +210,7 @@ impl Node {
 
     fn take_turn(&mut self) -> Result<()> {
         let Some(mut process) = self.process.take() else { return Ok(()) };
+        self.update_runtime_file()?;
         let (clocks, sync_latency) = self.apply_faults(&process);
         let syncs = process.take_turn(clocks, sync_latency);
         if self.world.is_verbose {
@@ -259,6 +263,19 @@ impl Node {
         fs::remove_dir_all(&folder).with_context(|| format!("cannot remove {}", folder.display()))
     }
 
+    fn update_runtime_file(&mut self) -> Result<()> {
+        let history = &self.world.history;
+        let fault = FaultKind::Node(self.id, NodeFault::ShortRetention);
+        let keeps_less = history.faults_at(self.world.now()).any(|kind| *kind == fault);
+        if std::mem::replace(&mut self.keeps_less, keeps_less) == keeps_less {
+            return Ok(());
+        }
+        self.write_file(
+            configuration::RUNTIME_FILE,
+            &configuration::runtime_file(&history.settings, keeps_less).to_string(),
+        )
+    }
+
     /// Gives `process` the inputs of the current faults. Returns its clocks, and the latency of its syncs.
     fn apply_faults(&mut self, process: &Process) -> (Clocks, Duration) {
         let (history, now) = (&self.world.history, self.world.now());
@@ -273,7 +290,7 @@ impl Node {
                 NodeFault::WrongClock { ahead_s } => ahead_ms += ahead_s * 1000,
                 NodeFault::FullDisk { free_bytes: bytes } => free_bytes = bytes.into(),
                 NodeFault::SlowDisk { sync_ms } => sync_latency = milliseconds(self.random.u32(..sync_ms)),
-                NodeFault::Reload | NodeFault::Down(_) | NodeFault::Link(..) => {}
+                NodeFault::Reload | NodeFault::ShortRetention | NodeFault::Down(_) | NodeFault::Link(..) => {}
             }
         }
         if free_bytes != self.free_bytes {

@@ -47,6 +47,8 @@ pub enum Check {
     WrongRows,
     /// A push or a query fails although the installation must work.
     Unavailable,
+    /// The status does not name a node that is dead, or whose retention differs.
+    WrongStatus,
     MissedPage,
     FalsePage,
     FalseResolution,

@@ -27,6 +27,7 @@ pub use time_peers::ClusterTime;
 
 use crate::alerting_switch::AlertingSwitch;
 use crate::noted_disk::NotedDisk;
+use crate::retention::AgreedRetention;
 use crate::sources::Sources;
 use crate::stores::{StartupProgress, Stores};
 use ::rules::Ruler;
@@ -40,6 +41,7 @@ use bucket::{Bucket, OtherServers};
 use cluster::Members;
 use cluster::disk_list::DiskList;
 use cluster::distribute::OwnerAppend;
+use cluster::expected::ExpectedMembers;
 use cluster::format_record::{FormatRecord, Wait};
 use cluster::format_version::FormatVersion;
 use cluster::gather::share_block_caches;
@@ -93,6 +95,8 @@ const COPIES_WARNING: Duration = Duration::from_secs(300);
 /// This process among the others, of which there may be none.
 pub struct ClusterNode {
     members: Members,
+    expected: Arc<ExpectedMembers>,
+    retention: Arc<AgreedRetention>,
     metrics: MemberMetrics,
     sources: Arc<Sources>,
     /// Number of ingesters that should have each row.
@@ -216,6 +220,8 @@ impl ClusterNode {
         Self {
             own_disk: Arc::new(OwnDisk::new(members.clone(), transport)),
             sources: Sources::start(members.clone(), bucket.clock().clone(), registry.clone()),
+            expected: Arc::new(ExpectedMembers::new(record.clone(), members.clone())),
+            retention: AgreedRetention::new(&members.own()),
             original: None,
             members,
             metrics: MemberMetrics::new(registry),
@@ -355,6 +361,11 @@ impl ClusterNode {
         }
     }
 
+    /// The retention that holds among all compactors.
+    pub fn retention(&self) -> &Arc<AgreedRetention> {
+        &self.retention
+    }
+
     /// The sources of data on this node and on the others.
     pub fn sources(&self) -> &Arc<Sources> {
         &self.sources
@@ -457,9 +468,10 @@ impl ClusterNode {
             }
             self.members.update_own(|own| own.state = State::Active);
             tracing::info!(state = "ACTIVE", "this node has joined the ring");
-            self.metrics.update(&self.members.view(), &[]);
+            self.metrics.update(&self.members.view());
             if let Some(network) = &self.network {
                 network.gossip.announce().await;
+                self.expected.join().await;
             }
         };
         let background = async {
@@ -482,6 +494,7 @@ impl ClusterNode {
         tokio::select! {
             error = self.gossip() => error,
             error = self.follow_format_version() => error,
+            error = self.follow_members() => error,
             error = background => error,
         }
     }
@@ -492,6 +505,23 @@ impl ClusterNode {
             Some(format) => format.run().await,
             None => std::future::pending().await,
         }
+    }
+
+    /// Follows which members the installation expects, and their retention. Never returns.
+    async fn follow_members(&self) -> base::Error {
+        let without_gossip = async {
+            if self.network.is_none() {
+                // A single server has nobody to look for, and its replay may need retention to make room on the disk.
+                self.expected.join().await;
+                let mut view = self.members.watch();
+                loop {
+                    self.metrics.update(&self.members.view());
+                    let Ok(()) = view.changed().await else { break };
+                }
+            }
+        };
+        tokio::join!(biased; self.retention.run(&self.expected, &self.warnings), without_gossip);
+        std::future::pending().await
     }
 
     /// The unconfirmed losses that this process knows.
@@ -589,14 +619,14 @@ impl ClusterNode {
                 Some(network) => {
                     self.readiness.send_replace(Some("leaving the cluster"));
                     network.gossip.leave().await;
-                    tokio::join!(handoff.leave(), tokio::time::sleep(UNREADY_FOR));
+                    tokio::join!(handoff.leave(), self.expected.leave(), tokio::time::sleep(UNREADY_FOR));
                     network.gossip.leave().await;
                 }
                 None if flush_on_shutdown => {
                     self.members.update_own(|own| own.state = State::Leaving);
-                    handoff.leave().await;
+                    tokio::join!(handoff.leave(), self.expected.leave());
                 }
-                None => {}
+                None => self.expected.leave().await,
             }
         };
         tokio::select! {

@@ -31,6 +31,7 @@ mod process;
 mod process_info;
 mod push_groups;
 mod remote_write;
+mod retention;
 mod ruler;
 mod runtime_limits;
 mod sampling;

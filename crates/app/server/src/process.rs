@@ -80,16 +80,18 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     let node =
         unless_refused(&bucket, Box::pin(ClusterNode::open(&config, &bucket, &registry, release))).await?;
     let limits = runtime_limits.by_tenant();
+    node.retention().set_own(runtime_limits.watch_retention());
     let pins = Arc::new(pins::PinStore::new(Documents::open(&bucket, StateKind::Pins)));
     let shared = SharedResources::new(
         config.clone(),
         bucket.clone(),
-        limits.clone(),
+        node.retention().limits(&config, limits.clone()),
         clock.clone(),
         registry.clone(),
         pool.clone(),
     )
     .with_selector_parser(query::parse_row_selector)
+    .with_size_limits(node.retention().size_limits(&config))
     .with_pins(pins.clone())
     .with_division(node.division())
     .with_copies(node.has_copies());

@@ -1,6 +1,7 @@
 //! Limits of each tenant: those of the configuration, overridden by the runtime file. The file is reloaded when
 //! it changes. While it is invalid, the last valid version stays in force.
 
+use crate::retention::RetentionSettings;
 use anyhow::{Context, Result};
 use arc_swap::ArcSwap;
 use auth::Tenancy;
@@ -16,6 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
+use tokio::sync::watch;
 
 static SUCCESSFUL: Metric = Metric::gauge(
     "loki_runtime_config_last_reload_successful",
@@ -35,6 +37,9 @@ pub struct RuntimeLimits {
     overrides: ArcSwap<Overrides>,
     /// The same overrides on top of `shared_defaults`.
     shared_overrides: ArcSwap<Overrides>,
+    has_retention: bool,
+    /// The settings that destroy data, with the current overrides.
+    retention: watch::Sender<Arc<RetentionSettings>>,
     /// Where changes are noted, once the stores are there.
     audit: OnceLock<Arc<AuditLog>>,
 }
@@ -77,6 +82,8 @@ impl RuntimeLimits {
             file,
             overrides: ArcSwap::default(),
             shared_overrides: ArcSwap::default(),
+            has_retention: config.compactor.retention_enabled,
+            retention: watch::Sender::new(Arc::new(RetentionSettings::new(config))),
             audit: OnceLock::new(),
         };
         if let Some(text) = limits.read()? {
@@ -104,6 +111,11 @@ impl RuntimeLimits {
             };
             overrides.load().get(tenant.as_str()).unwrap_or(defaults).clone()
         })
+    }
+
+    /// Follows the settings that destroy data.
+    pub(crate) fn watch_retention(&self) -> watch::Receiver<Arc<RetentionSettings>> {
+        self.retention.subscribe()
     }
 
     /// Notes changes in `audit` from now on.
@@ -153,6 +165,8 @@ impl RuntimeLimits {
         } else {
             into_overrides(parse_overrides(text, &self.shared_defaults)?.0)
         };
+        self.retention
+            .send_modify(|known| *known = Arc::new(known.with_overrides(self.has_retention, &overrides)));
         self.overrides.store(overrides);
         self.shared_overrides.store(shared_overrides);
         Ok(())

@@ -1,5 +1,6 @@
 //! Sampling of stored traces in this process.
 
+use crate::cluster::ClusterNode;
 use crate::stores::Stores;
 use anyhow::Result;
 use api::context::SignalStore;
@@ -7,7 +8,6 @@ use bucket::Bucket;
 use config::Config;
 use deletion::sampling::{Sampler, SamplerParts};
 use model::{PerSignal, Signal, TenantLimits};
-use store::Division;
 use tenant_state::{Documents, StateKind};
 
 /// Starts to sample the traces of tenants that have set `trace_sampling_after`.
@@ -21,15 +21,15 @@ pub fn start(
     bucket: &Bucket,
     limits: &TenantLimits,
     pins: std::sync::Arc<pins::PinStore>,
-    division: Division,
+    node: &ClusterNode,
 ) -> Result<()> {
-    let store = stores.shared().traces;
+    let (store, division) = (stores.shared().traces, node.division());
     let sampler = Sampler::new(SamplerParts {
         stores: by_signal.as_ref().map(|store| store.select.clone()),
         operate: by_signal.traces.operate.clone(),
         pins,
         documents: Documents::open(bucket, StateKind::SamplingProgress),
-        limits: limits.clone(),
+        limits: node.retention().limits(config, limits.clone()),
         clock: bucket.clock().clone(),
         interval: store::rewriting_interval(config).duration(),
         tenants: Box::new(move || store.tenants_with_blocks()),

@@ -131,7 +131,7 @@ pub async fn start(
     let forwarder = remote_write::start(config, tenancy, &mut by_signal.metrics, registry, clock)?;
     let quotas = foundation.quotas();
     let deletes = deletes::start(config, stores, &mut by_signal, bucket, &quotas, pool, node.division())?;
-    sampling::start(config, stores, &by_signal, bucket, limits, pins.clone(), node.division())?;
+    sampling::start(config, stores, &by_signal, bucket, limits, pins.clone(), node)?;
     let core = start_core(foundation, by_signal, quotas).await?;
     let shared = SharedWithRuler::start(foundation, &core, pins, &deletes)?;
     let (rule_files, watched_rule_files) = watch::channel(lifecycle::rule_files(config));

@@ -102,6 +102,11 @@ impl Sources {
         self.update();
     }
 
+    /// Whether rules wait for a source of the node called `name`.
+    pub fn waits_for(&self, name: &str) -> bool {
+        self.stops.get().iter().any(|stop| stop.lasts() && *stop.node == *name)
+    }
+
     /// One note for the status about each source that is stopped.
     pub fn notes(&self) -> Vec<String> {
         let note = |stop: &Stop| {

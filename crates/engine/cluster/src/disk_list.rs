@@ -40,7 +40,7 @@ pub(crate) const FOLDER: &str = "cluster";
 const LOST_MAX: usize = 10;
 /// Time for which a node keeps a release in its gossip record although the bucket has the mark. It is longer than the time for
 /// which gossip passes on the record of a silent member.
-const RELEASE_TOLD_NS: i64 = 2 * crate::membership::FORGET_NS;
+const RELEASE_TOLD_NS: i64 = 2 * crate::membership::RECORD_EXPIRY_NS;
 /// Time for reading the list from a bucket that answers.
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for reading the change mark.

@@ -184,7 +184,7 @@ impl Gossip {
                         self.begin_round(&mut exchanges);
                         let previous = std::mem::replace(&mut view, self.members.view());
                         log_changes(&previous, &view);
-                        self.metrics.update(&view, &self.members.read(|membership, _| membership.vanished()));
+                        self.metrics.update(&view);
                     }
                     Some(_) = exchanges.join_next() => {}
                     () = &mut search => {}
@@ -467,7 +467,7 @@ fn log_changes(before: &View, after: &View) {
         }
     }
     for status in before.members().iter().filter(|status| after.member(&status.member.name).is_none()) {
-        tracing::info!(member = %status.member.name, "a member is forgotten");
+        tracing::info!(member = %status.member.name, "the gossip record of a member is dropped");
     }
 }
 

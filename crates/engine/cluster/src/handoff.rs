@@ -184,7 +184,7 @@ impl Handoff {
         }
         self.replicator.prune(&self.log_states()).await;
         self.write_reaches(&survey, &mut progress.list).await;
-        health.is_healthy()
+        health.is_settled()
     }
 
     /// Whether enough other ingesters know the catalogue entries of this node. Until then, its announcements of copies must stay.
@@ -204,7 +204,7 @@ impl Handoff {
         if !self.network.transport.has_others() {
             // A server without a cluster reports its permanent losses through `LostRows`. No repair could make its remaining
             // rows safer.
-            health.problems.retain(Problem::is_temporary);
+            health.problems.retain(|problem| !matches!(problem, Problem::MayBeLost(_)));
         }
         self.health.send_if_modified(|last| {
             let is_new = *last != health;
@@ -382,7 +382,7 @@ impl Handoff {
             return true;
         }
         let mut staying = survey.reports.iter().filter(|(_, report)| !report.is_leaving);
-        staying.any(|(name, _)| survey.has_few_copies(name, self.network.copies, |id| survey.keeps_disk(id)))
+        staying.any(|(name, _)| survey.relies_on_leaving_nodes(name, self.network.copies))
     }
 }
 

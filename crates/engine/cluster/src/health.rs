@@ -1,7 +1,9 @@
-//! Health of the cluster: whether each acknowledged row survives the loss of one more node.
+//! Health of the cluster: whether all members run, and each acknowledged row survives the loss of one more node.
 
 use crate::disks::Disk;
+use crate::member::{Role, State};
 use crate::report::Survey;
+use crate::view::View;
 use std::sync::Arc;
 
 /// Problems of a cluster. Without any, each acknowledged row is in blocks, or in the synced logs of a quorum of nodes that are
@@ -12,7 +14,7 @@ pub struct Health {
     pub problems: Vec<Problem>,
 }
 
-/// A reason for which the loss of one more node could lose rows, or for which rows are missing already.
+/// A reason for which the loss of one more node could lose rows, or for which rows or members are missing already.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Problem {
     /// The rows of this ingester that are in no block cannot be read, and too few nodes with copies are there.
@@ -21,6 +23,10 @@ pub enum Problem {
     Failure(Arc<str>, String),
     /// The disk of this ingester holds less than it has confirmed, or is the clone of another one.
     LostWrites(Arc<str>),
+    /// So many ingesters are missing that the others form no quorum.
+    TooFewIngesters,
+    /// The member is down, and has not left gracefully.
+    Missing(Arc<str>),
     /// The list of disks in the bucket was never read.
     Unknown,
     /// The ingester does not answer.
@@ -38,7 +44,7 @@ pub enum Problem {
 impl Problem {
     /// Whether waiting helps, and nobody has to do anything.
     pub fn is_temporary(&self) -> bool {
-        !matches!(self, Self::MayBeLost(_))
+        !matches!(self, Self::MayBeLost(_) | Self::TooFewIngesters | Self::Missing(_))
     }
 }
 
@@ -58,6 +64,16 @@ impl std::fmt::Display for Problem {
                     "the disk of {node} has lost data or is a clone; the data is being flushed to blocks"
                 )
             }
+            Self::TooFewIngesters => write!(
+                f,
+                "too few ingesters are running for a quorum, so a push is acknowledged only when its data is in a block; \
+                 start the missing ones"
+            ),
+            Self::Missing(node) => write!(
+                f,
+                "{node} is missing, because it stopped answering without leaving the cluster: start it or a replacement, or run \
+                 `trefoil cluster forget {node}` if it is gone for good"
+            ),
             Self::Unknown => write!(f, "the list of ingesters has not been read from the bucket yet"),
             Self::Silent(node) => {
                 write!(f, "{node} does not answer; the other ingesters will flush its data to blocks")
@@ -102,6 +118,7 @@ impl Health {
         }
         let holders = survey.orphans().into_values().flatten();
         problems.extend(holders.map(Problem::Copies));
+        problems.extend(missing_members(&survey.view, copies));
         if !survey.view.knows_disks() {
             problems.push(Problem::Unknown);
         }
@@ -115,13 +132,28 @@ impl Health {
         Self { problems }
     }
 
-    /// Whether the loss of one more node loses nothing.
-    pub fn is_healthy(&self) -> bool {
-        self.problems.is_empty()
+    /// Whether the loss of one more node loses nothing. Members may be missing, as long as the others form a quorum.
+    pub fn is_safe(&self) -> bool {
+        self.problems.iter().all(|problem| matches!(problem, Problem::Missing(_)))
+    }
+
+    /// Whether no rows wait for a repair or for a disk.
+    pub fn is_settled(&self) -> bool {
+        self.problems.iter().all(|problem| matches!(problem, Problem::Missing(_) | Problem::TooFewIngesters))
     }
 
     /// Whether a recovery is in progress that needs no action by an operator.
     pub fn is_changing(&self) -> bool {
         self.problems.iter().any(Problem::is_temporary)
     }
+}
+
+/// The problems that follow from the members that the installation expects.
+fn missing_members(view: &View, copies: usize) -> impl Iterator<Item = Problem> {
+    let running =
+        view.ingesters().filter(|status| status.is_healthy && status.member.state != State::Leaving);
+    let lacks_quorum = running.count() < view.write_quorum(copies)
+        && view.missing_members().any(|(_, member)| member.has_role(Role::Ingester));
+    let missing = view.missing_members().map(|(name, _)| Problem::Missing(name.clone()));
+    missing.chain(lacks_quorum.then_some(Problem::TooFewIngesters))
 }

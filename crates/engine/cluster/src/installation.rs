@@ -8,7 +8,7 @@ mod description;
 mod disk_note;
 mod revisions;
 
-pub use description::{Description, ExpectedMember};
+pub use description::{Description, ExpectedMember, Roster};
 pub use disk_note::DiskNote;
 pub use revisions::{Revision, decode_untrusted};
 

@@ -10,6 +10,7 @@ pub mod checked_json;
 pub mod disk_list;
 pub mod disks;
 pub mod distribute;
+pub mod expected;
 pub mod fitness;
 pub mod format_record;
 pub mod format_version;

@@ -100,6 +100,12 @@ pub struct Member {
     /// Numbers of the changes that this process has made in the bucket, by folder. Nodes of an older release do not count them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub changes: Option<BTreeMap<String, u64>>,
+    /// Number of the newest revision of the installation's record that it has read. Nodes that know an older one read it again.
+    #[serde(default)]
+    pub record_revision: u64,
+    /// Digest of its settings that destroy data, if it is a compactor. Nodes of an older release do not tell.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retention: Option<Arc<str>>,
     /// Fields that only newer programs know. Others get them from this node as they are.
     #[serde(flatten)]
     pub unknown: BTreeMap<String, Value>,
@@ -144,6 +150,8 @@ impl Member {
             unfitness: None,
             sources: Value::Null,
             changes: None,
+            record_revision: 0,
+            retention: None,
             unknown: BTreeMap::new(),
         }
     }

@@ -2,7 +2,8 @@
 //!
 //! Once a second a node exchanges what it knows with a few random others: it sends a [`Digest`] with the versions that it
 //! has, and gets the [`News`] that it lacks together with the names of those that the other one lacks. Each member counts a
-//! heartbeat up; whose heartbeat stands still is unhealthy after [`UNHEALTHY_NS`] and forgotten after [`FORGET_NS`].
+//! heartbeat up; whose heartbeat stands still is unhealthy after [`UNHEALTHY_NS`]. Which members should be running is a
+//! different question, which no timeout answers: see [`crate::expected`].
 //!
 //! [`Membership`] is a plain state machine: its callers pass the time and carry the messages. A wrong suspicion costs a few
 //! bytes and no rows, so plain heartbeats suffice, without indirect probes.
@@ -10,6 +11,7 @@
 mod known_disks;
 
 use crate::disks::Disk;
+use crate::installation::Roster;
 use crate::member::{Member, Role, State, unfitness};
 use crate::ring::Ring;
 use rand::RngExt;
@@ -25,8 +27,9 @@ pub const ROUND_NS: i64 = SECOND_NS;
 pub const FANOUT: usize = 2;
 /// Time without a new heartbeat after which a member is unhealthy.
 pub const UNHEALTHY_NS: i64 = 10 * SECOND_NS;
-/// Time without a new heartbeat after which a member is forgotten.
-pub const FORGET_NS: i64 = 600 * SECOND_NS;
+/// Time without a new heartbeat after which the gossip record of a member is dropped, so that nobody calls it or waits for its work any
+/// longer. The member stays missing.
+pub const RECORD_EXPIRY_NS: i64 = 600 * SECOND_NS;
 /// Gap in a node's own heartbeats after which the others may have taken over its work. Heartbeats need a round or two to reach them.
 const PAUSE_NS: i64 = UNHEALTHY_NS - 2 * ROUND_NS;
 /// Time that a node needs after such a gap to hear from the others, and they from it.
@@ -39,7 +42,9 @@ pub const MAX_MEMBERS: usize = 10_000;
 pub struct Membership {
     own_name: Arc<str>,
     entries: BTreeMap<Arc<str>, Entry>,
-    /// Forgotten members, so that peers which still know them do not bring them back.
+    /// The members that the installation expects.
+    pub(crate) expected: Arc<Roster>,
+    /// Members whose records were dropped, so that peers which still know them do not bring them back.
     forgotten: BTreeMap<Arc<str>, Tombstone>,
     /// Disks that no healthy member has, and whose rows are not all in blocks.
     missing_disks: Arc<[Disk]>,
@@ -55,20 +60,10 @@ pub struct Membership {
 struct Tombstone {
     /// Last heartbeat that was heard.
     beat: Beat,
-    /// When the member was forgotten. Every peer forgets it within [`FORGET_NS`], so the tombstone is kept twice as long.
+    /// When the record was dropped. Every peer drops it within [`RECORD_EXPIRY_NS`], so the tombstone is kept twice as long.
     since_ns: i64,
-    departure: Departure,
-}
-
-/// Why a member was forgotten.
-#[derive(Clone, Debug)]
-enum Departure {
-    /// It has left, or another node has reported that an operator removed it.
-    Expected,
-    /// An operator has removed it on this node, which tells the others.
-    Removed,
-    /// The member stopped responding without announcing that it was leaving.
-    Vanished(Arc<Member>),
+    /// Whether an operator has removed the member on this node, which tells the others.
+    is_removed: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -180,6 +175,7 @@ impl Membership {
         Self {
             entries,
             own_name,
+            expected: Arc::default(),
             forgotten: BTreeMap::new(),
             missing_disks: Arc::default(),
             knows_disks: false,
@@ -205,7 +201,7 @@ impl Membership {
         }
     }
 
-    /// Begins a round: counts the own heartbeat, forgets members that were silent for too long, and gives the members to call. An
+    /// Begins a round: counts the own heartbeat, drops the records of members that were silent for too long, and gives the members to call. An
     /// ingester is remembered as long as some of its rows may be in no block, or it may be running behind a partition.
     pub fn begin_round(&mut self, now_ns: i64, random: &mut impl RngExt) -> Vec<Arc<Member>> {
         if self.has_missed_heartbeats(now_ns) {
@@ -217,7 +213,8 @@ impl Membership {
         }
         let is_silent = |entry: &Entry| {
             // A node that has left does not rejoin as the same process.
-            let patience_ns = if entry.member.state == State::Leaving { UNHEALTHY_NS } else { FORGET_NS };
+            let patience_ns =
+                if entry.member.state == State::Leaving { UNHEALTHY_NS } else { RECORD_EXPIRY_NS };
             now_ns.saturating_sub(entry.heard_ns) > patience_ns
         };
         let has_other_side =
@@ -228,15 +225,11 @@ impl Membership {
             entry.member.roles.contains(&Role::Ingester) && entry.member.reports() && may_have_rows
         };
         let silent = self.entries.values().filter(|entry| is_silent(entry) && !is_needed(entry));
-        for member in silent.map(|entry| entry.member.clone()).collect::<Vec<_>>() {
-            let has_left = member.state == State::Leaving;
-            self.add_tombstone(
-                &member.name,
-                if has_left { Departure::Expected } else { Departure::Vanished(member.clone()) },
-                now_ns,
-            );
+        for name in silent.map(|entry| entry.member.name.clone()).collect::<Vec<_>>() {
+            self.add_tombstone(&name, false, now_ns);
         }
-        self.forgotten.retain(|_, tombstone| now_ns.saturating_sub(tombstone.since_ns) < 2 * FORGET_NS);
+        self.forgotten
+            .retain(|_, tombstone| now_ns.saturating_sub(tombstone.since_ns) < 2 * RECORD_EXPIRY_NS);
         // Unhealthy members are called, too: that is how the two halves of a healed network find each other again.
         let others = self.entries.values().filter(|entry| entry.member.name != self.own_name);
         others.map(|entry| entry.member.clone()).sample(random, FANOUT)
@@ -256,27 +249,17 @@ impl Membership {
 
     /// Drops a member here, and soon on the nodes for which it is unhealthy. It rejoins only with a new heartbeat.
     pub fn forget(&mut self, name: &str, now_ns: i64) {
-        self.add_tombstone(name, Departure::Removed, now_ns);
+        self.add_tombstone(name, true, now_ns);
     }
 
-    fn add_tombstone(&mut self, name: &str, departure: Departure, now_ns: i64) {
+    fn add_tombstone(&mut self, name: &str, is_removed: bool, now_ns: i64) {
         if let Some(tombstone) = self.forgotten.get_mut(name) {
-            tombstone.departure = departure;
+            tombstone.is_removed = is_removed;
         } else if *name != *self.own_name
             && let Some((name, entry)) = self.entries.remove_entry(name)
         {
-            self.forgotten.insert(name, Tombstone { beat: entry.beat(), since_ns: now_ns, departure });
+            self.forgotten.insert(name, Tombstone { beat: entry.beat(), since_ns: now_ns, is_removed });
         }
-    }
-
-    /// Members that were forgotten lately, although they had not left. Mimir's and Tempo's alerts on unhealthy members wait for 15
-    /// minutes, which is longer than [`FORGET_NS`].
-    pub fn vanished(&self) -> Vec<Arc<Member>> {
-        let member = |tombstone: &Tombstone| match &tombstone.departure {
-            Departure::Vanished(member) => Some(member.clone()),
-            Departure::Expected | Departure::Removed => None,
-        };
-        self.forgotten.values().filter_map(member).collect()
     }
 
     /// Notes that a connection to `name` was rejected, so that it counts as unhealthy until its next heartbeat.
@@ -308,7 +291,7 @@ impl Membership {
             Some(own) => own.order() < (entry.beat, entry.version),
             None => self.forgotten.get(&entry.name).is_none_or(|last| last.beat < entry.beat),
         };
-        let removed = self.forgotten.iter().filter(|(_, last)| matches!(last.departure, Departure::Removed));
+        let removed = self.forgotten.iter().filter(|(_, last)| last.is_removed);
         Reply {
             news: News {
                 removed: removed.map(|(name, last)| (name.clone(), last.beat)).collect(),
@@ -349,10 +332,8 @@ impl Membership {
         }
         for (name, beat) in news.removed {
             let silent = self.entries.get(&name).filter(|entry| !self.is_healthy(entry, now_ns));
-            let vanished =
-                self.forgotten.get(&name).filter(|last| matches!(last.departure, Departure::Vanished(_)));
-            if silent.map(Entry::beat).or(vanished.map(|last| last.beat)).is_some_and(|known| known <= beat) {
-                self.add_tombstone(&name, Departure::Expected, now_ns);
+            if silent.is_some_and(|known| known.beat() <= beat) {
+                self.add_tombstone(&name, false, now_ns);
             }
         }
         conflict.map_or(Ok(()), Err)

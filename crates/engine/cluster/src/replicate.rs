@@ -75,7 +75,7 @@ struct Inner {
     took_rows_alone: AtomicBool,
     /// Time until which rows that were accepted without copies may still be on their way to the WAL.
     alone_until: Mutex<Instant>,
-    /// Whether a quorum of ingesters has ever been present. Until then, this node cannot know which writes the others have
+    /// Whether a quorum of the ingesters that may have rows in no block has ever been present. Until then, this node cannot know which writes the others have
     /// acknowledged.
     had_quorum: AtomicBool,
     incomplete_records: Gauge,
@@ -238,7 +238,7 @@ impl Replicate for Replicator {
 
 impl Inner {
     fn needs_copies(&self) -> bool {
-        self.copies > 1 && self.view.borrow().ingester_count() > 1
+        self.view.borrow().write_quorum(self.copies) > 1
     }
 
     /// Returns the number of followers that should get each record, and the set of disks that can be announced before the
@@ -247,8 +247,8 @@ impl Inner {
     /// The set names only disks that have confirmed a copy. The view may still have a disk that is gone. If this node's last
     /// announcement named that disk, a failure of this node would look like a loss of rows.
     fn plan(&self, view: &View) -> (usize, CopySet) {
-        let (logs, least) = (self.copies.min(view.ingester_count()), view.quorum(self.copies) - 1);
-        let wanted = logs.saturating_sub(1);
+        let (logs, least) = (self.copies.min(view.ingester_count()), view.write_quorum(self.copies) - 1);
+        let wanted = logs.saturating_sub(1).max(least);
         let mut row = followers(view, &[]);
         // Otherwise the loss of this node's zone would look like a loss of rows.
         let guarded_zone = guarded_zone(view);
@@ -266,7 +266,7 @@ impl Inner {
     /// Makes all copies of `record`. Reports to `enough` as soon as a quorum has it, or cannot get it.
     async fn copy_to_followers(self: Arc<Self>, record: Record, enough: oneshot::Sender<Result<()>>) {
         let view = self.view.borrow().clone();
-        let ((wanted, planned), needed) = (self.plan(&view), view.quorum(self.copies) - 1);
+        let ((wanted, planned), needed) = (self.plan(&view), view.write_quorum(self.copies) - 1);
         let lease = self.waiting.lease(record.bytes.len() as u64);
         let mut followers = followers(&view, &self.suspects.names()).into_iter();
         let guarded_zone = guarded_zone(&view);
@@ -278,7 +278,7 @@ impl Inner {
         let deadline = Instant::now() + COPY_TIMEOUT;
         let mut next_followers_at = Instant::now() + NEXT_FOLLOWER_AFTER;
         loop {
-            if stored.len() >= needed {
+            if stored.len() + 1 >= view.quorum(self.copies) {
                 self.had_quorum.store(true, Ordering::Relaxed);
             }
             let has_quorum = stored.len() >= needed && !lacks_other_zone;
@@ -361,7 +361,7 @@ fn no_quorum(stored: usize, needed: usize, reason: &str) -> Error {
     })
 }
 
-/// The zone of this node, if no acknowledged row may be in that zone alone. Zones that are down count until they are forgotten.
+/// The zone of this node, if no acknowledged row may be in that zone alone. Zones that are down count as long as they have gossip records.
 fn guarded_zone(view: &View) -> Option<&str> {
     let staying = view.all_ingesters().filter(|status| status.member.state != State::Leaving);
     let zones: BTreeSet<&str> =

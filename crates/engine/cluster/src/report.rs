@@ -228,16 +228,32 @@ impl Survey {
     /// Whether rows of the node called `name` have fewer copies than the quorum for a new row. A copy counts only if
     /// `is_there` accepts its disk.
     pub fn has_few_copies(&self, name: &str, copies: usize, is_there: impl Fn(&str) -> bool) -> bool {
-        let quorum = self.view.quorum(copies);
+        self.short_groups(name, copies, is_there).next().is_some()
+    }
+
+    /// Whether rows of the node called `name` have copies on nodes that are leaving, and too few without them.
+    pub fn relies_on_leaving_nodes(&self, name: &str, copies: usize) -> bool {
+        let mut disks = self.short_groups(name, copies, |id| self.keeps_disk(id)).flatten();
+        disks.any(|id| self.has_disk(id) && !self.keeps_disk(id))
+    }
+
+    /// The disks with copies, for each group of rows of the node called `name` that has too few on disks that `is_there` accepts.
+    fn short_groups(
+        &self,
+        name: &str,
+        copies: usize,
+        is_there: impl Fn(&str) -> bool,
+    ) -> impl Iterator<Item = &Disks> {
+        let quorum = self.view.write_quorum(copies);
         let rows = self.reports.get(name).into_iter().flat_map(|report| &report.stores);
-        let mut groups = rows.flat_map(|store| &store.rows);
-        groups.any(|disks| disks.iter().filter(|disk| is_there(disk)).count() + 1 < quorum)
+        let groups = rows.flat_map(|store| &store.rows);
+        groups.filter(move |disks| disks.iter().filter(|disk| is_there(disk)).count() + 1 < quorum)
     }
 
     /// Whether other nodes would consider rows of the node called `name` lost if it were gone, because the sets that it has announced
     /// do not guarantee a quorum. A copy counts only if `is_there` accepts its disk.
     pub fn is_distrusted(&self, name: &str, copies: usize, is_there: impl Fn(&str) -> bool) -> bool {
-        let quorum = self.view.quorum(copies);
+        let quorum = self.view.write_quorum(copies);
         let certain = |set: &CopySet| {
             let absent = set.disks.iter().filter(|disk| !is_there(disk)).count();
             set.least.saturating_sub(absent)

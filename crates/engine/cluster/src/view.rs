@@ -1,6 +1,7 @@
 //! Members and ring as one node sees them at one moment.
 
 use crate::disks::{CopySet, Disk};
+use crate::installation::{ExpectedMember, Roster};
 use crate::member::{Member, Role, State};
 use crate::membership::{MemberStatus, Membership, leaders};
 use crate::ring::Ring;
@@ -17,6 +18,7 @@ pub type ViewReceiver = watch::Receiver<Arc<View>>;
 pub struct View {
     own_name: Arc<str>,
     members: Vec<MemberStatus>,
+    expected: Arc<Roster>,
     ring: Arc<Ring>,
     missing_disks: Arc<[Disk]>,
     knows_disks: bool,
@@ -32,6 +34,7 @@ impl View {
         Self {
             own_name: membership.own().name.clone(),
             members,
+            expected: membership.expected.clone(),
             ring,
             missing_disks,
             knows_disks,
@@ -52,6 +55,7 @@ impl View {
         Self {
             own_name: self.own_name.clone(),
             members,
+            expected: membership.expected.clone(),
             ring,
             missing_disks,
             knows_disks,
@@ -85,7 +89,21 @@ impl View {
         self.member(name).is_some_and(|status| status.is_healthy)
     }
 
-    /// All ingesters that are not forgotten, also unhealthy ones.
+    /// The members that the installation expects, and that neither run nor have left gracefully.
+    pub fn missing_members(&self) -> impl Iterator<Item = (&Arc<str>, &ExpectedMember)> {
+        let is_accounted_for =
+            |status: &MemberStatus| status.is_healthy || status.member.state == State::Leaving;
+        self.expected.iter().filter(move |(name, member)| {
+            !member.has_left && !self.member(name).is_some_and(is_accounted_for)
+        })
+    }
+
+    /// The missing members that have no gossip record, so that [`View::members`] lacks them.
+    pub fn unlisted_members(&self) -> impl Iterator<Item = (&Arc<str>, &ExpectedMember)> {
+        self.missing_members().filter(|(name, _)| self.member(name).is_none())
+    }
+
+    /// All ingesters that have a gossip record, also unhealthy ones.
     pub fn all_ingesters(&self) -> impl Iterator<Item = &MemberStatus> {
         self.members.iter().filter(|status| status.member.roles.contains(&Role::Ingester))
     }
@@ -140,6 +158,19 @@ impl View {
     }
 
     /// Number of write-ahead logs in which a new row must be before it is acknowledged, if each row should be in `copies` logs.
+    /// Missing ingesters count, so failures never lower it.
+    pub fn write_quorum(&self, copies: usize) -> usize {
+        let is_counted = |name: &str| match self.member(name) {
+            Some(status) => !status.is_released,
+            None => self.missing_disks.iter().any(|disk| *disk.node == *name),
+        };
+        let missing = self.missing_members().filter(|(_, member)| member.has_role(Role::Ingester));
+        let released = missing.filter(|(name, _)| !is_counted(name)).count();
+        copies.min(self.ingester_count() + released) / 2 + 1
+    }
+
+    /// Number of write-ahead logs that readers can count on for an acknowledged row. Missing ingesters whose rows are in blocks
+    /// do not count, because the writer may run an older release, or may have learnt first that they are forgotten.
     pub fn quorum(&self, copies: usize) -> usize {
         copies.min(self.ingester_count()) / 2 + 1
     }

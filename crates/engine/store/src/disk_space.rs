@@ -53,7 +53,7 @@ pub fn make_room<'a>(engines: &'a [&'a Arc<Engine>]) -> BoxFuture<'a, Result<()>
 /// Bytes by which the free space is below `compactor.retention_free_space`. A setting within the reserve would never take effect,
 /// because pushes are rejected first, so it counts as a little more than the reserve.
 async fn missing_bytes(engine: &Engine) -> u64 {
-    let (setting_bytes, disk) = (engine.config.compactor.retention_free_space.0, engine.block_disk.clone());
+    let (setting_bytes, disk) = ((engine.size_limits)().free_bytes, engine.block_disk.clone());
     if setting_bytes == 0 {
         return 0;
     }

@@ -7,6 +7,7 @@ use crate::division::{Division, Rank};
 use crate::head::HeadBudget;
 use crate::result_cache::ResultCache;
 use crate::retention_rules::SelectorParser;
+use crate::size_limits::{ReadSizeLimits, SizeLimits};
 use base::metrics::Registry;
 use base::{ByteBudget, Clock, Error, Pool};
 use bucket::Bucket;
@@ -37,6 +38,8 @@ pub struct SharedResources {
     pub(crate) block_disk: Arc<BlockDisk>,
     /// Current limits of each tenant.
     pub(crate) limits: TenantLimits,
+    /// Current limits on the size of all blocks.
+    pub(crate) size_limits: ReadSizeLimits,
     /// Source of the current time.
     pub(crate) clock: Clock,
     /// Registry for metrics.
@@ -87,6 +90,7 @@ impl SharedResources {
         let compaction_memory = ByteBudget::new("compaction", COMPACTION_MEMORY_BYTES);
         let unmergeable_blocks = Arc::default();
         let block_disk = Arc::new(BlockDisk::new(bucket.local_directory(), &config.wal_directory()));
+        let size_limits = SizeLimits::of(&config);
         Self {
             config,
             memory,
@@ -94,6 +98,7 @@ impl SharedResources {
             bucket,
             block_disk,
             limits,
+            size_limits: Arc::new(move || size_limits),
             clock,
             registry,
             pool,
@@ -124,6 +129,12 @@ impl SharedResources {
     #[must_use]
     pub fn with_pins(self, pins: Arc<dyn ReadPins>) -> Self {
         Self { pins: Some(pins), ..self }
+    }
+
+    /// Sets the limits on the size of all blocks. Without it, those of the configuration apply.
+    #[must_use]
+    pub fn with_size_limits(self, size_limits: ReadSizeLimits) -> Self {
+        Self { size_limits, ..self }
     }
 
     /// Sets which blocks this process compacts and deletes. Without it, it is all of them.

@@ -120,13 +120,14 @@ impl Engine {
     /// The days that retention covers in `mode`. The leader applies a size limit to the days of all owners. If each applied
     /// it to its own, older blocks would fit again as soon as a larger one has gone, and the history would get holes.
     fn retention_scope(&self, mode: CompactionMode) -> DayScope {
-        let applies_size_limit = size_max(&self.config, self.signal) > 0 && self.division.leads(self.signal);
+        let applies_size_limit =
+            (self.size_limits)().block_bytes[self.signal] > 0 && self.division.leads(self.signal);
         if applies_size_limit { DayScope::All } else { mode.scope() }
     }
 
     /// The blocks of `scope` that are beyond their period at `now_ns`, or beyond the size limit if that scope has all days.
     async fn expired_blocks(&self, now_ns: i64, scope: DayScope) -> Result<ExpiredBlocks> {
-        let size_max = if scope == DayScope::All { size_max(&self.config, self.signal) } else { 0 };
+        let size_max = if scope == DayScope::All { (self.size_limits)().block_bytes[self.signal] } else { 0 };
         if size_max > 0 && self.division.shares(self.signal) {
             // Another compactor may just have made room.
             self.catalogue.refresh().await?;

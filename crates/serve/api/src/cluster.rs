@@ -97,8 +97,11 @@ pub trait Cluster: Send + Sync {
     /// Addresses at which other members are searched for.
     fn join_addresses(&self) -> Vec<JoinAddressInfo>;
 
-    /// Drops the member called `name`, which rejoins if it is alive.
-    fn forget(&self, name: &str);
+    /// Stops expecting the member called `name`, which rejoins if it is alive. Returns whether it was known.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Conflict`] if it runs; [`base::ErrorKind::Unavailable`] when the bucket does not answer.
+    fn forget<'a>(&'a self, name: &'a str) -> BoxFuture<'a, base::Result<bool>>;
 
     /// Asks all ingesters whether all acknowledged data survives the loss of one more node.
     fn health(&self) -> BoxFuture<'_, ClusterHealth> {
@@ -272,7 +275,9 @@ impl Cluster for SingleProcess {
         Vec::new()
     }
 
-    fn forget(&self, _: &str) {}
+    fn forget<'a>(&'a self, _: &'a str) -> BoxFuture<'a, base::Result<bool>> {
+        Box::pin(std::future::ready(Ok(false)))
+    }
 }
 
 /// Answers a request that no member can answer now.

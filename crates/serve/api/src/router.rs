@@ -587,6 +587,7 @@ fn ring_endpoints() -> Table {
         .route("/memberlist", get(ring::members).and(POST, ring::forget, ADMINISTERS))
         .route("/cluster/raise-format", post(cluster_status::raise_format, ADMINISTERS))
         .route("/cluster/status", get(cluster_status::status).public(Always))
+        .route("/cluster/forget", post(cluster_status::forget, ADMINISTERS).parameters(&["node"]))
         .route("/cluster/disks", get(cluster_status::disks))
         .route(
             "/cluster/confirm-loss",

@@ -10,6 +10,8 @@ pub enum ClusterCommand {
     Status(ClusterStatusOptions),
     /// Accept the loss of data that only this ingester held, so that queries stop warning about it
     ConfirmLoss(ConfirmLossOptions),
+    /// Stop expecting a node that is gone for good, so that the cluster is healthy without it
+    Forget(ForgetOptions),
     /// Raise the format version now instead of 24 hours after an upgrade; older releases cannot use the data afterwards
     RaiseFormat(ConnectionOptions),
     /// Confirm that the clock of this machine is right, so that nodes whose clocks agree with it delete old data by them
@@ -40,6 +42,15 @@ pub struct ConfirmLossOptions {
     /// Accept the data loss of all ingesters, and the loss of blocks that are missing from the bucket
     #[arg(long, conflicts_with = "node")]
     pub all: bool,
+    #[command(flatten)]
+    pub connection: ConnectionOptions,
+}
+
+/// Options of `trefoil cluster forget`.
+#[derive(Debug, ClapArgs)]
+pub struct ForgetOptions {
+    /// Name of the node
+    pub node: String,
     #[command(flatten)]
     pub connection: ConnectionOptions,
 }

@@ -1,6 +1,7 @@
 //! `trefoil cluster`: reports whether the data of a cluster is safe, and creates the cluster secret.
 
 mod confirm_time;
+mod forget;
 mod format_version;
 mod secret;
 
@@ -43,6 +44,7 @@ pub async fn run(command: ClusterCommand) -> Result<()> {
     match command {
         ClusterCommand::Status(options) => status(options).await,
         ClusterCommand::ConfirmLoss(options) => confirm_loss(options).await,
+        ClusterCommand::Forget(options) => forget::run(&options.connection, &options.node).await,
         ClusterCommand::RaiseFormat(connection) => format_version::raise(&connection).await,
         ClusterCommand::ConfirmTime(connection) => confirm_time::run(&connection).await,
         ClusterCommand::CreateSecret(options) => {

@@ -36,6 +36,7 @@ mod detail;
 mod diagnosis;
 mod earlier_release;
 mod error_cache;
+mod expected_members;
 mod fitness;
 mod format_version;
 mod grafana;

@@ -17,6 +17,7 @@ pub async fn run(world: &Rc<World>) {
         }
     }
     world.sleep_until(END).await;
+    super::members::forget_former_names(&mut client).await;
     while let Err(problem) = check(&mut client).await {
         if world.now() >= RECOVERY_END {
             return world.fail(Check::NoRecovery, problem);
@@ -27,7 +28,9 @@ pub async fn run(world: &Rc<World>) {
 
 /// A cluster that calls itself healthy promises that it can lose one more disk.
 async fn promises_to_survive(client: &mut Client, loss: &Fault) -> bool {
-    let (node, world, time) = (client.any_node(), &client.world, loss.time.start);
+    // The others may be dead.
+    let node = loss.node().unwrap_or_else(|| client.any_node());
+    let (world, time) = (&client.world, loss.time.start);
     world.sleep_until(time - 1).await;
     let status = client.send(node, &Request::get("/cluster/status")).await.json();
     let new_faults =
@@ -35,7 +38,7 @@ async fn promises_to_survive(client: &mut Client, loss: &Fault) -> bool {
     status["healthy"] == true
         && world.now() < time
         && new_faults.count() == 1
-        && world.history.count(Role::Ingester) > 1
+        && world.history.count(Role::Ingester) > world.history.terminated_ingesters(time) + 1
 }
 
 async fn check(client: &mut Client) -> Result<(), String> {

@@ -7,7 +7,10 @@ use super::{
 use fastrand::Rng;
 
 /// The seeds of `--ci`. The tests of this module say what they must cover.
-pub const CI_SEEDS: &[u64] = &[18771, 3330, 213638, 132813, 20, 28, 1687, 20367];
+pub const CI_SEEDS: &[u64] = &[18771, 3330, 213638, 132813, 20, 28, 1687, 20367, 10791];
+
+/// The faults of members have random numbers of their own, which leave the other draws of a seed as they are.
+const MEMBERS_SALT: u64 = 0x9a45_cd88_8d59_f0d6;
 
 #[derive(Clone, Copy, PartialEq)]
 enum Family {
@@ -80,7 +83,48 @@ impl History {
         // A delete request flushes all rows, so some histories must do without one.
         let maintenance_percent = if history.is_cluster() { 70 } else { 30 };
         history.workloads.extend(chance(random, maintenance_percent).then_some(Workload::Maintenance));
+        if !history.workloads.contains(&Workload::Comparison) {
+            history.add_faults_of_members(&mut Rng::with_seed(seed ^ MEMBERS_SALT));
+        }
         history
+    }
+
+    fn add_faults_of_members(&mut self, random: &mut Rng) {
+        if self.count(Role::Ingester) > 1 && chance(random, 15) {
+            self.faults = self.successive_deaths(random);
+        }
+        let compactors = self.with_role(Role::Compactor, random);
+        // A node with a new name may rightly replace the only compactor with the longer retention.
+        let can_differ = compactors.len() > 1 && !self.faults.iter().any(Fault::renames_node);
+        if can_differ && self.workloads.contains(&Workload::Maintenance) && chance(random, 30) {
+            let kind = FaultKind::Node(compactors[0], NodeFault::ShortRetention);
+            self.faults.push(Fault { time: random.u32(WARM_UP..3 * MINUTE)..FAULTS_END, kind });
+        }
+        self.faults.sort_by_key(|fault| fault.time.start);
+    }
+
+    /// All ingesters but one die in turn, each when the rows of the one before are in blocks. The last one often loses its disk.
+    fn successive_deaths(&self, random: &mut Rng) -> Vec<Fault> {
+        let (mut ingesters, mut faults, mut start) =
+            (self.with_role(Role::Ingester, random), Vec::new(), WARM_UP);
+        let last = ingesters.pop();
+        for node in ingesters {
+            start += random.u32(40..80);
+            let kind = FaultKind::Node(node, NodeFault::Down(Stop::Kill { after_syncs: random.u8(..12) }));
+            faults.push(Fault { time: start..FAULTS_END, kind });
+        }
+        let loss = last.filter(|_| chance(random, 70)).map(|node| Fault {
+            time: FAULTS_END - MINUTE..FAULTS_END,
+            kind: FaultKind::Node(node, NodeFault::Down(Stop::Replace { has_new_name: false })),
+        });
+        faults.into_iter().chain(loss).collect()
+    }
+
+    /// The nodes with `role`, in random order.
+    fn with_role(&self, role: Role, random: &mut Rng) -> Vec<NodeId> {
+        let mut nodes: Vec<_> = self.node_ids().filter(|id| self.node(*id).roles.contains(&role)).collect();
+        random.shuffle(&mut nodes);
+        nodes
     }
 
     /// Pages are due only when a fault has lasted for minutes without any other, which a mix of faults rarely leaves time for.

@@ -61,6 +61,18 @@ impl History {
         self.node(node).roles.iter().all(has_spare) && others.clone().any(is_needed)
     }
 
+    /// Number of ingesters that have left gracefully at `time`. The cluster takes that for a scale-down, possibly to a single server.
+    pub fn terminated_ingesters(&self, time: Second) -> usize {
+        let is_terminated = |id: &NodeId| {
+            let has_left = |(during, fault): (&Range<Second>, NodeFault)| {
+                fault == NodeFault::Down(Stop::Terminate)
+                    && (during.start..during.end + FAILOVER_S).contains(&time)
+            };
+            self.node(*id).roles.contains(&Role::Ingester) && self.faults_of(*id).any(has_left)
+        };
+        self.node_ids().filter(is_terminated).count()
+    }
+
     pub fn may_have_lost_data(&self, time: Second) -> bool {
         self.risky_losses().any(|loss| loss.time.start <= time)
     }
@@ -108,6 +120,10 @@ impl Fault {
 
     pub fn steps_clock(&self) -> bool {
         matches!(self.kind, FaultKind::Sleep { .. } | FaultKind::Node(_, NodeFault::WrongClock { .. }))
+    }
+
+    pub fn renames_node(&self) -> bool {
+        matches!(self.kind, FaultKind::Node(_, NodeFault::Down(Stop::Replace { has_new_name: true })))
     }
 
     pub fn fills_disk(&self) -> bool {

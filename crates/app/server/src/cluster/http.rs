@@ -4,6 +4,7 @@ use super::disk_peers::DiskReports;
 use super::peer_reports::PeerReports;
 use super::{ClusterNode, ClusterTime, Network};
 use crate::alerting_switch::AlertingSwitch;
+use crate::retention::AgreedRetention;
 use crate::sources::Sources;
 use crate::stores::Stores;
 use api::cluster::{
@@ -14,11 +15,13 @@ use api::format_version::{FormatInfo, NodeRelease};
 use backup::older_blocks::MissingRows;
 use bucket::{Bucket, StoredFormat};
 use cluster::Members;
+use cluster::expected::ExpectedMembers;
 use cluster::fitness;
 use cluster::format_version::FormatVersion;
 use cluster::gossip::{Gossip, Notices};
 use cluster::handoff::Handoff;
 use cluster::identity::presence::Presence;
+use cluster::installation::ExpectedMember;
 use cluster::lost_rows::LostRows;
 use cluster::member::{Member, Role, State};
 use cluster::membership::MemberStatus;
@@ -34,6 +37,8 @@ pub struct HttpCluster {
     bucket: Bucket,
     format: Option<Arc<FormatVersion>>,
     members: Members,
+    expected: Arc<ExpectedMembers>,
+    retention: Arc<AgreedRetention>,
     sources: Arc<Sources>,
     own_roles: Vec<Role>,
     readiness: watch::Receiver<Option<&'static str>>,
@@ -63,6 +68,8 @@ impl HttpCluster {
             bucket: node.disks.bucket().clone(),
             format: node.format.get().cloned(),
             members: node.members.clone(),
+            expected: node.expected.clone(),
+            retention: node.retention.clone(),
             own_roles: node.members.own().configured_roles(),
             sources: node.sources.clone(),
             readiness: node.readiness.subscribe(),
@@ -127,6 +134,23 @@ impl HttpCluster {
             }
         }
         no_member(role)
+    }
+}
+
+/// A missing member of which only the installation's record knows. Its times are those of its last start.
+fn missing_info((name, member): (&Arc<str>, &ExpectedMember)) -> MemberInfo {
+    let started_ns = i64::try_from(member.incarnation).unwrap_or(0);
+    MemberInfo {
+        name: name.to_string(),
+        state: "UNHEALTHY",
+        address: String::new(),
+        zone: member.zone.clone(),
+        roles: Role::ALL.iter().copied().filter(|role| member.has_role(*role)).collect(),
+        is_read_only: false,
+        registered_ns: started_ns,
+        heard_ns: started_ns,
+        share: 0.0,
+        tokens: Vec::new(),
     }
 }
 
@@ -224,7 +248,10 @@ impl Cluster for HttpCluster {
                 tokens,
             }
         };
-        view.members().iter().map(info).collect()
+        let mut members: Vec<_> =
+            view.members().iter().map(info).chain(view.unlisted_members().map(missing_info)).collect();
+        members.sort_by(|a, b| a.name.cmp(&b.name));
+        members
     }
 
     fn join_addresses(&self) -> Vec<JoinAddressInfo> {
@@ -237,9 +264,17 @@ impl Cluster for HttpCluster {
         contacts.map(info).collect()
     }
 
-    fn forget(&self, name: &str) {
-        self.members.forget(name);
-        self.sources.dismiss(name);
+    fn forget<'a>(&'a self, name: &'a str) -> BoxFuture<'a, base::Result<bool>> {
+        Box::pin(async move {
+            let is_known = self.members.view().member(name).is_some() || self.sources.waits_for(name);
+            let was_expected = self.expected.forget(name).await;
+            // Rules stop waiting for the node also while the bucket is down.
+            if !was_expected.as_ref().is_err_and(|error| error.kind() == base::ErrorKind::Conflict) {
+                self.members.forget(name);
+                self.sources.dismiss(name);
+            }
+            Ok(was_expected? || is_known)
+        })
     }
 
     fn health(&self) -> BoxFuture<'_, ClusterHealth> {
@@ -269,6 +304,7 @@ impl Cluster for HttpCluster {
             problems.extend(self.alerting.problem().map(str::to_owned));
             notes.extend(self.alerting.note().map(str::to_owned));
             notes.extend(self.sources.notes());
+            notes.extend(self.retention.notes());
             notes.extend(self.older_blocks.iter().flat_map(|missing| missing.texts()));
             notes.extend(self.time.notes().await);
             let has_only_lost_blocks =

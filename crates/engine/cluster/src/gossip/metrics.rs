@@ -3,11 +3,10 @@
 use crate::fitness;
 use crate::health::{Health, Problem};
 use crate::losses::Losses;
-use crate::member::{Member, Role, State};
+use crate::member::{Role, State};
 use crate::view::View;
 use base::metrics::{Gauge, Metric, Registry};
 use model::BoxFuture;
-use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 
@@ -102,7 +101,7 @@ impl MemberMetrics {
                     current.problems.iter().filter(|one| matches!(one, Problem::MayBeLost(_)));
                 let counts = [directories, blocks, disks + lost_in_cluster.count() as u64];
                 self.losses.iter().zip(counts).for_each(|(gauge, count)| gauge.set(count as f64));
-                self.healthy.set(f64::from(u8::from(current.is_healthy() && counts == [0; 3])));
+                self.healthy.set(f64::from(u8::from(current.is_safe() && counts == [0; 3])));
                 if let Ok(Err(_)) = tokio::time::timeout(LOSSES_INTERVAL, health.changed()).await {
                     std::future::pending::<()>().await;
                 }
@@ -110,8 +109,8 @@ impl MemberMetrics {
         })
     }
 
-    /// Shows `view`. The `vanished` members count only in the state that Mimir's and Tempo's alerts select.
-    pub fn update(&self, view: &View, vanished: &[Arc<Member>]) {
+    /// Shows `view`.
+    pub fn update(&self, view: &View) {
         self.all.set(view.members().len() as f64);
         let own = view.member(view.own_name()).map(|own| &own.member);
         if let Some(own) = own.filter(|own| own.configured_roles().contains(&Role::Ingester)) {
@@ -133,8 +132,8 @@ impl MemberMetrics {
                 };
                 counts[state] += 1;
             }
-            let vanished = vanished.iter().filter(|member| member.roles.contains(role)).count() as u32;
-            for (gauge, count) in gauges.iter().zip(counts.into_iter().chain([counts[3] + vanished])) {
+            counts[3] += view.unlisted_members().filter(|(_, member)| member.has_role(*role)).count() as u32;
+            for (gauge, count) in gauges.iter().zip(counts.into_iter().chain([counts[3]])) {
                 gauge.set(f64::from(count));
             }
         }

@@ -1,5 +1,6 @@
 //! Content of the record of an installation.
 
+use crate::member::{Member, Role};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,14 +20,52 @@ pub struct Description {
     pub store_check: Option<String>,
     /// The members that should be running, by their names.
     pub members: BTreeMap<Arc<str>, ExpectedMember>,
+    /// The settings that destroy data, by the digests that members have. The server defines their form.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub retention: BTreeMap<Arc<str>, Arc<serde_json::Value>>,
     #[serde(flatten)]
     unknown: UnknownFields,
 }
 
-/// A member that has joined, and has neither left nor been forgotten.
+/// The members in the record, by their names.
+pub type Roster = BTreeMap<Arc<str>, ExpectedMember>;
+
+/// A member that has joined, and has been neither replaced nor forgotten.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ExpectedMember {
+    /// [`Member::incarnation`] of its last process.
+    pub incarnation: u64,
+    /// Names of its configured roles, which a later release may extend.
+    pub roles: Vec<String>,
+    /// Availability zone; empty where there are none.
+    pub zone: String,
+    /// [`Member::retention`] of its last process.
+    pub retention: Option<Arc<str>>,
+    /// Whether it runs its first process, and has not taken the place of another member.
+    pub is_new: bool,
+    /// Whether it has left gracefully. Only its retention still counts then, because it may just be restarting.
+    pub has_left: bool,
     #[serde(flatten)]
     unknown: UnknownFields,
+}
+
+impl ExpectedMember {
+    /// The entry of `member`, which follows the entry `before` of the same name.
+    pub(crate) fn of(member: &Member, before: Option<&Self>) -> Self {
+        Self {
+            incarnation: member.incarnation,
+            roles: member.configured_roles().iter().map(|role| role.name().to_owned()).collect(),
+            zone: member.zone.clone(),
+            retention: member.retention.clone(),
+            is_new: before.is_none_or(|before| before.is_new && before.incarnation == member.incarnation),
+            has_left: false,
+            unknown: before.map(|before| before.unknown.clone()).unwrap_or_default(),
+        }
+    }
+
+    /// Whether it is configured with `role`.
+    pub fn has_role(&self, role: Role) -> bool {
+        self.roles.iter().any(|name| name == role.name())
+    }
 }

@@ -121,13 +121,13 @@ fn a_lossy_network_slows_gossip_and_does_not_stop_it() {
 }
 
 #[test]
-fn the_dead_are_unhealthy_then_forgotten_and_stay_so() {
+fn the_dead_are_unhealthy_until_their_records_are_dropped_for_good() {
     let mut network = Network::new(7, 1);
     network.rounds_to_agree(20);
     network.nodes[3] = None;
     let rounds = network.rounds_to_agree(30);
     assert!((9..=16).contains(&rounds), "{rounds} rounds");
-    for _ in 0..FORGET_NS / ROUND_NS + 15 {
+    for _ in 0..RECORD_EXPIRY_NS / ROUND_NS + 15 {
         network.round();
     }
     for _ in 0..50 {
@@ -139,22 +139,19 @@ fn the_dead_are_unhealthy_then_forgotten_and_stay_so() {
 }
 
 #[test]
-fn a_dead_member_is_counted_until_an_operator_forgets_it_on_one_node() {
-    for minutes in [1, 20] {
-        let mut network = Network::new(5, 2);
-        network.rounds_to_agree(20);
-        network.nodes[3] = None;
-        let counts_after = |network: &mut Network, rounds| {
-            (0..rounds).for_each(|_| network.round());
-            let count = |node: &Membership| node.members(network.now_ns).len() + node.vanished().len();
-            Vec::from_iter(network.nodes.iter().flatten().map(count))
-        };
-        assert_eq!(counts_after(&mut network, minutes * 60), [5; 4]);
-        for name in ["node-003", "node-002"] {
-            network.nodes[1].as_mut().unwrap().forget(name, network.now_ns);
-        }
-        assert_eq!(counts_after(&mut network, 30), [4; 4], "the living member stays");
+fn an_operator_drops_the_record_of_a_dead_member_on_one_node() {
+    let mut network = Network::new(5, 2);
+    network.rounds_to_agree(20);
+    network.nodes[3] = None;
+    let counts_after = |network: &mut Network, rounds| {
+        (0..rounds).for_each(|_| network.round());
+        Vec::from_iter(network.nodes.iter().flatten().map(|node| node.members(network.now_ns).len()))
+    };
+    assert_eq!(counts_after(&mut network, 60), [5; 4]);
+    for name in ["node-003", "node-002"] {
+        network.nodes[1].as_mut().unwrap().forget(name, network.now_ns);
     }
+    assert_eq!(counts_after(&mut network, 30), [4; 4], "the living member stays");
 }
 
 #[test]

@@ -10,7 +10,7 @@
 use crate::block::BlockMeta;
 use crate::engine::Engine;
 use base::unit::{DAY_NS, HOUR_NS};
-use model::{PerSignal, TimeRange};
+use model::TimeRange;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
@@ -184,7 +184,7 @@ impl Engine {
             confirmed_ns: self.clock.confirmed_ns(),
             unflushed_ns: self.config.ingester.max_chunk_age.ns(),
         };
-        let size_max = PerSignal::from(compactor.retention_sizes())[self.signal].0;
+        let size_max = (self.size_limits)().block_bytes[self.signal];
         let (block_bytes, mut growth) = (size_bytes(&groups), Growth::default());
         let index_share = self.key_indexes.loaded_bytes() as f64 / block_bytes.max(1) as f64;
         growth.add(&Growth::of_signal(&groups, size_max, times), 1.0 + index_share);

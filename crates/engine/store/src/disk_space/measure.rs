@@ -70,7 +70,7 @@ pub fn measure(engines: &[&Arc<Engine>]) -> Vec<Disk> {
     let wal_bytes: u64 = engines.iter().map(|engine| engine.wal.usage().bytes).sum();
     let of_blocks = block_space.map(|space| {
         let usable_bytes = space.free_bytes + if first.block_disk.has_wal { wal_bytes } else { 0 };
-        let kept_free_bytes = first.config.compactor.retention_free_space.0;
+        let kept_free_bytes = (first.size_limits)().free_bytes;
         let forecast = forecast_all(engines);
         let growth = forecast.as_ref().map(|(_, growth)| growth).filter(|_| kept_free_bytes == 0);
         Disk {

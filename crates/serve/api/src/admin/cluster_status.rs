@@ -91,6 +91,20 @@ pub async fn raise_format(_: Administrator, State(context): State<Context>) -> H
     Ok(Json(serde_json::json!({"version": context.cluster().raise_format().await?})).into_response())
 }
 
+/// `POST /cluster/forget`
+pub async fn forget(_: Administrator, State(context): State<Context>, params: Params) -> HttpResult {
+    match params.get("node") {
+        "" => Err(HttpError::bad_request(
+            "the parameter node is missing: name the member that is gone for good",
+        )),
+        node if context.cluster().forget(node).await? => Ok(StatusCode::NO_CONTENT.into_response()),
+        // A status of 404 would mean that the server has no such call.
+        node => Err(HttpError::bad_request(format!(
+            "no member is called {node:?}, or it is already forgotten; `trefoil cluster status` lists the missing ones"
+        ))),
+    }
+}
+
 /// `POST /cluster/confirm-time`
 pub async fn confirm_time(_: Administrator, State(context): State<Context>, params: Params) -> HttpResult {
     let text = params.get("time");

@@ -171,6 +171,9 @@ impl Change {
 
     /// Lets nodes come.
     pub fn end(&self, cluster: &mut Cluster) {
+        if self.kind == Kind::Remove && self.is_sudden() {
+            cluster.removed.extend(self.names.iter().cloned());
+        }
         let coming: Vec<(usize, String)> = match &self.kind {
             Kind::Replace { name, place } => vec![(*place, name.clone())],
             Kind::Remove => Vec::new(),

@@ -18,6 +18,8 @@ pub struct Cluster {
     pub shared: SharedSettings,
     /// All nodes behind one name, as a load balancer shows them.
     pub server: ClusterClient,
+    /// Names of the nodes that were killed and get no replacement, so that an operator has to forget them.
+    pub removed: Vec<String>,
     _dir: TempDir,
 }
 
@@ -38,7 +40,7 @@ impl Cluster {
         };
         let nodes: Vec<Node> = (0..count).map(node).collect();
         let server = ClusterClient::new(nodes.iter().map(|node| node.url()).collect(), ANSWER_TIMEOUT);
-        Self { nodes, shared, server, _dir: dir }
+        Self { nodes, shared, server, removed: Vec::new(), _dir: dir }
     }
 
     /// Numbers of the nodes that have a process.

@@ -57,6 +57,14 @@ impl Status {
         }
     }
 
+    /// Forgets the missing nodes whose names `is_gone` accepts, as an operator does. A failure shows in the next status.
+    pub async fn forget_missing(&self, server: &ClusterClient, is_gone: impl Fn(&str) -> bool) {
+        let missing = self.problems.iter().filter_map(|problem| Some(problem.split_once(" is missing, ")?.0));
+        for name in missing.filter(|name| is_gone(name)) {
+            let _ = server.post(&format!("/cluster/forget?node={name}")).await;
+        }
+    }
+
     /// Whether any node can lose its disk. The disk of a single ingester is the only copy.
     pub fn allows_loss(&self) -> bool {
         self.is_healthy && self.active > 1
@@ -80,6 +88,9 @@ pub async fn wait(cluster: &mut Cluster, began: Instant, is_sudden: bool, watch:
             }
             return began.elapsed();
         };
+        status
+            .forget_missing(&cluster.server, |name| cluster.removed.iter().any(|removed| removed == name))
+            .await;
         if status.allows_loss() {
             healthy_since.get_or_insert_with(Instant::now);
         } else {

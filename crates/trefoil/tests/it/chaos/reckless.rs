@@ -105,6 +105,8 @@ async fn settle(cluster: &mut Cluster, must: bool) -> Status {
         cluster.nodes.iter_mut().for_each(|node| node.check_process());
         cluster.server.turn();
         let status = ask(cluster).await;
+        // Changes overlap here, so a node may go before it has replaced another one.
+        status.forget_missing(&cluster.server, |_| must).await;
         // Numbers of rows and seconds change all the time.
         let text: String = status.to_string().chars().filter(|c| !c.is_ascii_digit()).collect();
         if text != last.0 {

@@ -75,3 +75,12 @@ fn ci_compares_a_cluster_and_a_single_server_with_their_runs_without_faults() {
         BTreeSet::from([false, true])
     );
 }
+
+#[test]
+fn a_cluster_of_ci_has_successive_deaths_and_loses_the_last_disk() {
+    let has_deaths = |history: &History| {
+        let lasting = || history.faults.iter().filter(|fault| fault.time.end == FAULTS_END);
+        lasting().filter(|fault| fault.is_restart()).count() > 1 && lasting().any(Fault::loses_disk)
+    };
+    assert!(clusters().iter().any(has_deaths));
+}

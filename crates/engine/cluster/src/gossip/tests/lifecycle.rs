@@ -316,7 +316,7 @@ async fn both_sides_of_a_partition_say_so_and_remember_each_other() {
         world.network.set_fault(&address(2), &address(1), fault);
     };
     set_fault(Some(Fault::Refuses));
-    for silence_ns in [2 * crate::membership::UNHEALTHY_NS, crate::membership::FORGET_NS] {
+    for silence_ns in [2 * crate::membership::UNHEALTHY_NS, crate::membership::RECORD_EXPIRY_NS] {
         for (process, other) in [(&a, "b"), (&b, "a")] {
             process.gossip.members.release(other, &crate::member::unknown_disk_of(other));
             process.gossip.members.clock().advance(silence_ns);

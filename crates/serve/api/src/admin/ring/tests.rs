@@ -60,8 +60,9 @@ impl Cluster for TestCluster {
         }]
     }
 
-    fn forget(&self, name: &str) {
+    fn forget<'a>(&'a self, name: &'a str) -> model::BoxFuture<'a, base::Result<bool>> {
         self.forgotten.lock().push(name.to_owned());
+        Box::pin(std::future::ready(Ok(true)))
     }
 }
 

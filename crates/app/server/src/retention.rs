@@ -1,0 +1,169 @@
+//! The retention that this process applies: the longest of all compactors, including those that are down.
+//!
+//! The settings of this node are never copied into the result. Each lookup combines its current limits with the settings of the others,
+//! so a reloaded runtime file cannot delete anything before it has been compared.
+
+mod differences;
+mod settings;
+
+pub use settings::RetentionSettings;
+
+use arc_swap::ArcSwap;
+use base::{Warning, Warnings};
+use cluster::expected::{ExpectedMembers, PeerRetention};
+use cluster::member::{Member, Role};
+use config::Config;
+use differences::{Group, describe};
+use model::TenantLimits;
+use serde::Deserialize as _;
+use settings::TenantRetention;
+use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+use store::{ReadSizeLimits, SizeLimits};
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep_until};
+
+/// Time for which compactors may disagree without a warning, as they do during a rollout.
+const ROLLOUT_TIME: Duration = Duration::from_secs(300);
+
+static DISAGREEMENT: Warning = Warning {
+    cause: "the compactors disagree about retention, so the longest period holds",
+    fix: "give them the same settings, whose difference `trefoil cluster status` names",
+};
+
+static UNREAD: Warning = Warning {
+    cause: "retention is suspended, because the installation's record has not been read since the start",
+    fix: "restore the access to `cluster/installation` in the bucket, whose error is in the log",
+};
+
+/// Combines the retention of this node with that of the other compactors.
+pub struct AgreedRetention {
+    name: Arc<str>,
+    is_compactor: bool,
+    own: OnceLock<watch::Receiver<Arc<RetentionSettings>>>,
+    state: ArcSwap<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// The different settings of the other compactors. Unknown ones count as the default, which keeps everything.
+    others: Vec<Arc<RetentionSettings>>,
+    /// Sentences for the status.
+    notes: Vec<String>,
+    /// Whether compactors that have not left disagree, so that only an operator can end it.
+    is_disputed: bool,
+    /// Tenants whose overrides differ. Only the log has them, because the status needs no token.
+    tenants: Vec<String>,
+}
+
+impl AgreedRetention {
+    /// Keeps everything until [`AgreedRetention::run`] knows the other compactors. `member` is this node.
+    pub fn new(member: &Member) -> Arc<Self> {
+        let is_compactor = member.configured_roles().contains(&Role::Compactor);
+        let state = ArcSwap::from_pointee(State { others: vec![Arc::default()], ..State::default() });
+        Arc::new(Self { name: member.name.clone(), is_compactor, own: OnceLock::new(), state })
+    }
+
+    /// Sets the source of the settings of this node. Call it before [`AgreedRetention::run`].
+    pub fn set_own(&self, own: watch::Receiver<Arc<RetentionSettings>>) {
+        let _ = self.own.set(own);
+    }
+
+    /// `limits` with the agreed retention, for the code that destroys data.
+    pub fn limits(self: &Arc<Self>, config: &Config, limits: TenantLimits) -> TenantLimits {
+        let (agreed, is_enabled) = (self.clone(), config.compactor.retention_enabled);
+        Arc::new(move |tenant| {
+            let (mut limits, state) = (limits(tenant), agreed.state.load());
+            for other in state.others.iter().map(|settings| settings.of(tenant.as_str())) {
+                if *other != TenantRetention::new(&limits, is_enabled) {
+                    other.extend(Arc::make_mut(&mut limits));
+                }
+            }
+            limits
+        })
+    }
+
+    /// The agreed limits on the size of stored data.
+    pub fn size_limits(self: &Arc<Self>, config: &Config) -> ReadSizeLimits {
+        let (agreed, own) = (self.clone(), SizeLimits::of(config));
+        Arc::new(move || {
+            agreed.state.load().others.iter().fold(own, |limits, other| other.extend_sizes(limits))
+        })
+    }
+
+    /// Sentences about the differences between the compactors.
+    pub fn notes(&self) -> Vec<String> {
+        self.state.load().notes.clone()
+    }
+
+    /// Runs `expected`, announces the own settings through it, and follows those of the others. Runs until it is dropped.
+    pub async fn run(&self, expected: &ExpectedMembers, warnings: &Warnings) {
+        // The settings come first, so that the first entry of this node in the record has them.
+        tokio::join!(biased; self.follow(expected, warnings), expected.run());
+    }
+
+    async fn follow(&self, expected: &ExpectedMembers, warnings: &Warnings) {
+        let Some(mut own) = self.own.get().cloned() else { return };
+        let (mut peers, mut warn_at) = (expected.watch_peer_retention(), None::<Instant>);
+        loop {
+            let (settings, known) = (own.borrow_and_update().clone(), peers.borrow_and_update().clone());
+            expected.set_retention(serde_json::to_value(&*settings).unwrap_or_default());
+            if let Some(peers) = &known {
+                self.update(&settings, peers);
+            }
+            let is_unread = known.is_none() && *settings != RetentionSettings::default();
+            let is_held = self.is_compactor && (is_unread || self.state.load().is_disputed);
+            warn_at = is_held.then(|| warn_at.unwrap_or_else(|| Instant::now() + ROLLOUT_TIME));
+            let is_lasting = warn_at.is_some_and(|at| at <= Instant::now());
+            warnings.set(&DISAGREEMENT, "", is_lasting && !is_unread);
+            warnings.set(&UNREAD, "", is_lasting && is_unread);
+            tokio::select! {
+                // With a fixed order, simulations can be repeated.
+                biased;
+                Ok(()) = own.changed() => {}
+                Ok(()) = peers.changed() => {}
+                () = sleep_until(warn_at.unwrap_or_else(Instant::now)), if is_held && !is_lasting => {}
+                else => return,
+            }
+        }
+    }
+
+    fn update(&self, own: &Arc<RetentionSettings>, peers: &[PeerRetention]) {
+        let state = State::new(self.is_compactor.then_some((&self.name, own)), peers);
+        if self.is_compactor && state.notes != self.state.load().notes {
+            for note in &state.notes {
+                tracing::warn!(tenants = state.tenants.join(" "), "{note}");
+            }
+        }
+        self.state.store(Arc::new(state));
+    }
+}
+
+impl State {
+    /// Compares `peers` with each other, and with the name and settings of this node if it is a compactor.
+    fn new(own: Option<(&Arc<str>, &Arc<RetentionSettings>)>, peers: &[PeerRetention]) -> Self {
+        let (mut parsed, mut groups, mut unknown) = (BTreeMap::new(), Vec::new(), Vec::new());
+        for PeerRetention { node, settings, has_left } in peers {
+            let settings = settings.as_ref().and_then(|(digest, value)| {
+                let parse = || RetentionSettings::deserialize(&**value).ok().map(Arc::new);
+                parsed.entry(digest).or_insert_with(parse).clone()
+            });
+            match settings {
+                Some(settings) => Group::add(&mut groups, &settings, node, *has_left),
+                None => unknown.push(node.clone()),
+            }
+        }
+        let mut others: Vec<_> = groups.iter().map(|group| group.settings.clone()).collect();
+        others.extend((!unknown.is_empty()).then(Arc::default));
+        if let Some((name, settings)) = own {
+            Group::add(&mut groups, settings, name, false);
+        }
+        let (notes, tenants) = describe(&groups, &unknown);
+        let is_disputed = groups.iter().filter(|group| !group.staying.is_empty()).count() > 1;
+        Self { others, notes, is_disputed, tenants }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,136 @@
+//! The settings that destroy stored data, in the form in which the installation's record has them.
+//!
+//! A missing field keeps everything, and an unknown one makes the settings unreadable, which keeps everything too.
+
+use base::unit::Period;
+use config::Config;
+use model::limits::{AggregationRule, DownsamplingRule, StreamRetention};
+use model::{Limits, PerSignal, Signal};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use store::SizeLimits;
+
+const MILLION: f64 = 1e6;
+
+/// The settings of one node. Those without effect are left out, so nodes that delete the same data have equal settings.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct RetentionSettings {
+    /// Maximum sizes in the order of [`Signal::ALL`]; 0 for no limit.
+    pub(super) size_bytes: [u64; 3],
+    pub(super) free_bytes: u64,
+    pub(super) defaults: TenantRetention,
+    /// The tenants that differ from `defaults`.
+    pub(super) overrides: BTreeMap<String, TenantRetention>,
+}
+
+/// The limits of one tenant that destroy data.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct TenantRetention {
+    /// In the order of [`Signal::ALL`]; 0 keeps data forever.
+    pub periods: [Period; 3],
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub streams: Vec<StreamRetention>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub downsampling: Vec<DownsamplingRule>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub label_aggregation: Vec<AggregationRule>,
+    /// Age at which traces are sampled, and the millionths of them that stay. A float might not be read back exactly.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub trace_sampling: Option<(Period, u32)>,
+}
+
+impl RetentionSettings {
+    /// The settings in `config`, without overrides.
+    pub fn new(config: &Config) -> Self {
+        let (compactor, is_enabled) = (&config.compactor, config.compactor.retention_enabled);
+        Self {
+            size_bytes: compactor.retention_sizes().map(|size| if is_enabled { size.0 } else { 0 }),
+            free_bytes: compactor.retention_free_space.0,
+            defaults: TenantRetention::new(&config.limits_config, is_enabled),
+            overrides: BTreeMap::new(),
+        }
+    }
+
+    /// These settings with other `overrides`. `is_enabled` is `compactor.retention_enabled`.
+    #[must_use]
+    pub fn with_overrides(&self, is_enabled: bool, overrides: &BTreeMap<String, Arc<Limits>>) -> Self {
+        let all = overrides
+            .iter()
+            .map(|(tenant, limits)| (tenant.clone(), TenantRetention::new(limits, is_enabled)));
+        Self { overrides: all.filter(|(_, retention)| *retention != self.defaults).collect(), ..self.clone() }
+    }
+
+    pub(super) fn of(&self, tenant: &str) -> &TenantRetention {
+        self.overrides.get(tenant).unwrap_or(&self.defaults)
+    }
+
+    /// The limits that remove only what both `limits` and these settings remove.
+    pub(super) fn extend_sizes(&self, limits: SizeLimits) -> SizeLimits {
+        let own = PerSignal::from(self.size_bytes);
+        let largest = |signal: Signal| match (limits.block_bytes[signal], own[signal]) {
+            (0, _) | (_, 0) => 0,
+            (one, other) => u64::max(one, other),
+        };
+        SizeLimits {
+            block_bytes: PerSignal::new(largest),
+            free_bytes: limits.free_bytes.min(self.free_bytes),
+        }
+    }
+}
+
+impl TenantRetention {
+    /// `is_enabled` is `compactor.retention_enabled`.
+    pub fn new(limits: &Limits, is_enabled: bool) -> Self {
+        let (after, share) = (limits.trace_sampling_after, limits.trace_sampling_share.clamp(0.0, 1.0));
+        Self {
+            periods: Signal::ALL
+                .map(|signal| if is_enabled { signal.retention_period(limits) } else { Period(0) }),
+            streams: if is_enabled { limits.retention_stream.clone() } else { Vec::new() },
+            downsampling: limits.downsampling.clone(),
+            label_aggregation: limits.label_aggregation.clone(),
+            trace_sampling: (!after.is_zero()).then(|| (after, (share * MILLION).round() as u32)),
+        }
+    }
+
+    /// Changes `limits` so that they destroy only what this retention destroys too.
+    ///
+    /// Whether two selectors overlap cannot be decided. So if the stream rules of a signal differ, their longest period holds for all
+    /// its streams, and rules for downsampling or aggregation that differ are suspended.
+    pub fn extend(&self, limits: &mut Limits) {
+        for (signal, period) in Signal::ALL.into_iter().zip(self.periods) {
+            let own = signal.stream_retention(limits);
+            let other = self.streams.iter().filter(|rule| rule.signal == signal.name());
+            let mut period = longest(period, signal.retention_period(limits));
+            if !other.clone().eq(&own) {
+                period = other.chain(&own).map(|rule| rule.period).fold(period, longest);
+                limits.retention_stream.retain(|rule| rule.signal != signal.name());
+                // Aggregation spares the labels by which stream rules select.
+                if signal == Signal::Sample {
+                    limits.label_aggregation.clear();
+                }
+            }
+            match signal {
+                Signal::Line => limits.retention_period = period,
+                Signal::Sample => limits.compactor_blocks_retention_period = period,
+                Signal::Span => limits.block_retention = period,
+            }
+        }
+        if limits.downsampling != self.downsampling {
+            limits.downsampling.clear();
+        }
+        if limits.label_aggregation != self.label_aggregation {
+            limits.label_aggregation.clear();
+        }
+        let (after, millionths) = self.trace_sampling.unwrap_or_default();
+        limits.trace_sampling_after = longest(limits.trace_sampling_after, after);
+        limits.trace_sampling_share = limits.trace_sampling_share.max(f64::from(millionths) / MILLION);
+    }
+}
+
+/// The longer period. 0 keeps data forever.
+fn longest(a: Period, b: Period) -> Period {
+    if a.is_zero() || b.is_zero() { Period(0) } else { a.max(b) }
+}

@@ -1,0 +1,25 @@
+//! Limits on the size of stored blocks, which the other compactors of a cluster can extend.
+
+use config::Config;
+use model::PerSignal;
+use std::sync::Arc;
+
+/// Limits on the size of stored blocks. 0 stands for no limit.
+#[derive(Clone, Copy, Debug)]
+pub struct SizeLimits {
+    /// Maximum size of all blocks of each signal.
+    pub block_bytes: PerSignal<u64>,
+    /// Space that stays free on the disk of the blocks.
+    pub free_bytes: u64,
+}
+
+impl SizeLimits {
+    /// The limits in `config`.
+    pub fn of(config: &Config) -> Self {
+        let block_bytes = PerSignal::from(config.compactor.retention_sizes().map(|size| size.0));
+        Self { block_bytes, free_bytes: config.compactor.retention_free_space.0 }
+    }
+}
+
+/// Returns the current [`SizeLimits`].
+pub type ReadSizeLimits = Arc<dyn Fn() -> SizeLimits + Send + Sync>;
