@@ -283,6 +283,32 @@ def test_disk_filling(tmp_path: Path) -> None:
     assert firing(readings, tmp_path) == {"TrefoilDiskFilling"}
 
 
+@pytest.mark.parametrize(("samples", "fires"), [(range(3), False), (range(40, 120), False), (range(120), True)])
+def test_disk_forecast_needs_a_long_and_present_series(samples: range, fires: bool, tmp_path: Path) -> None:
+    """Half of a disk is free, and a thousandth of it goes every half minute."""
+    labels = RELEASE | {"instance": "localhost:3100", "trefoil_node": "host-1"}
+    free = " ".join(str(500 - number) if number in samples else "_" for number in range(120))
+    values = {series("trefoil_disk_free_bytes", labels): free, series("trefoil_disk_size_bytes", labels): "1000x120"}
+    alerts = [alert for alert in evaluate([RULES], values, "30s", "45m", tmp_path) if alert["alertname"] == "TrefoilDiskFilling"]
+    assert [alert["trefoil_node"] for alert in alerts] == ["host-1"] * fires
+
+
+def test_missing_node_is_named(tmp_path: Path) -> None:
+    """Each host scrapes only itself, so no `up` is 0."""
+    labels = {"job": "trefoil", "instance": "localhost:3100", "trefoil_node": "host-0"}
+    names = {
+        "loki_build_info": {"goversion": "rustc 1.95"},
+        "loki_ring_members": {"state": "UNHEALTHY"},
+        "trefoil_problems": {"alert": "TrefoilNodeMissing", "node": "host-2"},
+    }
+    inputs = [{"series": series(name, own, labels), "values": "1x10"} for name, own in names.items()]
+    # A test that expects silence fails, and prints what fires.
+    test = {"input_series": inputs, "alert_rule_test": [{"eval_time": "8m", "alertname": "TrefoilNodeAway"}]}
+    (tmp_path / "test.yaml").write_text(json.dumps({"rule_files": [str(RULES)], "tests": [test]}))
+    done = subprocess.run([PROGRAM, "rules", "test", str(tmp_path / "test.yaml")], capture_output=True, text=True, check=False)
+    assert '"host-2 does not answer."' in done.stdout, done.stdout + done.stderr
+
+
 @pytest.mark.skipif(not IS_ROOT, reason="needs root")
 def test_full_disk(tmp_path: Path) -> None:
     data = tmp_path / "data"

@@ -34,7 +34,7 @@ const VIEWS: Record<string, (shop: Shop, times: string) => string[] | Promise<st
   'add-data': () => [''],
   targets: () => [''],
   usage: () => [''],
-  server: () => ['', 'view=agents', 'view=queries', 'view=space'],
+  server: () => ['', 'view=dashboard', 'view=agents', 'view=queries', 'view=space'],
 }
 
 const failedCharge = ({ data }: Shop) => data.lines.find((line) => line.text.includes('charge failed'))

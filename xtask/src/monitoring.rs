@@ -59,10 +59,11 @@ fn dashboard_path() -> PathBuf {
     source::root().join("deploy/chart/monitoring/trefoil.json")
 }
 
-/// Words of `text` that have the prefix of one of our metrics.
+/// Words of `text` that have the prefix of one of our metrics, except the label `trefoil_node`.
 fn metric_names(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').filter(|word| {
         ["trefoil_", "loki_", "tempo_", "cortex_"].iter().any(|prefix| word.starts_with(prefix))
+            && *word != "trefoil_node"
     })
 }
 

@@ -1,8 +1,8 @@
 # Alerts on Trefoil itself, for Prometheus or for Trefoil's own ruler. Each says what happens, what users notice, and what to do.
 #
 # Loki, Mimir and Tempo have metrics of the same names. Those of Trefoil come from a process with `loki_build_info` that was made by
-# a Rust compiler. Alerts keep the labels that name the process: `cluster`, `namespace`, `pod` and `instance`. What concerns a whole
-# release or a tenant keeps the first two, so that there is one alert, and not one from each pod.
+# a Rust compiler. Alerts keep the labels that name the process: `cluster`, `namespace`, `pod`, `instance` and `trefoil_node`.
+# What concerns a whole release or a tenant keeps the first two, so that there is one alert, and not one from each pod.
 groups:
   - name: trefoil
     rules:
@@ -20,10 +20,10 @@ groups:
           action: Look at the state and the log of the pods or of the service. After a release was deleted on purpose, this ends a day later.
       - alert: TrefoilRequestErrors
         expr: |
-          sum by (cluster, namespace, pod, instance, route) (
+          sum by (cluster, namespace, pod, instance, trefoil_node, route) (
             rate(loki_request_duration_seconds_count{status_code=~"5.."}[5m])
               and on (job, instance) loki_build_info{goversion=~"rustc.+"}
-          ) / sum by (cluster, namespace, pod, instance, route) (rate(loki_request_duration_seconds_count[5m])) > 0.1
+          ) / sum by (cluster, namespace, pod, instance, trefoil_node, route) (rate(loki_request_duration_seconds_count[5m])) > 0.1
         for: 15m
         labels: {severity: critical}
         annotations:
@@ -32,7 +32,7 @@ groups:
           action: The server's log has the reason of each failure.
       - alert: TrefoilPanic
         expr: |
-          sum by (cluster, namespace, pod, instance) (
+          sum by (cluster, namespace, pod, instance, trefoil_node) (
             increase(loki_panic_total[10m]) and on (job, instance) loki_build_info{goversion=~"rustc.+"}
           ) > 0
         for: 0m
@@ -95,7 +95,7 @@ groups:
           action: Look for a rule or a script that makes too many, or raise the limit.
       - alert: TrefoilLimitsNotLoaded
         expr: |
-          min by (cluster, namespace, pod, instance) (
+          min by (cluster, namespace, pod, instance, trefoil_node) (
             loki_runtime_config_last_reload_successful and on (job, instance) loki_build_info{goversion=~"rustc.+"}
           ) == 0
         for: 5m
@@ -107,7 +107,7 @@ groups:
       - alert: TrefoilTaskPanic
         # The counter of a task that runs once begins with its first panic. An increase would not show that.
         expr: |
-          sum by (cluster, namespace, pod, instance, task) (
+          sum by (cluster, namespace, pod, instance, trefoil_node, task) (
             increase(trefoil_task_panics_total[10m]) > 0
               or (trefoil_task_panics_total > 0 unless trefoil_task_panics_total offset 10m)
           )
@@ -118,7 +118,7 @@ groups:
           impact: The task has started again, or one piece of its work has failed. If it keeps failing, its work is not done.
           action: The server's log has the place of the bug. Please report it.
       - alert: TrefoilClockBehind
-        expr: max by (cluster, namespace, pod, instance) (trefoil_clock_behind_seconds) > 60
+        expr: max by (cluster, namespace, pod, instance, trefoil_node) (trefoil_clock_behind_seconds) > 60
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -127,7 +127,7 @@ groups:
           action: Correct the clock of the node, for example with chrony. If it is right, correct those of the senders.
       - alert: TrefoilClockUnconfirmed
         # The time service, the object store or other nodes settle most doubts within minutes.
-        expr: max by (cluster, namespace, pod, instance) (trefoil_clock_unconfirmed_seconds) > 0
+        expr: max by (cluster, namespace, pod, instance, trefoil_node) (trefoil_clock_unconfirmed_seconds) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -135,10 +135,14 @@ groups:
           impact: Retention and delete requests lag by that much, so storage grows.
           action: '`trefoil cluster status` shows the time and the cause. If the clock is wrong, correct it. If it is right, run `trefoil cluster confirm-time`.'
       - alert: TrefoilDiskFilling
+        # A forecast needs a series that goes on, and has half an hour of samples.
         expr: |
-          min by (cluster, namespace, pod, instance) (
+          min by (cluster, namespace, pod, instance, trefoil_node) (
             trefoil_disk_free_bytes / trefoil_disk_size_bytes < 0.1
-              or predict_linear(trefoil_disk_free_bytes[1h], 4 * 3600) < 0
+              or (
+                predict_linear(trefoil_disk_free_bytes[1h], 4 * 3600) < 0
+                  and trefoil_disk_free_bytes and trefoil_disk_free_bytes offset 30m
+              )
           )
         for: 10m
         labels: {severity: warning}
@@ -147,7 +151,7 @@ groups:
           impact: None yet. With a full disk pushes get status 503, and agents send them again later.
           action: Enlarge the volume, or keep less. With compactor.retention_free_space the oldest blocks on the disk make room.
       - alert: TrefoilLogDiskFull
-        expr: sum by (cluster, namespace, pod, instance, log) (increase(trefoil_wal_disk_full_failures_total[5m])) > 0
+        expr: sum by (cluster, namespace, pod, instance, trefoil_node, log) (increase(trefoil_wal_disk_full_failures_total[5m])) > 0
         for: 0m
         labels: {severity: critical}
         annotations:
@@ -156,7 +160,7 @@ groups:
           action: Enlarge the volume. Space is freed when data is flushed to the object store.
       - alert: TrefoilLogDamaged
         # Damage is found at the start, before the first value is read. An increase would not show it.
-        expr: sum by (cluster, namespace, pod, instance, log) (trefoil_wal_corruptions_total) > 0
+        expr: sum by (cluster, namespace, pod, instance, trefoil_node, log) (trefoil_wal_corruptions_total) > 0
         for: 0m
         labels: {severity: critical}
         annotations:
@@ -166,7 +170,7 @@ groups:
       - alert: TrefoilSlowDisk
         expr: |
           histogram_quantile(0.99,
-            sum by (le, cluster, namespace, pod, instance, log) (rate(trefoil_wal_sync_seconds_bucket[5m]))) > 0.5
+            sum by (le, cluster, namespace, pod, instance, trefoil_node, log) (rate(trefoil_wal_sync_seconds_bucket[5m]))) > 0.5
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -174,7 +178,7 @@ groups:
           impact: Pushes wait for the disk.
           action: Use a faster volume, or one that no other program writes to.
       - alert: TrefoilFlushFailing
-        expr: max by (cluster, namespace, pod, instance, signal) (trefoil_store_flush_failing_seconds) > 0
+        expr: max by (cluster, namespace, pod, instance, trefoil_node, signal) (trefoil_store_flush_failing_seconds) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -183,10 +187,10 @@ groups:
           action: '`trefoil status` has the cause. Check the address, the credentials and the state of the object store.'
       - alert: TrefoilObjectStoreErrors
         expr: |
-          sum by (cluster, namespace, pod, instance, operation) (
+          sum by (cluster, namespace, pod, instance, trefoil_node, operation) (
             rate(loki_objstore_bucket_operation_failures_total[5m])
               and on (job, instance) loki_build_info{goversion=~"rustc.+"}
-          ) / sum by (cluster, namespace, pod, instance, operation) (rate(loki_objstore_bucket_operations_total[5m])) > 0.05
+          ) / sum by (cluster, namespace, pod, instance, trefoil_node, operation) (rate(loki_objstore_bucket_operations_total[5m])) > 0.05
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -224,14 +228,14 @@ groups:
           action: '`lastError` in /prometheus/api/v1/rules has the reason. Bring back the nodes or the object store. If a disk is lost for good, `trefoil cluster confirm-loss NODE` lets the rules resume.'
       - alert: TrefoilNodeAway
         # A process of the last week that Prometheus still scrapes, or a pod that Kubernetes still wants, as kube-state-metrics tells.
-        # Where neither is known, the other nodes miss it until it is replaced or forgotten.
+        # Where neither is known, the other nodes miss it until it is replaced or forgotten; `trefoil_problems` has its name.
         expr: |
           group by (cluster, namespace, pod) (
             last_over_time(loki_build_info{goversion=~"rustc.+", pod!=""}[1w])
               and on (namespace, pod) (up{pod!=""} == 0 or kube_pod_status_ready{condition="true"} == 0)
           )
-          or group by (cluster, namespace, instance) (
-            last_over_time(loki_build_info{goversion=~"rustc.+", pod=""}[1w]) and on (job, instance) up == 0
+          or group by (cluster, namespace, instance, trefoil_node) (
+            last_over_time(loki_build_info{goversion=~"rustc.+", pod=""}[1w]) and on (job, instance, trefoil_node) up == 0
           )
           or on (cluster, namespace) group by (cluster, namespace) (
             loki_ring_members{state="UNHEALTHY"} > 0 and on (job, instance) loki_build_info{goversion=~"rustc.+"}
@@ -239,15 +243,19 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ with $labels.pod }}{{ . }}{{ else }}{{ with $labels.instance }}{{ . }}{{ else }}A node{{ end }}{{ end }} does not answer.'
+          summary: >-
+            {{ with or $labels.pod $labels.trefoil_node $labels.instance }}{{ . }}{{ else -}}
+            {{ $missing := printf "trefoil_problems{alert='TrefoilNodeMissing', cluster='%s', namespace='%s'}" $labels.cluster $labels.namespace -}}
+            {{ range $at, $one := printf "group by (node) (%s)" $missing | query }}{{ if $at }}, {{ end }}{{ $one.Labels.node }}{{ else }}A node{{ end -}}
+            {{ end }} does not answer.
           impact: Other nodes take over its work. The failure of further nodes may reject pushes and hide new data.
           action: Start it again or replace it. The page /ring names the nodes. If it is not needed any more, remove the pod or the target of Prometheus.
       - alert: TrefoilNodeUnfit
-        expr: max by (cluster, namespace, pod, instance, cause) (trefoil_node_unfit) == 1
+        expr: max by (cluster, namespace, pod, instance, trefoil_node, cause) (trefoil_node_unfit) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ with $labels.pod }}{{ . }}{{ else }}{{ $labels.instance }}{{ end }} is unfit because of its {{ $labels.cause }}.'
+          summary: '{{ or $labels.pod $labels.trefoil_node $labels.instance }} is unfit because of its {{ $labels.cause }}.'
           impact: Other nodes do its work. If none has its role, it may answer with a wrong time or with outdated tokens and silences.
           action: '`trefoil cluster status` has the reason. Correct the time of its host, or its credentials and its connection to the object store.'
       - alert: TrefoilRowsAtRisk
@@ -260,7 +268,7 @@ groups:
           impact: Queries over missing data are incomplete. With too few replicas, the loss of one more node may lose data, and upgrades and drains of nodes wait.
           action: '`trefoil cluster status` says what is missing. Bring back nodes that are down, with their disks, and check that the object store takes blocks. If a disk is lost for good, `trefoil cluster confirm-loss NODE` accepts it; for blocks, restore a backup or add `--all`.'
       - alert: TrefoilCopiesMissing
-        expr: max by (cluster, namespace, pod, instance) (trefoil_copies_missing_records) > 0
+        expr: max by (cluster, namespace, pod, instance, trefoil_node) (trefoil_copies_missing_records) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -276,7 +284,7 @@ groups:
           impact: Queries and rules do not see new data. That data is lost when the retention of the topic runs out.
           action: The log says if a limit delays ingestion. Otherwise add servers, and partitions if there are not more than servers.
       - alert: TrefoilKafkaFailing
-        expr: sum by (cluster, namespace, pod, instance, group, cause) (rate(trefoil_kafka_errors_total[5m])) > 0
+        expr: sum by (cluster, namespace, pod, instance, trefoil_node, group, cause) (rate(trefoil_kafka_errors_total[5m])) > 0
         for: 15m
         labels: {severity: warning}
         annotations:

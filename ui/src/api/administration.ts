@@ -67,13 +67,23 @@ export const fetchLogLevel = (signal?: AbortSignal) => getText('log_level', {}, 
 export const setLogLevel = (level: string) => getText('log_level', { log_level: level }, { method: 'POST' })
 
 export interface ClusterStatus {
-  /** Reasons for which the loss of one more node could lose data. */
-  problems: string[]
-  /** Conditions that last until somebody acts, each as `CAUSE; FIX`. */
-  warnings?: string[]
-  /** Names the nodes that have been unable to store a block for minutes, and the cause. */
-  flush_failure?: string
+  /** Everything that needs a person. `text` has the nodes, the cause and the fix. */
+  findings?: { kind: string; summary: string; text: string }[]
+  /** Whether problems raise no alerts, although the operator has not chosen that. */
+  offers_alerts?: boolean
 }
+
+/** Figures of one process over the last day. */
+export interface NodeHistory {
+  node: string
+  /** Unix seconds, ascending. */
+  times: number[]
+  /** Counters are totals since the start of the process. */
+  values: Record<string, (number | null)[]>
+}
+
+export const fetchHistory = (signal?: AbortSignal) =>
+  getJson<{ nodes: NodeHistory[]; unanswered: string[] }>('cluster/history', {}, { signal })
 
 export const fetchClusterStatus = (signal?: AbortSignal) => getJson<ClusterStatus>('cluster/status', {}, { signal })
 

@@ -18,6 +18,12 @@ impl BuiltIn {
     pub const UNDELIVERED: Self = Self { name: "TrefoilAlertsUndelivered", severity: "warning" };
     pub const DISK_RUNNING_OUT: Self = Self { name: "TrefoilDiskRunningOut", severity: "warning" };
     pub const DISK_FULL: Self = Self { name: "TrefoilDiskFull", severity: "critical" };
+    pub const NODE_MISSING: Self = Self { name: "TrefoilNodeMissing", severity: "critical" };
+    pub const UNHEALTHY: Self = Self { name: "TrefoilUnhealthy", severity: "critical" };
+    pub const BUCKET_UNAVAILABLE: Self = Self { name: "TrefoilBucketUnavailable", severity: "critical" };
+    pub const BLOCKS_NOT_STORED: Self = Self { name: "TrefoilBlocksNotStored", severity: "critical" };
+    pub const COMPACTION_FAILING: Self = Self { name: "TrefoilCompactionFailing", severity: "warning" };
+    pub const NEEDS_ATTENTION: Self = Self { name: "TrefoilNeedsAttention", severity: "warning" };
     pub const SPAN_METRICS_LIMIT: Self = Self { name: "TrefoilSpanMetricsLimitReached", severity: "warning" };
 
     /// A message about an alert of this kind, without times and link.

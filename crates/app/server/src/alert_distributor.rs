@@ -7,7 +7,7 @@ use alertmanager::tenant::{Cluster as _, Request};
 use base::{ErrorKind, Result};
 use config::Config;
 use futures_util::future::join_all;
-use model::{BoxFuture, Tenant};
+use model::{BoxFuture, Labels, Tenant};
 use rules::GroupKey;
 use rules::alert::{AlertMessage, annotation_list, annotation_set};
 use rules::evaluator::AlertSink;
@@ -59,19 +59,21 @@ impl AlertDistributor {
 
     /// Lets a built-in `alert` with a link to `url` fire during `time_ns`.
     pub fn raise(&self, tenant: &Tenant, alert: PostedAlert, url: &str, time_ns: Range<i64>) {
-        let message = AlertMessage {
-            texts: AlertTexts { labels: alert.labels, annotations: annotation_list(&alert.annotations) },
-            // The clock may have been set back.
-            starts_ns: time_ns.start.min(time_ns.end),
-            ends_ns: time_ns.end,
-            generator_url: url.to_owned(),
-            provenance: alert.provenance,
-            value: None,
-            failure: None,
-            causes: Vec::new(),
-            reading: None,
-        };
-        self.distribute(tenant, vec![message], None, true);
+        self.distribute(tenant, vec![built_in_message(alert, url, time_ns)], None, true);
+    }
+
+    /// Whether this node holds the alerts of `tenant`, or no node does.
+    pub fn is_responsible_for(&self, tenant: &Tenant) -> bool {
+        let holders = self.rulers.holders(tenant);
+        holders.is_empty() || holders.contains(&self.rulers.own_name())
+    }
+
+    /// The start of the built-in alert that was raised with `labels`, if this node holds it as firing.
+    pub fn firing_since_ns(&self, tenant: &Tenant, labels: &Labels) -> Option<i64> {
+        self.rulers.turn(tenant)?;
+        let alert = PostedAlert { labels: labels.clone(), ..PostedAlert::default() };
+        let relabelled = self.labels.apply(built_in_message(alert, "", 0..0))?;
+        self.service.for_tenant(tenant).firing_since_ns(&relabelled.texts.labels)
     }
 
     /// The holders get the `messages` as alerts that expire if `expires`, and otherwise as the texts of `state`.
@@ -163,6 +165,21 @@ impl AlertSink for AlertDistributor {
             }
             (state, is_whole)
         })
+    }
+}
+
+fn built_in_message(alert: PostedAlert, url: &str, time_ns: Range<i64>) -> AlertMessage {
+    AlertMessage {
+        texts: AlertTexts { labels: alert.labels, annotations: annotation_list(&alert.annotations) },
+        // The clock may have been set back.
+        starts_ns: time_ns.start.min(time_ns.end),
+        ends_ns: time_ns.end,
+        generator_url: url.to_owned(),
+        provenance: alert.provenance,
+        value: None,
+        failure: None,
+        causes: Vec::new(),
+        reading: None,
     }
 }
 

@@ -21,7 +21,7 @@ mod volume;
 
 pub use alerts::{EVALUATION_WAIT, Rulers};
 pub use disk_peers::DiskReports;
-pub use http::HttpCluster;
+pub use http::{AlertChoice, HttpCluster, OwnHealth};
 pub use slos::SloPeers;
 pub use time_peers::ClusterTime;
 
@@ -34,7 +34,6 @@ use ::rules::Ruler;
 use ::rules::ruler::OtherRulers;
 use anyhow::{Context as _, Result, bail};
 use api::context::SignalStore;
-use backup::older_blocks::MissingRows;
 use base::metrics::Registry;
 use base::{Clock, Pool};
 use bucket::{Bucket, OtherServers};
@@ -443,17 +442,6 @@ impl ClusterNode {
         if let Some(network) = &self.network {
             network.services.set_http(server.http_router());
         }
-    }
-
-    /// The cluster as the HTTP API needs it. `older_blocks` are missing in the bucket.
-    pub fn http_cluster(
-        &self,
-        stores: Stores,
-        older_blocks: Option<Arc<MissingRows>>,
-        time: ClusterTime,
-        disks: Arc<DiskReports>,
-    ) -> HttpCluster {
-        HttpCluster::new(self, stores, older_blocks, time, disks)
     }
 
     /// Exchanges records with other members, and tells them when the stores are ready. Returns only when this process must stop,

@@ -1,19 +1,18 @@
 //! Watches the disks of this process, and warns before they are full in the log, with built-in alerts and through the API.
+//!
+//! A measurement needs no confirmation and has only one source, so this node raises and ends these alerts at once.
 
 mod judgement;
 
-use crate::alert_distributor::AlertDistributor;
 use crate::cluster::{ClusterNode, DiskReports};
-use crate::external_url::external_url;
+use crate::health_alerts::OperatorAlerts;
 use crate::stores::Stores;
 use alert_state::BuiltIn;
 use api::cluster::{DiskReport, DiskWarning};
 use api::context::Core;
-use auth::Tenancy;
 use base::Clock;
 use base::unit::{HOUR_NS, MINUTE_NS, SECOND_NS};
 use judgement::Severity;
-use model::Tenant;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -33,11 +32,7 @@ struct DiskWarnings {
     stores: Stores,
     clock: Clock,
     node: Arc<str>,
-    sink: AlertDistributor,
-    tenancy: Tenancy,
-    audit_tenant: Option<Tenant>,
-    /// The page of the UI that the alerts link to.
-    page_url: String,
+    alerts: OperatorAlerts,
     reports: Arc<DiskReports>,
     firing: Mutex<BTreeMap<(DiskKind, Severity), FiringAlert>>,
 }
@@ -52,21 +47,12 @@ struct FiringAlert {
 }
 
 /// Watches the disks from now on, also while the stores start.
-pub fn start(
-    Core { config, clock, .. }: &Core,
-    tenancy: &Tenancy,
-    node: &ClusterNode,
-    stores: &Stores,
-    sink: AlertDistributor,
-) -> Arc<DiskReports> {
+pub fn start(core: &Core, node: &ClusterNode, stores: &Stores, alerts: OperatorAlerts) -> Arc<DiskReports> {
     let warnings = Arc::new(DiskWarnings {
         stores: stores.clone(),
-        clock: clock.clone(),
+        clock: core.clock.clone(),
         node: node.name(),
-        sink,
-        tenancy: tenancy.clone(),
-        audit_tenant: Tenant::new(&config.trefoil.audit_tenant).ok(),
-        page_url: format!("{}/ui/server", external_url(config)),
+        alerts,
         reports: Arc::default(),
         firing: Mutex::default(),
     });
@@ -76,11 +62,6 @@ pub fn start(
 }
 
 impl DiskWarnings {
-    /// The tenant that gets the alerts. Among several, the one with the audit log belongs to the operator.
-    fn tenant(&self) -> Tenant {
-        self.audit_tenant.clone().filter(|_| self.tenancy.has_several()).unwrap_or_else(Tenant::single)
-    }
-
     async fn run(self: Arc<Self>) {
         loop {
             let disks = self.stores.measure_disks().await;
@@ -146,6 +127,6 @@ impl DiskWarnings {
             if severity == Severity::Critical { BuiltIn::DISK_FULL } else { BuiltIn::DISK_RUNNING_OUT };
         let DiskWarning { problem, fix } = &alert.warning;
         let message = kind.alert(&[("disk", disk.name()), ("instance", &self.node)], problem, fix);
-        self.sink.raise(&self.tenant(), message, &self.page_url, alert.starts_ns..ends_ns);
+        self.alerts.raise(message, alert.starts_ns..ends_ns);
     }
 }

@@ -1,11 +1,13 @@
 //! Components that work beside the stores: rules, alerts, deletes, scrapes, and metrics from spans.
 
 use crate::alert_distributor::AlertDistributor;
-use crate::cluster::{ClusterNode, Rulers};
+use crate::cluster::{AlertChoice, ClusterNode, HttpCluster, OwnHealth, Rulers};
+use crate::health_alerts::{self, OperatorAlerts};
 use crate::installation::Installation;
 use crate::kafka::Consumers;
 use crate::kubernetes::ClusterObjects;
 use crate::lifecycle::{self, ReloadedParts, Reloader};
+use crate::process_history::ProcessHistory;
 use crate::ruler::{self, RulerParts};
 use crate::sources::WatchedAppend;
 use crate::stores::Stores;
@@ -140,8 +142,7 @@ pub async fn start(
         start_alerting(foundation, &core, &shared, &span_metrics, objects.as_ref(), watched_rule_files)?;
     let SharedWithRuler { detail, pins, marks, usage, own_changes, ingest_rules, tenant_rules, .. } = shared;
     let alert_labels = distributor.external_labels();
-    let disks = crate::disk_warnings::start(&core, tenancy, node, stores, distributor);
-    let cluster = Arc::new(node.http_cluster(stores.clone(), older_blocks, foundation.time.clone(), disks));
+    let cluster = watch_health(foundation, &core, older_blocks, distributor);
     let access = open_access(foundation, &core)?;
     crate::daily_export::start(&core, bucket, stores, node, cluster.clone())?;
     let metadata = keep_metric_metadata(&core, bucket, &stores.shared().metrics)?;
@@ -178,6 +179,30 @@ pub async fn start(
     let running =
         RunningServices { rules, alertmanager, span_metrics, metadata, usage, reloaded, consumers, holders };
     Ok((context, running, handoff))
+}
+
+/// Starts the alerts and the history of the installation itself, and returns the cluster whose status has them.
+fn watch_health(
+    Foundation { config, tenancy, node, stores, time, .. }: &Foundation,
+    core: &Core,
+    older_blocks: Option<Arc<MissingRows>>,
+    distributor: AlertDistributor,
+) -> Arc<HttpCluster> {
+    let (alerts, setting) = (OperatorAlerts::new(core, tenancy, distributor), config.trefoil.health_alerts);
+    let record = node.record().clone();
+    let choice: AlertChoice = Arc::new(move || match (setting, record.current().description.is_new) {
+        (None, Some(false)) => None,
+        // Nothing is offered before the record is known.
+        (setting, is_new) => Some(setting.or(is_new).unwrap_or(false)),
+    });
+    let reports = OwnHealth {
+        disks: crate::disk_warnings::start(core, node, stores, alerts.clone()),
+        history: ProcessHistory::start(core),
+        alert_choice: choice.clone(),
+    };
+    let cluster = Arc::new(HttpCluster::new(node, stores.clone(), older_blocks, time.clone(), reports));
+    health_alerts::start(core, alerts, cluster.clone(), choice);
+    cluster
 }
 
 /// Starts the move from a disk to an object store, if one is due. Until it ends, `by_signal` warn about missing rows.

@@ -253,6 +253,26 @@ impl Registry {
         family.entry(key).or_insert_with(new).clone()
     }
 
+    /// The sum of the series of the metric called `name`; `None` without any. A histogram contributes its count. `filter` is a label,
+    /// and the text with which its value must begin.
+    pub fn sum(&self, name: &str, filter: Option<(&str, &str)>) -> Option<f64> {
+        let families = self.0.read();
+        let (metric, family) = families.get(name)?;
+        let is_wanted = |values: &[String]| {
+            filter.is_none_or(|(label, start)| {
+                metric.labels.iter().zip(values).any(|(own, value)| *own == label && value.starts_with(start))
+            })
+        };
+        let value = |series: &Series| match series {
+            Series::Counter(Counter(value)) | Series::Gauge(Gauge(value)) => value.get(),
+            Series::Histogram(histogram) => {
+                histogram.0.counts.iter().map(|count| count.load(Ordering::Relaxed)).sum::<u64>() as f64
+            }
+        };
+        let wanted = family.iter().filter(|(values, _)| is_wanted(values));
+        wanted.map(|(_, series)| value(series)).reduce(|sum, value| sum + value)
+    }
+
     /// All metrics in Prometheus' text format.
     pub fn render(&self) -> String {
         let mut out = String::new();

@@ -1,10 +1,11 @@
-//! Conditions that last until somebody acts. The status of the cluster lists those of all nodes.
+//! Conditions that last until somebody acts. The status of the cluster lists those of all nodes, and each raises a built-in alert.
 
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Declaration of a lasting warning. Everybody may read the status, so its texts are fixed, and the log has the details.
+/// Declaration of a lasting warning. Everybody may read the status, so its texts are fixed, and the log has the details. The cause
+/// identifies its alert.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Warning {
     /// The condition and its effect, as the first part of a sentence.
@@ -13,14 +14,23 @@ pub struct Warning {
     pub fix: &'static str,
 }
 
+impl Warning {
+    fn text(&self) -> String {
+        format!("{}; {}", self.cause, self.fix)
+    }
+}
+
 /// The warnings of a process that hold now. Cloning shares them.
 #[derive(Clone, Debug, Default)]
-pub struct Warnings(Arc<Mutex<BTreeSet<(&'static Warning, String)>>>);
+pub struct Warnings {
+    lasting: Arc<Mutex<BTreeSet<(&'static Warning, String)>>>,
+    passing: Arc<Mutex<BTreeSet<&'static Warning>>>,
+}
 
 impl Warnings {
     /// Notes whether `warning` holds for `subject`, such as a signal or a tenant. It lasts as long as it holds for any.
     pub fn set(&self, warning: &'static Warning, subject: &str, holds: bool) {
-        let (mut all, key) = (self.0.lock(), (warning, subject.to_owned()));
+        let (mut all, key) = (self.lasting.lock(), (warning, subject.to_owned()));
         if holds {
             all.insert(key);
         } else {
@@ -30,7 +40,21 @@ impl Warnings {
 
     /// One sentence for each warning.
     pub fn texts(&self) -> BTreeSet<String> {
-        self.0.lock().iter().map(|(Warning { cause, fix }, _)| format!("{cause}; {fix}")).collect()
+        self.lasting.lock().iter().map(|(warning, _)| warning.text()).collect()
+    }
+
+    /// Notes whether a `warning` holds that nobody can end, and that ends by itself. It is only a note in the status.
+    pub fn set_passing(&self, warning: &'static Warning, holds: bool) {
+        if holds {
+            self.passing.lock().insert(warning);
+        } else {
+            self.passing.lock().remove(warning);
+        }
+    }
+
+    /// One sentence for each warning of [`Warnings::set_passing`].
+    pub fn passing_texts(&self) -> BTreeSet<String> {
+        self.passing.lock().iter().map(|warning| warning.text()).collect()
     }
 }
 

@@ -4,11 +4,12 @@ use crate::compact::CompactionMode;
 use crate::engine::{Engine, Phase};
 use crate::flush::FlushReason;
 use crate::label_aggregation::PLAN_BYTES;
+use crate::metrics::CATALOGUE_BYTES;
 use crate::on_drop::OnDrop;
 use crate::tenant::TenantState;
 use base::unit::{HOUR_NS, MINUTE_NS, Period};
 use config::Config;
-use model::BoxFuture;
+use model::{BoxFuture, TimeRange};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -30,6 +31,10 @@ const RETENTION_INTERVAL: Period = Period(10 * MINUTE_NS);
 /// Replaces [`RETENTION_INTERVAL`] while the disk is full, for blocks that have to be rewritten. Whole blocks are removed by
 /// [`crate::disk_space`].
 const URGENT_RETENTION_INTERVAL: Period = Period(MINUTE_NS);
+
+/// Longest time from the start of a failed round to the next one. It is shorter than the wait of the alert about the failure, so that
+/// a single one pages nobody.
+const RETRY_INTERVAL: Period = Period(2 * MINUTE_NS);
 
 /// Minimum size of the WAL to be emptied before its disk is full. Emptying a smaller one would only write
 /// tiny blocks.
@@ -54,6 +59,13 @@ impl Schedule {
             self.last_ns = now_ns;
         }
         due
+    }
+
+    /// Shortens the period that has just begun if its round `has_failed`.
+    fn retry_if(&mut self, has_failed: bool) {
+        if has_failed {
+            self.last_ns = self.last_ns.saturating_sub((self.period.ns() - RETRY_INTERVAL.ns()).max(0));
+        }
     }
 }
 
@@ -144,9 +156,11 @@ async fn read_blocks_for_maintenance(engine: &Engine) {
 async fn run_catalogue_loop(engine: &Engine) {
     let mut measuring = Schedule::new(SHARE_INTERVAL, 0);
     let mut refresh = Schedule::new(REFRESH_INTERVAL, engine.clock.now_ns());
+    let mut measured = None;
     loop {
         if measuring.is_due(engine.clock.now_ns()) {
             engine.measure_share();
+            measure_blocks(engine, &mut measured);
             engine.note_tombstones();
         }
         if refresh.is_due(engine.clock.now_ns()) {
@@ -161,6 +175,25 @@ async fn run_catalogue_loop(engine: &Engine) {
             }
         }
         tokio::time::sleep(engine.config.tuning.tick.duration()).await;
+    }
+}
+
+/// Updates the metric of the size of all blocks, unless the catalogue is still at the entry `measured`.
+fn measure_blocks(engine: &Engine, measured: &mut Option<u64>) {
+    let state = engine.catalogue.state();
+    let sequence = state.is_complete().then_some(state.sequence);
+    if std::mem::replace(measured, sequence) == sequence {
+        return;
+    }
+    let blocks = state.tenants().flat_map(|tenant| state.blocks(tenant, TimeRange::ALL));
+    let (stored_bytes, raw_bytes) =
+        blocks.fold((0, 0), |(stored, raw), meta| (stored + meta.size_bytes, raw + meta.raw_bytes));
+    for (form, bytes) in [("stored", stored_bytes), ("raw", raw_bytes)] {
+        let labels = [engine.signal.name(), form];
+        match sequence {
+            Some(_) => engine.registry.gauge(&CATALOGUE_BYTES, &labels).set(bytes as f64),
+            None => engine.registry.remove(&CATALOGUE_BYTES, &labels),
+        }
     }
 }
 
@@ -223,7 +256,8 @@ async fn run_retention_loop(engine: &Engine) {
     loop {
         let now_ns = engine.clock.confirmed_ns();
         if retention.is_due(now_ns) {
-            engine.run_round("remove blocks beyond their retention period", engine.retain(now_ns)).await;
+            let round = engine.retain(now_ns);
+            retention.retry_if(engine.run_round("remove blocks beyond their retention period", round).await);
         }
         tokio::time::sleep(engine.config.tuning.tick.duration()).await;
     }
@@ -261,30 +295,34 @@ async fn run_compaction_loop(engine: &Engine) {
         // Rules for single rows come first: their rewrite also removes expired streams, so a block is rewritten once.
         if row_retention.is_due(now_ns) {
             let round = engine.drop_expired_rows(now_ns, CompactionMode::Background);
-            engine.run_round("remove expired data from blocks", round).await;
+            row_retention.retry_if(engine.run_round("remove expired data from blocks", round).await);
         }
         if retention.is_due(now_ns) || is_urgent {
             let round = engine.drop_expired_streams(now_ns, CompactionMode::Background);
-            engine.run_round("remove expired streams from blocks", round).await;
+            retention.retry_if(engine.run_round("remove expired streams from blocks", round).await);
         }
         if aggregation.is_due(now_ns) && takes_part(engine) {
             engine.aggregate_labels(now_ns, CompactionMode::Background, PLAN_BYTES).await;
         }
         if downsampling.is_due(now_ns) {
             let round = engine.downsample(now_ns, CompactionMode::Background);
-            engine.run_round("downsample old samples", round).await;
+            downsampling.retry_if(engine.run_round("downsample old samples", round).await);
         }
         if compaction.is_due(now_ns) {
-            engine.run_round("compact blocks", engine.compact(CompactionMode::Background)).await;
+            let mut has_failed =
+                engine.run_round("compact blocks", engine.compact(CompactionMode::Background)).await;
             let leads = engine.division.leads(engine.signal);
             // The search also finds lost blocks, but only among those that are loaded.
             let searches = leads || takes_part(engine) && !engine.catalogue.state().is_complete();
             if !searches || orphans.is_due(now_ns) {
                 let round = only_if(searches, engine.mark_orphans(now_ns));
-                engine.run_round("search for orphaned objects", round).await;
+                let has_search_failed = engine.run_round("search for orphaned objects", round).await;
+                orphans.retry_if(has_search_failed);
+                has_failed |= has_search_failed;
             }
             let round = only_if(leads, engine.delete_removed(now_ns));
-            engine.run_round("delete the objects of removed blocks", round).await;
+            has_failed |= engine.run_round("delete the objects of removed blocks", round).await;
+            compaction.retry_if(has_failed);
         }
         tokio::time::sleep(engine.config.tuning.tick.duration()).await;
     }
@@ -297,7 +335,7 @@ async fn run_dense_encoding_loop(engine: &Engine) {
     loop {
         if encoding.is_due(engine.clock.now_ns()) {
             let round = engine.encode_old_blocks(CompactionMode::Background, &mut failed);
-            engine.run_round("encode old blocks densely", round).await;
+            encoding.retry_if(engine.run_round("encode old blocks densely", round).await);
         }
         tokio::time::sleep(engine.config.tuning.tick.duration()).await;
     }
@@ -309,7 +347,7 @@ async fn run_key_index_loop(engine: &Engine) {
     loop {
         if indexing.is_due(engine.clock.now_ns()) && !engine.is_disk_full() {
             let round = engine.maintain_key_indexes(CompactionMode::Background);
-            engine.run_round("write key indexes", round).await;
+            indexing.retry_if(engine.run_round("write key indexes", round).await);
         }
         tokio::time::sleep(engine.config.tuning.tick.duration()).await;
     }

@@ -125,3 +125,4 @@ pub use retention_rules::SelectorParser;
 pub use select::RowSource;
 pub use size_limits::{ReadSizeLimits, SizeLimits};
 pub use store::{DiskUsage, Store};
+pub use warnings::MAINTENANCE_WARNINGS;

@@ -80,6 +80,11 @@ static HEAD_BYTES: Metric = Metric::gauge(
 static WAL_BYTES: Metric =
     Metric::gauge("trefoil_wal_bytes", "Size of the write-ahead log on the disk in bytes.", &["signal"]);
 static BLOCKS: Metric = Metric::gauge("trefoil_store_blocks", "Blocks in the catalogue.", &["signal"]);
+pub static CATALOGUE_BYTES: Metric = Metric::gauge(
+    "trefoil_store_catalogue_bytes",
+    "Size of all blocks in the catalogue, as stored and raw. A node that holds only a part of a large catalogue omits it.",
+    &["signal", "form"],
+);
 static BLOCKS_WRITTEN: Metric =
     Metric::counter("trefoil_store_blocks_written_total", "Blocks put into the bucket.", &["signal"]);
 static BLOCK_RAW_BYTES: Metric = Metric::counter(

@@ -16,6 +16,9 @@ static FAILING_WORK: Warning = Warning {
     fix: "remove the cause that the log names, and the next round catches up",
 };
 
+/// The warnings that a new process finds again only in its first round of compaction.
+pub static MAINTENANCE_WARNINGS: [&Warning; 2] = [&STUCK_BLOCK, &FAILING_WORK];
+
 impl Engine {
     /// Notes that some work on a block has failed, and is not tried again by this process.
     pub fn give_up_on_block(&self) {
@@ -61,8 +64,8 @@ impl Engine {
     }
 
     /// Runs a round of background work, and reports its result. `work` completes "cannot …". A process that has handed its work
-    /// to others skips the round, which ends its warning.
-    pub async fn run_round<T>(&self, work: &str, round: impl Future<Output = Result<T>>) {
+    /// to others skips the round, which ends its warning. Returns whether the warning holds.
+    pub async fn run_round<T>(&self, work: &str, round: impl Future<Output = Result<T>>) -> bool {
         let result = if self.division.takes_part(self.signal) { round.await.map(drop) } else { Ok(()) };
         // An outage of the bucket has its own warning.
         let is_failing = result.as_ref().is_err_and(|error| !self.bucket.is_outage(error));
@@ -70,5 +73,6 @@ impl Engine {
         if let Err(error) = result {
             tracing::warn!(%error, "cannot {work}; will try again");
         }
+        is_failing
     }
 }

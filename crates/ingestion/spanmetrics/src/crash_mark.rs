@@ -52,7 +52,7 @@ impl CrashMark {
         };
         if let Some(loss) = loss {
             tracing::warn!("{}; {}", loss.cause, loss.fix);
-            warnings.set(loss, "", true);
+            warnings.set_passing(loss, true);
         }
         // The loss is reported, so the next update must write or remove the file.
         let is_reported = state == State::Distrusting && std::fs::remove_file(&path).is_ok();
@@ -62,7 +62,9 @@ impl CrashMark {
     /// Ends the warnings when their time is over.
     pub async fn expire_warnings(&self) {
         tokio::time::sleep(WARNING_TIME).await;
-        [&LOST_COUNTS, &LOST_WAITING_SPANS].into_iter().for_each(|loss| self.warnings.set(loss, "", false));
+        [&LOST_COUNTS, &LOST_WAITING_SPANS]
+            .into_iter()
+            .for_each(|loss| self.warnings.set_passing(loss, false));
     }
 
     /// Creates or removes the file. `is_counting` is called under the lock, so that the last call leaves the current state.

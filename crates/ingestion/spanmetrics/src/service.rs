@@ -309,7 +309,7 @@ impl SpanMetrics {
             }
         }
         let has_late_spans = self.clock.monotonic_ns() < self.late_warning_end_ns.load(Ordering::Relaxed);
-        self.registry.warnings().set(&LATE_FOR_BUDGETS, "", has_late_spans);
+        self.registry.warnings().set_passing(&LATE_FOR_BUDGETS, has_late_spans);
         // A tenant that got spans meanwhile stays: somebody else holds its metrics, or they are not empty.
         self.tenants.lock().retain(|_, metrics| Arc::strong_count(metrics) > 1 || !metrics.lock().is_empty());
     }

@@ -12,4 +12,4 @@ pub mod targets;
 pub mod tenants;
 pub mod tokens;
 mod twin_metrics;
-mod usage;
+pub mod usage;

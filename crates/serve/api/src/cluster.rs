@@ -3,6 +3,7 @@
 
 use crate::client_address;
 use crate::error::HttpError;
+use crate::health::{ClusterHealth, NodeHistory, Problem, ProblemKind};
 use crate::long_query::take_long_query;
 use axum::Router;
 use axum::body::Body;
@@ -103,7 +104,7 @@ pub trait Cluster: Send + Sync {
     /// [`base::ErrorKind::Conflict`] if it runs; [`base::ErrorKind::Unavailable`] when the bucket does not answer.
     fn forget<'a>(&'a self, name: &'a str) -> BoxFuture<'a, base::Result<bool>>;
 
-    /// Asks all ingesters whether all acknowledged data survives the loss of one more node.
+    /// Asks all nodes for their problems, and whether all acknowledged data survives the loss of one more node.
     fn health(&self) -> BoxFuture<'_, ClusterHealth> {
         Box::pin(std::future::ready(ClusterHealth::default()))
     }
@@ -126,6 +127,11 @@ pub trait Cluster: Send + Sync {
     /// Asks all nodes for the state of their disks.
     fn disks(&self) -> BoxFuture<'_, ClusterDisks> {
         Box::pin(std::future::ready(ClusterDisks::default()))
+    }
+
+    /// Asks all nodes for their recent figures. Also returns the names of those that do not answer.
+    fn history(&self) -> BoxFuture<'_, (Vec<NodeHistory>, Vec<String>)> {
+        Box::pin(std::future::ready(Default::default()))
     }
 
     /// Asks all nodes for their shares in the maintenance of blocks.
@@ -177,6 +183,21 @@ pub struct DiskReport {
     pub warning: Option<DiskWarning>,
 }
 
+impl DiskReport {
+    /// Its warning for the status. The text has no sizes, which only administrators may see.
+    pub fn problem(&self) -> Option<Problem> {
+        let (kind, state) = if self.full {
+            (ProblemKind::DiskFull, "is full, so pushes are rejected")
+        } else {
+            (ProblemKind::DiskRunningOut, "is running out of space")
+        };
+        let content = if self.disk == "wal" { "write-ahead log" } else { "stored data" };
+        let fix = self.warning.as_ref()?.fix.trim_end_matches('.');
+        let text = format!("on {}, the disk of the {content} {state}. {fix}", self.node);
+        Some(Problem { node: self.node.clone(), ..Problem::new(kind, &self.disk, text) })
+    }
+}
+
 /// A warning about a disk, in whole sentences.
 #[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
 pub struct DiskWarning {
@@ -194,21 +215,6 @@ pub struct TimeConfirmation {
     /// The reason for which its clock is not confirmed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
-}
-
-/// Health of the cluster. It is healthy without problems.
-#[derive(Clone, Debug, Default)]
-pub struct ClusterHealth {
-    /// Reasons for which the loss of one more node could lose rows, or for which rows are missing, each in one line.
-    pub problems: Vec<String>,
-    /// Whether lost blocks are the only problems. Waiting does not end them, and a restart cannot make them worse.
-    pub has_only_lost_blocks: bool,
-    /// Facts that are no problem, but worth knowing.
-    pub notes: Vec<String>,
-    /// The notes about conditions that last until somebody acts.
-    pub warnings: Vec<String>,
-    /// The note about nodes that have been unable to store a block for minutes.
-    pub flush_failure: Option<String>,
 }
 
 /// A member on the ring pages.

@@ -16,6 +16,7 @@ pub mod error;
 pub mod format_version;
 mod guard;
 mod gzip;
+pub mod health;
 mod incident_export;
 mod integrations;
 mod internal_client;
@@ -42,5 +43,6 @@ pub mod tenant;
 mod token_watch;
 mod web;
 
+pub use admin::usage::update as update_process_metrics;
 pub use context::Context;
 pub use server::Server;

@@ -589,6 +589,7 @@ fn ring_endpoints() -> Table {
         .route("/cluster/status", get(cluster_status::status).public(Always))
         .route("/cluster/forget", post(cluster_status::forget, ADMINISTERS).parameters(&["node"]))
         .route("/cluster/disks", get(cluster_status::disks))
+        .route("/cluster/history", get(cluster_status::history))
         .route(
             "/cluster/confirm-loss",
             post(cluster_status::confirm_loss, ADMINISTERS).parameters(&["node", "all"]),

@@ -6,7 +6,7 @@ use clap::{Args as ClapArgs, Subcommand};
 /// Commands of `trefoil cluster`.
 #[derive(Debug, Subcommand)]
 pub enum ClusterCommand {
-    /// Show whether all acknowledged data would survive the loss of one more node; exits with 1 if not
+    /// Show the problems of the server or cluster; exits with 0 only if nothing needs attention
     Status(ClusterStatusOptions),
     /// Accept the loss of data that only this ingester held, so that queries stop warning about it
     ConfirmLoss(ConfirmLossOptions),
@@ -23,7 +23,7 @@ pub enum ClusterCommand {
 /// Options of `trefoil cluster status`.
 #[derive(Debug, ClapArgs)]
 pub struct ClusterStatusOptions {
-    /// Wait until the cluster is healthy
+    /// Wait until the cluster can lose one more node, and exit with 0 then even if there are warnings
     #[arg(long)]
     pub wait: bool,
     /// Maximum time to wait

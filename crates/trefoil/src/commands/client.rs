@@ -135,6 +135,14 @@ impl Client {
 
     /// Sends a GET request and parses the JSON response. Prints its warnings and infos.
     pub async fn get(&self, path: &str, params: &[(&str, String)]) -> Result<serde_json::Value> {
+        let json = self.get_quietly(path, params).await?;
+        let warnings = ["warnings", "infos"].into_iter().filter_map(|field| json[field].as_array()).flatten();
+        warnings.filter_map(serde_json::Value::as_str).for_each(|warning| self.warn(warning));
+        Ok(json)
+    }
+
+    /// Like [`Self::get`], for a caller that prints the warnings itself.
+    pub async fn get_quietly(&self, path: &str, params: &[(&str, String)]) -> Result<serde_json::Value> {
         let url = format!("{}{path}", self.base_url);
         let request = self.with_credentials(self.http.get(&url)).query(params);
         let request = request.header(CATEGORIZE.0, CATEGORIZE.1);
@@ -144,15 +152,12 @@ impl Client {
         if !status.is_success() {
             return Err(Rejection { status, text: refusal(status.as_u16(), &text, path) }.into());
         }
-        let json: serde_json::Value = serde_json::from_str(&text).with_context(|| {
+        serde_json::from_str(&text).with_context(|| {
             format!(
                 "{} does not answer as Trefoil, Loki, Prometheus or Tempo: {path} is not JSON",
                 self.base_url
             )
-        })?;
-        let warnings = ["warnings", "infos"].into_iter().filter_map(|field| json[field].as_array()).flatten();
-        warnings.filter_map(serde_json::Value::as_str).for_each(|warning| self.warn(warning));
-        Ok(json)
+        })
     }
 
     /// Sends a GET request and returns the response in protobuf.

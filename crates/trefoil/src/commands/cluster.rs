@@ -9,8 +9,7 @@ use super::client::Client;
 use super::time::parse_duration;
 use crate::args::{ClusterCommand, ClusterStatusOptions, ConfirmLossOptions};
 use crate::terminal::Colors;
-use anyhow::{Result, bail};
-use api::cluster::DiskReport;
+use anyhow::{Result, bail, ensure};
 use serde::Deserialize;
 use std::time::{Duration, Instant};
 
@@ -28,7 +27,10 @@ struct Status {
     #[serde(default)]
     only_lost_blocks: bool,
     notes: Vec<String>,
-    flush_failure: Option<String>,
+    #[serde(default)]
+    warnings: Vec<String>,
+    #[serde(default)]
+    offers_alerts: bool,
     ingesters: Vec<Ingester>,
     format: Option<api::format_version::FormatInfo>,
 }
@@ -60,11 +62,11 @@ async fn status(options: ClusterStatusOptions) -> Result<()> {
     loop {
         let left = timeout.saturating_sub(started.elapsed());
         let wait_s = if options.wait { WAIT_S.min(left.as_secs()) } else { 0 };
-        let answer = client.get("/cluster/status", &[("wait", wait_s.to_string())]).await;
+        let answer = client.get_quietly("/cluster/status", &[("wait", wait_s.to_string())]).await;
         let is_last = !options.wait || left.is_zero();
         match answer.and_then(|answer| Ok(serde_json::from_value::<Status>(answer)?)) {
             Ok(status) if status.healthy || status.only_lost_blocks || is_last => {
-                return print(&status, &disks(&client).await);
+                return print(&status, options.wait);
             }
             Ok(status) => {
                 if shown != status.problems {
@@ -80,39 +82,30 @@ async fn status(options: ClusterStatusOptions) -> Result<()> {
     }
 }
 
-/// Returns the disks of all nodes. Only administrators may list them, while everybody gets the status.
-async fn disks(client: &Client) -> Vec<DiskReport> {
-    let mut answer = client.get("/cluster/disks", &[]).await.unwrap_or_default();
-    answer.get_mut("disks").and_then(|disks| serde_json::from_value(disks.take()).ok()).unwrap_or_default()
-}
-
-fn print(status: &Status, disks: &[DiskReport]) -> Result<()> {
+/// With `is_gate`, only an unhealthy cluster is an error, because the rollout that waits for it may be the fix for a warning.
+fn print(status: &Status, is_gate: bool) -> Result<()> {
     for Ingester { name, state } in &status.ingesters {
         println!("{name}  {}", state.to_lowercase());
     }
     status.format.iter().for_each(format_version::print);
-    status.notes.iter().for_each(|note| println!("note: {note}"));
-    for (node, warning) in disks.iter().filter_map(|disk| Some((&disk.node, disk.warning.as_ref()?))) {
-        println!("note: {node}: {} {}", warning.problem, warning.fix);
-    }
-    if status.healthy && disks.iter().any(|disk| disk.full) {
-        println!(
-            "{}",
-            Colors::stdout().warning("no data is lost, but a disk is full, so its node rejects pushes")
-        );
-        return Ok(());
-    }
-    if status.healthy && status.flush_failure.is_some() {
-        println!("{}", Colors::stdout().warning("no data is lost, but blocks cannot be stored"));
-        return Ok(());
-    }
-    if status.healthy {
-        println!("{}", if status.notes.is_empty() { SAFE } else { "healthy" });
-        return Ok(());
-    }
     let colors = Colors::stdout();
+    for note in status.notes.iter().filter(|note| !status.warnings.contains(note)) {
+        println!("note: {note}");
+    }
+    if status.offers_alerts {
+        println!(
+            "note: problems notify nobody; set trefoil.health_alerts to true to get alerts, or to false to hide this note"
+        );
+    }
+    status.warnings.iter().for_each(|warning| println!("{}", colors.warning(&format!("warning: {warning}"))));
     status.problems.iter().for_each(|problem| println!("{}", colors.warning(problem)));
-    bail!("the cluster is not healthy, for the reasons above")
+    ensure!(status.healthy, "the cluster is not healthy, for the reasons above");
+    ensure!(
+        is_gate || status.warnings.is_empty(),
+        "no data is at risk, but the warnings above need attention"
+    );
+    println!("{}", if status.notes.is_empty() { SAFE } else { "healthy" });
+    Ok(())
 }
 
 async fn confirm_loss(options: ConfirmLossOptions) -> Result<()> {

@@ -41,6 +41,7 @@ mod fitness;
 mod format_version;
 mod grafana;
 mod harness;
+mod health_alerts;
 mod idle_cost;
 mod import_loki;
 mod import_loki_golden;

@@ -1,6 +1,7 @@
 //! The receivers compare their messages with the incidents of the history.
 
 mod built_in;
+mod lasting;
 mod repetition;
 
 use crate::client::{items, text};
@@ -12,6 +13,7 @@ use crate::http;
 use crate::world::{Check, Violation, World};
 use built_in::BuiltIn;
 use hyper::StatusCode;
+use lasting::Page;
 use repetition::Delivery;
 use serde_json::Value;
 use std::cell::RefCell;
@@ -33,6 +35,7 @@ struct Receivers {
     newest: RefCell<BTreeMap<(ReceiverIndex, String), Delivery>>,
     /// The fingerprints of the built-in alerts that a receiver knows as firing.
     firing_built_ins: RefCell<BTreeSet<(ReceiverIndex, String)>>,
+    built_in_pages: RefCell<Vec<Page>>,
 }
 
 pub async fn run(world: &Rc<World>) {
@@ -48,6 +51,7 @@ pub async fn run(world: &Rc<World>) {
     for receiver in 0..world.history.settings.group_intervals_s.len() {
         audible().for_each(|replica| receivers.check_delays(receiver, replica));
     }
+    receivers.check_lasting_faults();
     // Whether a short or late incident is paged depends on delays.
     let is_lasting =
         |replica: &Replica| world.history.incidents_of(*replica).any(|it| it.start < END / 3 && it.end > END);
@@ -65,6 +69,7 @@ impl Receivers {
             changes: RefCell::default(),
             newest: RefCell::default(),
             firing_built_ins: RefCell::default(),
+            built_in_pages: RefCell::default(),
         }
     }
 
@@ -122,6 +127,13 @@ impl Receivers {
     fn check_built_in(&self, receiver: ReceiverIndex, kind: BuiltIn, alert: &Value) {
         let (key, mut firing) = ((receiver, text(&alert["fingerprint"])), self.firing_built_ins.borrow_mut());
         let (name, status) = (text(&alert["labels"]["alertname"]), text(&alert["status"]));
+        self.built_in_pages.borrow_mut().extend((receiver == 0).then(|| Page {
+            time: self.world.now(),
+            kind,
+            fingerprint: key.1.clone(),
+            is_firing: status == "firing",
+            text: format!("{} {}", alert["labels"], alert["annotations"]),
+        }));
         let begins = if status == "firing" {
             firing.insert(key)
         } else {
@@ -131,6 +143,13 @@ impl Receivers {
         let time = if begins { self.recent_time(receiver) } else { 0..self.world.now() };
         if !kind.has_cause(&self.world.history, time) {
             self.world.fail(Check::FalsePage, format!("{name} is {status}, but no recent fault explains it"));
+        }
+    }
+
+    fn check_lasting_faults(&self) {
+        let (history, pages) = (&self.world.history, self.built_in_pages.borrow());
+        for violation in history.faults.iter().filter_map(|fault| lasting::check(history, fault, &pages)) {
+            self.world.report(violation);
         }
     }
 

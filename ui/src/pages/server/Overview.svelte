@@ -6,11 +6,26 @@
   import Spark from '../../components/Spark.svelte'
   import { route } from '../../state/route.svelte'
   import { agoText } from '../../state/time'
-  import { bytesText, fullCount, percentText, rateText, secondsText, shortCount, threeDigits } from '../../state/units'
+  import {
+    bytesText,
+    countText,
+    fullCount,
+    percentText,
+    rateText,
+    secondsText,
+    shortCount,
+    threeDigits,
+  } from '../../state/units'
   import Disks from './Disks.svelte'
-  import { KEPT, quantile, rate, ratesBy, sumBy, sumOf, type Finding, type Reading } from './readings'
+  import { KEPT, quantile, rate, ratesBy, STORED_SAMPLES, sumBy, sumOf, type Finding, type Reading } from './readings'
 
-  let { readings, problems, disks }: { readings: Reading[]; problems: Finding[]; disks?: ClusterDisks } = $props()
+  interface Props {
+    readings: Reading[]
+    problems: Finding[]
+    disks?: ClusterDisks | undefined
+    offersAlerts: boolean
+  }
+  let { readings, problems, disks, offersAlerts }: Props = $props()
 
   const TENANTS_MAX = 20
 
@@ -23,7 +38,7 @@
     [
       { title: 'Log lines', name: 'loki_distributor_lines_received_total', format: shortCount },
       { title: 'Log bytes', name: 'loki_distributor_bytes_received_total', format: bytesText },
-      { title: 'Metric samples', name: 'cortex_distributor_received_samples_total', format: shortCount },
+      { title: 'Metric samples', name: STORED_SAMPLES, format: shortCount },
       { title: 'Spans', name: 'tempo_distributor_spans_received_total', format: shortCount },
     ].map((one) => {
       const history = ratesBy(readings, one.name)
@@ -37,8 +52,14 @@
   )
   const cpu = $derived(rate(readings, 'process_cpu_seconds_total'))
   const memory = $derived(sumOf(latest, 'process_resident_memory_bytes'))
-  const rawBytes = $derived(sumOf(latest, 'trefoil_store_block_raw_bytes_total'))
-  const storedBytes = $derived(sumOf(latest, 'trefoil_store_block_stored_bytes_total'))
+  const blockBytes = $derived(sumBy(latest, 'trefoil_store_catalogue_bytes', 'form'))
+  const rawBytes = $derived(blockBytes.get('raw') ?? 0)
+  const storedBytes = $derived(blockBytes.get('stored') ?? 0)
+  /** Whether the node knows the size of each signal that has blocks. It may hold only a part of a large catalogue. */
+  const isSizeKnown = $derived.by(() => {
+    const sizes = sumBy(latest, 'trefoil_store_catalogue_bytes', 'signal')
+    return [...sumBy(latest, 'trefoil_store_blocks', 'signal')].every(([signal, count]) => !count || sizes.get(signal))
+  })
   const unstored = $derived(sumOf(latest, 'trefoil_store_head_bytes'))
   const failures = $derived(sumOf(latest, 'loki_objstore_bucket_operation_failures_total'))
   const hits = $derived(sumOf(latest, 'trefoil_bucket_cache_hits_total'))
@@ -62,9 +83,10 @@
     })
     found.push({
       title: 'Stored in blocks',
-      figure: bytesText(storedBytes),
-      note:
-        storedBytes > 0
+      figure: isSizeKnown ? bytesText(storedBytes) : countText(sumOf(latest, 'trefoil_store_blocks'), 'block'),
+      note: !isSizeKnown
+        ? 'this node has not read all their sizes'
+        : storedBytes > 0
           ? `${bytesText(rawBytes)} uncompressed; compression ratio ${threeDigits(rawBytes / storedBytes)}`
           : `nothing yet; ${bytesText(unstored)} wait in memory and in the WAL`,
     })
@@ -110,10 +132,21 @@
     <p>{help}</p>
   </div>
 {/each}
+{#if offersAlerts}
+  <div class="card">
+    <strong>Get alerts when Trefoil itself has a problem</strong>
+    <p>
+      A missing node, a broken bucket and the other problems on this page notify nobody yet. Set
+      <code>trefoil.health_alerts: true</code> on all nodes to send them to your receivers, or <code>false</code> to hide
+      this offer.
+    </p>
+  </div>
+{/if}
 <h2>Ingestion</h2>
 {#if memberCount > 1}
   <p class="dim">
-    The numbers on this page describe only the node that served the request. The cluster has {memberCount} ingesters.
+    Except for the stored blocks, the numbers on this page describe only the node that served the request. The cluster
+    has {memberCount} ingesters.
   </p>
 {/if}
 <div class="cards">

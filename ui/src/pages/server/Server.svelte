@@ -17,8 +17,9 @@
   import { notice } from '../../state/notice.svelte'
   import { go, route } from '../../state/route.svelte'
   import Agents from './Agents.svelte'
+  import History from './History.svelte'
   import Overview from './Overview.svelte'
-  import { diskFindings, findings, KEPT, type Reading } from './readings'
+  import { diskFindings, findings, KEPT, withParts, type Reading } from './readings'
   import SlowQueries from './SlowQueries.svelte'
   import Space from './Space.svelte'
 
@@ -26,7 +27,7 @@
   const { isServerAdmin } = session
   const hasTenant = session.can('read')
   const VIEWS = {
-    ...(isServerAdmin && { '': 'Overview' }),
+    ...(isServerAdmin && { '': 'Overview', dashboard: 'Dashboard' }),
     ...(hasTenant && { queries: 'Slow queries', space: 'Storage and cardinality' }),
     ...(session.readsAllData && { limits: 'Limits' }),
     ...(isServerAdmin && { config: 'Configuration' }),
@@ -62,7 +63,7 @@
 
   async function read(): Promise<void> {
     try {
-      const samples = await fetchProcessMetrics()
+      const samples = withParts(await fetchProcessMetrics())
       readings = [...readings, { ms: Date.now(), samples }].slice(-KEPT)
       fault = ''
     } catch (error) {
@@ -127,6 +128,7 @@
   </div>
 
   {#if view === 'agents'}<Agents {agents} />
+  {:else if view === 'dashboard'}<History />
   {:else if view === 'queries'}<SlowQueries />
   {:else if view === 'space'}<Space />
   {:else if view === 'limits' || view === 'config'}
@@ -148,7 +150,7 @@
     </div>
     <pre>{text.error?.message ??
         (text.data === undefined ? '…' : shownText.trim() || 'No setting matches the search.')}</pre>
-  {:else}<Overview {readings} {problems} disks={disks.data} />{/if}
+  {:else}<Overview {readings} {problems} disks={disks.data} offersAlerts={cluster.data?.offers_alerts ?? false} />{/if}
 </div>
 
 <style>

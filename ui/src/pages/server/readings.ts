@@ -6,6 +6,9 @@ import type { Disk } from '../../api/disks'
 /** Readings that are kept for the small charts. */
 export const KEPT = 60
 
+/** Name of the number of stored samples, which include those of scrapes, rules and span metrics. */
+export const STORED_SAMPLES = 'stored_samples'
+
 export interface Reading {
   ms: number
   samples: MetricSample[]
@@ -13,6 +16,12 @@ export interface Reading {
 
 export const sumOf = (samples: MetricSample[], name: string): number =>
   samples.reduce((sum, sample) => (sample.name === name ? sum + sample.value : sum), 0)
+
+/** Adds the figures that are only a part of a metric, under names of their own. */
+export function withParts(samples: MetricSample[]): MetricSample[] {
+  const rows = samples.filter(({ name, labels }) => name === 'trefoil_store_rows_total' && labels.signal === 'metrics')
+  return [...samples, ...rows.map((sample) => ({ ...sample, name: STORED_SAMPLES }))]
+}
 
 /** Sums by the values of a label. */
 export function sumBy(samples: MetricSample[], name: string, label: string): Map<string, number> {
@@ -73,22 +82,25 @@ export function diskFindings(disks: Disk[]): Finding[] {
 
 const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1)
 
+/** The text of a problem without the cause that its title already has. */
+function helpText(title: string, text: string): string {
+  const cause = `, ${title.toLowerCase()}; `
+  const at = text.toLowerCase().indexOf(cause)
+  return at < 0 ? text : `${capitalized(text.slice(0, at))}: ${text.slice(at + cause.length)}`
+}
+
 /** The problems of the server, each with its fix. */
 export function findings(
   samples: MetricSample[],
   agents: AgentReport[],
   fault: string,
-  cluster: ClusterStatus = { problems: [] },
+  cluster: ClusterStatus = {},
 ): Finding[] {
   const found: Finding[] = []
   if (fault) found.push({ title: 'The server is unreachable', help: fault })
-  if (cluster.flush_failure) found.push({ title: 'Blocks cannot be stored', help: `${cluster.flush_failure}.` })
-  if (cluster.problems.length > 0) {
-    found.push({ title: 'The loss of one more node could lose data', help: `${cluster.problems.join('. ')}.` })
-  }
-  for (const warning of cluster.warnings ?? []) {
-    const [cause = '', ...fix] = warning.split('; ')
-    found.push({ title: capitalized(cause), help: `${capitalized(fix.join('; '))}.` })
+  for (const { kind, summary, text } of cluster.findings ?? []) {
+    // `diskFindings` has these with their sizes.
+    if (!kind.startsWith('disk_')) found.push({ title: summary, help: `${helpText(summary, text)}.` })
   }
   const silent = agents.filter((agent) => agent.isSilent).map((agent) => agent.name)
   if (silent.length > 0) {

@@ -3,11 +3,11 @@
 use super::admission::Problems;
 use super::holders::Knowledge;
 use super::{Alertmanager, AlertmanagerState, State};
-use crate::alert::{Alert, NO_END_NS};
+use crate::alert::{Alert, NO_END_NS, fingerprint};
 use crate::dispatch::GroupId;
 use crate::notification_log::{NotificationLog, OpenAlert, posted_entries, state_entries};
 use futures_util::future::join_all;
-use model::BoxFuture;
+use model::{BoxFuture, Labels};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -15,6 +15,14 @@ impl Alertmanager {
     /// Stores all alerts with their newest times, which a repetition alone does not.
     pub(crate) fn store_alerts(&self) -> BoxFuture<'_, ()> {
         Box::pin(self.shared.store_alerts())
+    }
+
+    /// The start of the alert with `labels` if it fires, or if receivers have known it as firing since before a restart.
+    pub fn firing_since_ns(&self, labels: &Labels) -> Option<i64> {
+        let (state, now_ns) = (self.shared.state.lock(), self.shared.environment.clock.now_ns());
+        let stored = state.alerts.get(labels).map(|alert| alert.starts_ns..alert.ends_ns);
+        let awaited = state.awaited_ns.get(&fingerprint(labels)).cloned();
+        stored.into_iter().chain(awaited).find(|time| now_ns < time.end).map(|time| time.start)
     }
 }
 

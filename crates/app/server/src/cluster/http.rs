@@ -1,17 +1,21 @@
 //! The cluster for the HTTP API: ring pages, and requests that another member answers.
 
+mod problems;
+
 use super::disk_peers::DiskReports;
 use super::peer_reports::PeerReports;
 use super::{ClusterNode, ClusterTime, Network};
 use crate::alerting_switch::AlertingSwitch;
+use crate::process_history::ProcessHistory;
 use crate::retention::AgreedRetention;
 use crate::sources::Sources;
 use crate::stores::Stores;
 use api::cluster::{
-    Cluster, ClusterDisks, ClusterHealth, DiskReport, JoinAddressInfo, MaintenanceReport, MemberInfo,
-    Request, Response, no_member,
+    Cluster, ClusterDisks, DiskReport, JoinAddressInfo, MaintenanceReport, MemberInfo, Request, Response,
+    no_member,
 };
 use api::format_version::{FormatInfo, NodeRelease};
+use api::health::{ClusterHealth, NodeHistory};
 use backup::older_blocks::MissingRows;
 use bucket::{Bucket, StoredFormat};
 use cluster::Members;
@@ -48,21 +52,35 @@ pub struct HttpCluster {
     presence: Option<Arc<Presence>>,
     time: ClusterTime,
     disks: PeerReports<DiskReport>,
+    history: PeerReports<NodeHistory>,
+    alert_choice: AlertChoice,
     maintenance: PeerReports<MaintenanceReport>,
     alerting: AlertingSwitch,
     warnings: base::Warnings,
 }
 
+/// Whether problems raise alerts; `None` while the operator is offered the choice.
+pub type AlertChoice = Arc<dyn Fn() -> Option<bool> + Send + Sync>;
+
+/// The parts of this process that watch it.
+pub struct OwnHealth {
+    pub disks: Arc<DiskReports>,
+    pub history: Arc<ProcessHistory>,
+    pub alert_choice: AlertChoice,
+}
+
 impl HttpCluster {
-    pub(super) fn new(
+    /// `older_blocks` are missing in the bucket.
+    pub fn new(
         node: &ClusterNode,
         stores: Stores,
         older_blocks: Option<Arc<MissingRows>>,
         time: ClusterTime,
-        disks: Arc<DiskReports>,
+        OwnHealth { disks, history, alert_choice }: OwnHealth,
     ) -> Self {
         let connect = |network: &Network| (Forwarder::new(network.security.clone()), network.gossip.clone());
         let (own_stores, own_name) = (stores.clone(), node.members.own().name.clone());
+        let name = node.name();
         Self {
             stores,
             bucket: node.disks.bucket().clone(),
@@ -79,6 +97,8 @@ impl HttpCluster {
             presence: node.claim.as_ref().map(|claim| claim.presence()),
             time,
             disks: PeerReports::new(node, "disk_space", move || disks.get()),
+            history: PeerReports::new(node, "history", move || vec![history.report(&name)]),
+            alert_choice,
             maintenance: PeerReports::new(node, "maintenance", move || {
                 own_stores.maintenance_reports(&own_name)
             }),
@@ -286,32 +306,31 @@ impl Cluster for HttpCluster {
                 self.stores.check_lost_blocks().await;
                 self.notices().await
             };
-            let (health, notices) = tokio::join!(handoff.health(), checked_notices);
-            // A second cluster comes first, because it causes other problems whose advice does not help.
-            let mut problems = notices.problems();
-            problems.extend(health.problems.iter().map(ToString::to_string));
-            let view = self.members.view();
-            // The answers with the notices have renewed the samples of all clocks.
-            problems.extend(fitness::problems(&view, &self.members.peer_clocks()));
+            let (health, notices, disks) = tokio::join!(handoff.health(), checked_notices, self.disks());
+            let mut problems = self.problems(&health, &notices).await;
+            problems.extend(disks.disks.iter().filter_map(DiskReport::problem));
             let mut notes = notices.notes(self.members.read(|_, now_ns| now_ns));
-            if handoff.copies() <= 1 || view.ingester_count() <= 1 {
+            if handoff.copies() <= 1 || self.members.view().ingester_count() <= 1 {
                 notes.push("unflushed data is on the disk of a single ingester".to_owned());
             }
-            if let Some(format) = self.format.as_ref().map(|format| format.status()) {
-                problems.extend(format.problem);
-                notes.extend(format.note);
-            }
-            problems.extend(self.alerting.problem().map(str::to_owned));
+            notes.extend(self.format.as_ref().and_then(|format| format.status().note));
             notes.extend(self.alerting.note().map(str::to_owned));
-            notes.extend(self.sources.notes());
             notes.extend(self.retention.notes());
             notes.extend(self.older_blocks.iter().flat_map(|missing| missing.texts()));
-            notes.extend(self.time.notes().await);
+            let unhealthy_count = problems.iter().filter(|problem| problem.is_unhealthy).count();
             let has_only_lost_blocks =
-                !problems.is_empty() && problems.len() == notices.losses.block_problem_count();
-            let (warnings, flush_failure) = (notices.warnings(), notices.flush_failure());
-            ClusterHealth { problems, has_only_lost_blocks, notes, warnings, flush_failure }
+                unhealthy_count > 0 && unhealthy_count == notices.losses.block_problem_count();
+            ClusterHealth {
+                problems,
+                has_only_lost_blocks,
+                notes,
+                offers_alerts: (self.alert_choice)().is_none(),
+            }
         })
+    }
+
+    fn history(&self) -> BoxFuture<'_, (Vec<NodeHistory>, Vec<String>)> {
+        Box::pin(self.history.collect())
     }
 
     fn disks(&self) -> BoxFuture<'_, ClusterDisks> {

@@ -35,6 +35,8 @@ pub struct Notices {
     repairs: BTreeMap<String, RepairCount>,
     /// The nodes that have each lasting warning.
     warnings: BTreeMap<String, BTreeSet<Arc<str>>>,
+    /// The nodes that have each warning that ends by itself.
+    passing: BTreeMap<String, BTreeSet<Arc<str>>>,
     /// Losses in the bucket that nobody has confirmed.
     pub losses: Losses,
 }
@@ -70,6 +72,7 @@ impl Notices {
             outages: presence.bucket().any_outage().map(|cause| (name.clone(), cause)).into_iter().collect(),
             list_failures: BTreeMap::new(),
             warnings: warnings.texts().into_iter().map(|text| (text, [name.clone()].into())).collect(),
+            passing: warnings.passing_texts().into_iter().map(|text| (text, [name.clone()].into())).collect(),
             losses: Losses::of(name, presence.bucket()),
             repairs: presence.bucket().repairs().into_iter().map(count).collect(),
         }
@@ -83,6 +86,9 @@ impl Notices {
         self.list_failures.extend(other.list_failures);
         for (text, nodes) in other.warnings {
             self.warnings.entry(text).or_default().extend(nodes);
+        }
+        for (text, nodes) in other.passing {
+            self.passing.entry(text).or_default().extend(nodes);
         }
         for (kind, count) in other.repairs {
             let sum = self.repairs.entry(kind).or_default();
@@ -102,32 +108,40 @@ impl Notices {
         let (minutes, cause) = self.flush_failures.values().max()?;
         Some(format!(
             "{} could not store a block for {minutes} minutes: {cause}; the data is safe in the write-ahead log, but ingestion stops \
-             when memory or disk is full; the server's log has the whole error",
+             when memory or disk is full; correct the error that the server's log names",
             names(self.flush_failures.keys())
         ))
     }
 
-    /// A sentence for each lasting warning, with its nodes and the action that ends it.
-    pub fn warnings(&self) -> Vec<String> {
-        self.warnings.iter().map(|(text, nodes)| format!("on {}, {text}", names(nodes.iter()))).collect()
+    /// A sentence about the nodes whose bucket does not answer. Acknowledged rows are as safe meanwhile as before.
+    pub fn outage(&self) -> Option<String> {
+        let (cause, nodes) = (self.outages.values().next()?, names(self.outages.keys()));
+        Some(format!(
+            "the bucket cannot be reached from {nodes}, so new data stays in the write-ahead log: {cause}; check the store, its \
+             address and the credentials"
+        ))
     }
 
-    /// Sentences about everything else. Acknowledged rows are as safe during an outage of the bucket as before.
-    pub fn notes(&self, now_ns: i64) -> Vec<String> {
-        let mut notes = Vec::from_iter(self.flush_failure());
-        notes.extend(self.warnings());
-        if let Some(cause) = self.outages.values().next() {
-            let nodes = names(self.outages.keys());
-            notes.push(format!(
-                "the bucket cannot be reached from {nodes}, so new data stays in the write-ahead log: {cause}"
-            ));
+    /// The cause of each lasting warning, and a sentence with its nodes and the action that ends it.
+    pub fn warnings(&self) -> Vec<(&str, String)> {
+        let mut warnings = Vec::new();
+        for (text, nodes) in &self.warnings {
+            let cause = text.split_once("; ").map_or(text.as_str(), |(cause, _)| cause);
+            warnings.push((cause, format!("on {}, {text}", names(nodes.iter()))));
         }
         if let Some(cause) = self.list_failures.values().next() {
-            notes.push(format!(
-                "{} cannot read the list of members: {cause}",
-                names(self.list_failures.keys())
-            ));
+            let nodes = names(self.list_failures.keys());
+            let text =
+                format!("{nodes} cannot read the list of members: {cause}; check the source of that list");
+            warnings.push(("the list of members cannot be read", text));
         }
+        warnings
+    }
+
+    /// Sentences about facts that need no action.
+    pub fn notes(&self, now_ns: i64) -> Vec<String> {
+        let passing = self.passing.iter().map(|(text, nodes)| format!("on {}, {text}", names(nodes.iter())));
+        let mut notes: Vec<String> = passing.collect();
         for (kind, RepairCount { objects, nodes, last_ns }) in &self.repairs {
             let age_ns = now_ns.saturating_sub(*last_ns).max(SECOND_NS);
             notes.push(format!(

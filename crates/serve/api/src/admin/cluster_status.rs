@@ -2,6 +2,7 @@
 
 use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
+use crate::health::{Problem, ProblemKind};
 use crate::params::Params;
 use crate::tenant::Administrator;
 use axum::Json;
@@ -18,19 +19,37 @@ const WAIT_MAX: Duration = Duration::from_secs(300);
 const INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Serialize)]
-struct Status {
+struct Status<'a> {
     healthy: bool,
-    problems: Vec<String>,
+    problems: Vec<&'a str>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     only_lost_blocks: bool,
-    notes: Vec<String>,
+    /// Begins with the `warnings`, because older clients show only this list.
+    notes: Vec<&'a str>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    warnings: Vec<String>,
+    warnings: Vec<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    flush_failure: Option<String>,
+    flush_failure: Option<&'a str>,
+    findings: Vec<Finding<'a>>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    offers_alerts: bool,
     ingesters: Vec<Ingester>,
     #[serde(skip_serializing_if = "Option::is_none")]
     format: Option<crate::format_version::FormatInfo>,
+}
+
+/// One of the `problems` and `warnings`.
+#[derive(Serialize)]
+struct Finding<'a> {
+    kind: ProblemKind,
+    summary: String,
+    text: &'a str,
+}
+
+impl<'a> From<&'a Problem> for Finding<'a> {
+    fn from(problem: &'a Problem) -> Self {
+        Self { kind: problem.kind, summary: problem.summary(), text: &problem.text }
+    }
 }
 
 #[derive(Serialize)]
@@ -55,7 +74,7 @@ pub async fn status(State(context): State<Context>, params: Params) -> HttpResul
     let started = Instant::now();
     loop {
         let health = context.cluster().health().await;
-        if health.problems.is_empty() || health.has_only_lost_blocks || started.elapsed() >= wait {
+        if health.is_healthy() || health.has_only_lost_blocks || started.elapsed() >= wait {
             let mut members = context.cluster().members();
             members.retain(|member| member.roles.contains(&config::Role::Ingester));
             let ingester = |member: crate::cluster::MemberInfo| Ingester {
@@ -63,13 +82,20 @@ pub async fn status(State(context): State<Context>, params: Params) -> HttpResul
                 state: member.state,
                 zone: member.zone,
             };
+            let flush_failure = health.problems.iter().find(|one| one.kind == ProblemKind::BlocksNotStored);
             return Ok(Json(Status {
-                healthy: health.problems.is_empty(),
-                problems: health.problems,
+                healthy: health.is_healthy(),
+                problems: health.texts(true),
                 only_lost_blocks: health.has_only_lost_blocks,
-                notes: health.notes,
-                warnings: health.warnings,
-                flush_failure: health.flush_failure,
+                notes: health
+                    .texts(false)
+                    .into_iter()
+                    .chain(health.notes.iter().map(String::as_str))
+                    .collect(),
+                warnings: health.texts(false),
+                flush_failure: flush_failure.map(|problem| problem.text.as_str()),
+                findings: health.problems.iter().map(Finding::from).collect(),
+                offers_alerts: health.offers_alerts,
                 ingesters: members.into_iter().map(ingester).collect(),
                 format: context.cluster().format_info(),
             })
@@ -82,6 +108,13 @@ pub async fn status(State(context): State<Context>, params: Params) -> HttpResul
 /// `GET /cluster/disks`
 pub async fn disks(_: Administrator, State(context): State<Context>) -> HttpResult {
     Ok(Json(context.cluster().disks().await).into_response())
+}
+
+/// `GET /cluster/history`
+pub async fn history(_: Administrator, State(context): State<Context>) -> HttpResult {
+    let (mut nodes, unanswered) = context.cluster().history().await;
+    nodes.sort_by(|a, b| a.node.cmp(&b.node));
+    Ok(Json(serde_json::json!({"nodes": nodes, "unanswered": unanswered})).into_response())
 }
 
 /// `POST /cluster/raise-format`

@@ -1,9 +1,10 @@
 //! The members of the cluster, as pages for browsers and as Loki's JSON.
 
 use super::page::{escape, page};
-use crate::cluster::{ClusterHealth, JoinAddressInfo, MaintenanceReport, MemberInfo};
+use crate::cluster::{JoinAddressInfo, MaintenanceReport, MemberInfo};
 use crate::context::Context;
 use crate::error::HttpError;
+use crate::health::ClusterHealth;
 use crate::params::Params;
 use crate::tenant::Administrator;
 use axum::extract::State;
@@ -105,14 +106,17 @@ fn is_json_wanted(headers: &HeaderMap) -> bool {
 }
 
 fn health_text(health: &ClusterHealth) -> String {
-    if health.problems.is_empty() {
-        return if health.notes.is_empty() {
+    if health.is_healthy() {
+        let mut notes = health.texts(false);
+        notes.extend(health.notes.iter().map(String::as_str));
+        return if notes.is_empty() {
             "<p>Healthy: all acknowledged data survives the loss of one more node.</p>".to_owned()
         } else {
-            format!("<p>Healthy, but {}.</p>", escape(&health.notes.join(", ")))
+            format!("<p>Healthy, but {}.</p>", escape(&notes.join(", ")))
         };
     }
-    let problems: String = health.problems.iter().map(|text| format!("<li>{}", escape(text))).collect();
+    let problems: String =
+        health.texts(true).into_iter().map(|text| format!("<li>{}", escape(text))).collect();
     format!("<p>The loss of one more node could lose data:</p><ul>{problems}</ul>")
 }
 

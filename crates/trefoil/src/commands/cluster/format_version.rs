@@ -24,7 +24,12 @@ pub async fn raise(connection: &ConnectionOptions) -> Result<()> {
     }
 }
 
+/// Prints nothing unless an upgrade is under way.
 pub fn print(format: &FormatInfo) {
+    let has_one_release = format.nodes.windows(2).all(|pair| pair[0].release == pair[1].release);
+    if has_one_release && format.version == format.newest {
+        return;
+    }
     println!("format version {}: {}", format.version, format.outlook);
     for NodeRelease { name, release, reads } in &format.nodes {
         println!(

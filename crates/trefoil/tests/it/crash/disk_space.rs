@@ -49,6 +49,8 @@ async fn alerts(server: &Server) -> Vec<String> {
     let alerts = get(server, "/alertmanager/api/v2/alerts").await;
     let name = |alert: &Value| alert["labels"]["alertname"].as_str().unwrap().to_owned();
     let mut names: Vec<String> = alerts.as_array().unwrap().iter().map(name).collect();
+    // Data on a tmpfs raises an alert of its own.
+    names.retain(|name| name != "TrefoilNeedsAttention");
     names.sort();
     names
 }

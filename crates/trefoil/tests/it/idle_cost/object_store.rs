@@ -24,7 +24,7 @@ struct Content {
     /// By bucket and key, with a `/` between them.
     objects: BTreeMap<String, Bytes>,
     requests: Requests,
-    is_down: bool,
+    refusal: Option<StatusCode>,
     ignores_conditions: bool,
 }
 
@@ -48,7 +48,12 @@ impl ObjectStore {
 
     /// Lets all requests fail, or work again.
     pub fn set_down(&self, is_down: bool) {
-        self.content.lock().unwrap().is_down = is_down;
+        self.set_refusal(is_down.then_some(502));
+    }
+
+    /// Answers all requests with `status` from now on, or works again.
+    pub fn set_refusal(&self, status: Option<u16>) {
+        self.content.lock().unwrap().refusal = status.map(|status| StatusCode::from_u16(status).unwrap());
     }
 
     /// Overwrites objects in spite of `If-None-Match: *`, as Garage does.
@@ -70,9 +75,9 @@ async fn answer(
     headers: HeaderMap,
     body: Bytes,
 ) -> Response {
-    let Content { objects, requests, is_down, ignores_conditions } = &mut *content.lock().unwrap();
-    if *is_down {
-        return StatusCode::BAD_GATEWAY.into_response();
+    let Content { objects, requests, refusal, ignores_conditions } = &mut *content.lock().unwrap();
+    if let Some(status) = refusal {
+        return status.into_response();
     }
     let path = uri.path().trim_matches('/').replace("%3D", "=").replace("%40", "@");
     let (operation, name) = if query.contains_key("list-type") {

@@ -3,8 +3,11 @@
 use crate::history::{Fault, FaultKind, History, Host, Link, MINUTE, NodeFault, Second, Stop};
 use std::ops::Range;
 
-/// The alerts about rule groups wait five minutes, and rules thaw sooner than that after an outage of this length.
+/// The alerts about rule groups and health wait for minutes, and a cluster recovers sooner than that after an outage of this length.
 const HARMLESS_OUTAGE_S: Second = MINUTE;
+
+/// The alerts about health fire for this long after their problem was last found.
+const HEALTH_VALID_S: Second = 5 * MINUTE;
 
 /// No fault can raise the other built-in alerts.
 #[derive(Clone, Copy, PartialEq)]
@@ -12,6 +15,10 @@ pub enum BuiltIn {
     RuleGroup,
     Undelivered,
     Disk,
+    NodeMissing,
+    Bucket,
+    /// The other alerts about the health of the installation.
+    Health,
 }
 
 impl BuiltIn {
@@ -20,6 +27,12 @@ impl BuiltIn {
             "RuleGroupFrozen" | "RuleGroupNotEvaluated" => Some(Self::RuleGroup),
             "TrefoilAlertsUndelivered" => Some(Self::Undelivered),
             "TrefoilDiskRunningOut" | "TrefoilDiskFull" => Some(Self::Disk),
+            "TrefoilNodeMissing" => Some(Self::NodeMissing),
+            "TrefoilBucketUnavailable" => Some(Self::Bucket),
+            "TrefoilUnhealthy"
+            | "TrefoilBlocksNotStored"
+            | "TrefoilCompactionFailing"
+            | "TrefoilNeedsAttention" => Some(Self::Health),
             _ => None,
         }
     }
@@ -27,6 +40,9 @@ impl BuiltIn {
     /// Whether a fault in `recent` can have raised an alert that arrives at its end.
     pub fn has_cause(self, history: &History, recent: Range<Second>) -> bool {
         let (now, mut time) = (recent.end, recent.clone());
+        if matches!(self, Self::NodeMissing | Self::Bucket | Self::Health) {
+            time.start = time.start.saturating_sub(HEALTH_VALID_S);
+        }
         // An alert may have waited for the whole length of a fault that holds up messages.
         for fault in history.faults.iter().rev().filter(|fault| holds_up_messages(fault)) {
             if fault.touches(&time) {
@@ -35,7 +51,7 @@ impl BuiltIn {
         }
         let causes = |time| history.faults_during(time).filter(move |fault| self.can_follow(fault));
         let is_near = causes(time).next().is_some();
-        if self != Self::RuleGroup {
+        if matches!(self, Self::Undelivered | Self::Disk) {
             return is_near;
         }
         let outage_s: Second = causes(0..now).map(|fault| fault.time.end.min(now) - fault.time.start).sum();
@@ -49,10 +65,15 @@ impl BuiltIn {
             FaultKind::ReceiversDown | FaultKind::Node(_, NodeFault::Link(Link::To(Host::Receivers), _)) => {
                 self == Self::Undelivered
             }
+            FaultKind::Node(_, NodeFault::Link(Link::To(Host::Bucket), _))
+            | FaultKind::Throttle { .. }
+            | FaultKind::LostObjects { .. } => matches!(self, Self::RuleGroup | Self::Bucket | Self::Health),
+            // The store rejects requests that were signed with a wrong time.
+            _ if self == Self::Bucket => fault.steps_clock(),
             // The time for the retries of a notification can pass during a pause.
             FaultKind::Node(_, NodeFault::Down(Stop::Pause)) => self != Self::Disk,
             FaultKind::Node(_, NodeFault::FullDisk { .. }) => self != Self::Undelivered,
-            _ => self == Self::RuleGroup,
+            _ => matches!(self, Self::RuleGroup | Self::NodeMissing | Self::Health),
         }
     }
 }

@@ -7,6 +7,7 @@ use serde_json::json;
 
 const REPLICA: Replica = Replica { service: Service::Web, number: 0 };
 const BROKEN: &str = "WebBroken";
+const MISSING: &str = "TrefoilNodeMissing";
 const KILL: NodeFault = NodeFault::Down(Stop::Kill { after_syncs: 0 });
 const FULL_DISK: NodeFault = NodeFault::FullDisk { free_bytes: 0 };
 const CUT_OFF: NodeFault = NodeFault::Link(Link::Peers, LinkFault::Drop);
@@ -28,6 +29,10 @@ fn history(node_count: usize, incident: Range<Second>, faults: &[Fault]) -> Hist
 
 /// The violations as `CHECK at TIME`. Those that `--strict` alone counts end with `, known`.
 fn verdicts(history: History, messages: &[Message]) -> Vec<String> {
+    verdicts_of(|receivers| receivers.check_delays(0, REPLICA), history, messages)
+}
+
+fn verdicts_of(final_check: fn(&Receivers), history: History, messages: &[Message]) -> Vec<String> {
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
@@ -38,12 +43,15 @@ fn verdicts(history: History, messages: &[Message]) -> Vec<String> {
             if *name == BROKEN {
                 (labels["service"], labels["replica"]) = ("Web".into(), REPLICA.to_string().into());
             }
+            if *name == MISSING {
+                labels["instance"] = "node-0-1".into();
+            }
             let alert = json!({"labels": labels, "fingerprint": name, "status": status});
             let body = json!({"receiver": "0", "groupKey": name, "alerts": [alert]}).to_string();
             world.sleep_until(*time).await;
             assert_eq!(receivers.receive(Host::Node(NodeId(0)), body.as_bytes()), StatusCode::OK);
         }
-        receivers.check_delays(0, REPLICA);
+        final_check(&receivers);
         let verdict = |violation: Violation| {
             let known = known_issues::explain(&world.history, &violation).map_or("", |_| ", known");
             format!("{:?} at {}{known}", violation.check, violation.time)
@@ -123,6 +131,20 @@ fn a_built_in_alert_begins_near_its_cause_and_may_end_later() {
     let messages = [(150, "firing"), (600, "resolved"), (700, "firing")]
         .map(|(time, status)| (time, "TrefoilDiskFull", status));
     assert_eq!(verdicts(history(1, 2 * END..3 * END, &full), &messages), ["FalsePage at 700"]);
+}
+
+#[test]
+fn a_fault_of_ten_minutes_is_paged_by_name_until_it_ends() {
+    let dead = |node, end, messages: &[Message]| {
+        let fault = Fault { time: 100..end, kind: FaultKind::Node(NodeId(node), KILL) };
+        verdicts_of(Receivers::check_lasting_faults, history(3, 2 * END..3 * END, &[fault]), messages)
+    };
+    let (page, end) = (|time| (time, MISSING, "firing"), |time| (time, MISSING, "resolved"));
+    assert_eq!(dead(0, 800, &[page(350), end(1100)]), NONE);
+    assert_eq!(dead(0, 600, &[]), NONE);
+    assert_eq!(dead(0, 800, &[page(710)]), ["MissedPage at 700"]);
+    assert_eq!(dead(1, 800, &[page(350)]), ["MissedPage at 700"], "it names another node");
+    assert_eq!(dead(0, 800, &[page(350), end(720), page(750)]), ["FalseResolution at 720"]);
 }
 
 #[test]

@@ -103,7 +103,7 @@ async fn acknowledged_spans_count_once_after_crashes() {
                     metrics.shutdown().await;
                     metrics = start(&store, &clock, data.path());
                 }
-                _ => assert_eq!(metrics.registry.warnings().texts().len(), 0),
+                _ => assert_eq!(metrics.registry.warnings().passing_texts().len(), 0),
             }
         }
         store.state.store(WORKS, Ordering::Relaxed);
@@ -131,12 +131,12 @@ async fn a_start_warns_only_of_what_is_lost() {
             std::fs::write(data.path().join("counting-spans"), "another boot").unwrap();
         }
         let metrics = start(&store, &clock, data.path());
-        let warnings = Vec::from_iter(metrics.registry.warnings().texts());
+        let warnings = Vec::from_iter(metrics.registry.warnings().passing_texts());
         assert_eq!(warnings.len(), usize::from(expected.is_some()));
         assert!(expected.iter().all(|part| warnings[0].contains(part)), "{warnings:?}");
         metrics.shutdown().await;
         assert_eq!(store.increase("spanmetrics_calls_total"), 1.0);
-        assert_eq!(start(&store, &clock, data.path()).registry.warnings().texts().len(), 0);
+        assert_eq!(start(&store, &clock, data.path()).registry.warnings().passing_texts().len(), 0);
     }
 }
 

@@ -117,10 +117,12 @@ async fn late_spans_count_once_at_their_own_time() {
             assert!(series <= 8, "seed {seed}: {series} lanes");
         }
         assert!(metrics.tenants.lock().is_empty(), "seed {seed}");
-        assert!(metrics.registry.warnings().texts().iter().any(|text| text.contains("error budgets")));
+        assert!(
+            metrics.registry.warnings().passing_texts().iter().any(|text| text.contains("error budgets"))
+        );
         clock.advance(HOUR_NS);
         metrics.flush().await;
-        assert!(metrics.registry.warnings().texts().is_empty());
+        assert!(metrics.registry.warnings().passing_texts().is_empty());
     }
 }
 

@@ -1,0 +1,219 @@
+//! Raises a built-in alert for each problem of the installation. `docs/internals/design/outages.md#health-alerts` has the reasons.
+
+use crate::alert_distributor::AlertDistributor;
+use crate::cluster::{AlertChoice, HttpCluster};
+use crate::external_url::external_url;
+use alert_state::{BuiltIn, PostedAlert};
+use api::context::Core;
+use api::health::{Problem, ProblemKind};
+use auth::Tenancy;
+use base::Clock;
+use base::metrics::{Metric, Registry};
+use base::unit::MINUTE_NS;
+use model::{Labels, Tenant};
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+static PROBLEMS: Metric = Metric::gauge(
+    "trefoil_problems",
+    "Problems of the installation that have lasted for minutes, by their built-in alert. Up to three rulers report the same ones.",
+    &["alert", "node"],
+);
+
+/// Time between two looks at the problems.
+const INTERVAL: Duration = Duration::from_secs(30);
+/// Looks that must find a problem before its alert fires, which takes three minutes. Each look that does not find it takes one back.
+/// They are counted instead of timed, because a process that was paused has not seen what happened meanwhile.
+const PENDING_LOOKS: u8 = 7;
+/// Time for which a message keeps its alert firing. It covers the restart of a node, until that finds the problem again.
+const VALID_NS: i64 = 5 * MINUTE_NS;
+
+/// Sends the alerts about the installation to the tenant of the operator.
+#[derive(Clone)]
+pub struct OperatorAlerts {
+    sink: AlertDistributor,
+    tenancy: Tenancy,
+    audit_tenant: Option<Tenant>,
+    /// The page of the UI that the alerts link to.
+    page_url: String,
+}
+
+impl OperatorAlerts {
+    pub fn new(Core { config, .. }: &Core, tenancy: &Tenancy, sink: AlertDistributor) -> Self {
+        Self {
+            sink,
+            tenancy: tenancy.clone(),
+            audit_tenant: Tenant::new(&config.trefoil.audit_tenant).ok(),
+            page_url: format!("{}/ui/server", external_url(config)),
+        }
+    }
+
+    /// Among several tenants, the one with the audit log belongs to the operator.
+    fn tenant(&self) -> Tenant {
+        self.audit_tenant.clone().filter(|_| self.tenancy.has_several()).unwrap_or_else(Tenant::single)
+    }
+
+    /// Lets `alert` fire during `time_ns`.
+    pub fn raise(&self, alert: PostedAlert, time_ns: Range<i64>) {
+        self.sink.raise(&self.tenant(), alert, &self.page_url, time_ns);
+    }
+}
+
+fn built_in(kind: ProblemKind) -> BuiltIn {
+    match kind {
+        ProblemKind::NodeMissing => BuiltIn::NODE_MISSING,
+        ProblemKind::Unhealthy => BuiltIn::UNHEALTHY,
+        ProblemKind::BucketUnavailable => BuiltIn::BUCKET_UNAVAILABLE,
+        ProblemKind::BlocksNotStored => BuiltIn::BLOCKS_NOT_STORED,
+        ProblemKind::DiskFull => BuiltIn::DISK_FULL,
+        ProblemKind::DiskRunningOut => BuiltIn::DISK_RUNNING_OUT,
+        ProblemKind::CompactionFailing => BuiltIn::COMPACTION_FAILING,
+        ProblemKind::NeedsAttention => BuiltIn::NEEDS_ATTENTION,
+    }
+}
+
+/// The kind, node and subject of the problems that share an alert.
+type Key = (ProblemKind, String, String);
+
+/// The looks that have found each problem, less those that have not.
+#[derive(Default)]
+struct Sightings(BTreeMap<Key, u8>);
+
+impl Sightings {
+    fn add_look(&mut self, found: &BTreeMap<Key, Vec<Problem>>) {
+        self.0.retain(|key, count| {
+            *count -= u8::from(!found.contains_key(key));
+            *count > 0
+        });
+        for key in found.keys() {
+            let count = self.0.entry(key.clone()).or_default();
+            *count = PENDING_LOOKS.min(*count + 1);
+        }
+    }
+
+    fn has_lasted(&self, key: &Key) -> bool {
+        self.0.get(key) == Some(&PENDING_LOOKS)
+    }
+}
+
+struct HealthAlerts {
+    alerts: OperatorAlerts,
+    cluster: Arc<HttpCluster>,
+    choice: AlertChoice,
+    clock: Clock,
+    registry: Registry,
+    compaction_interval_ns: i64,
+}
+
+/// Looks for problems from now on.
+pub fn start(core: &Core, alerts: OperatorAlerts, cluster: Arc<HttpCluster>, choice: AlertChoice) {
+    let watcher = Arc::new(HealthAlerts {
+        alerts,
+        cluster,
+        choice,
+        clock: core.clock.clone(),
+        registry: core.registry.clone(),
+        compaction_interval_ns: core.config.compactor.compaction_interval.ns(),
+    });
+    task::spawn_restarting("health_alerts", move || watcher.clone().run());
+}
+
+impl HealthAlerts {
+    async fn run(self: Arc<Self>) {
+        let (mut sightings, mut shown) = (Sightings::default(), BTreeMap::new());
+        loop {
+            tokio::time::sleep(INTERVAL).await;
+            let found = self.look().await;
+            sightings.add_look(&found);
+            let mut counts = BTreeMap::<_, u32>::new();
+            for (key, problems) in &found {
+                let alert = alert_of(problems);
+                let since_ns = self.firing_since_ns(&alert.labels);
+                if since_ns.is_none() && !sightings.has_lasted(key) {
+                    continue;
+                }
+                *counts.entry((built_in(key.0).name, key.1.clone())).or_default() += 1;
+                if (self.choice)() == Some(true) {
+                    let now_ns = self.clock.now_ns();
+                    let ends_ns = now_ns.saturating_add(self.valid_ns(key.0));
+                    self.alerts.raise(alert, since_ns.unwrap_or(now_ns)..ends_ns);
+                }
+            }
+            self.show(&mut shown, counts);
+        }
+    }
+
+    /// The present problems, if this node holds the operator's alerts. Each holder looks for itself, so that none is needed.
+    async fn look(&self) -> BTreeMap<Key, Vec<Problem>> {
+        let mut found = BTreeMap::<_, Vec<_>>::new();
+        if self.alerts.sink.is_responsible_for(&self.alerts.tenant()) {
+            for problem in self.cluster.known_problems().await {
+                let key = (problem.kind, problem.node.clone(), problem.subject.clone());
+                found.entry(key).or_default().push(problem);
+            }
+        }
+        found
+    }
+
+    /// An alert that another node or an earlier process has raised goes on without a new wait.
+    fn firing_since_ns(&self, labels: &Labels) -> Option<i64> {
+        self.alerts.sink.firing_since_ns(&self.alerts.tenant(), labels)
+    }
+
+    fn valid_ns(&self, kind: ProblemKind) -> i64 {
+        match kind {
+            // A new process finds such a failure only in its first round.
+            ProblemKind::CompactionFailing => {
+                VALID_NS.max(self.compaction_interval_ns.saturating_add(3 * MINUTE_NS))
+            }
+            _ => VALID_NS,
+        }
+    }
+
+    /// Replaces the series that were `shown` by `counts`.
+    fn show(&self, shown: &mut Counts, counts: Counts) {
+        for (alert, node) in shown.keys().filter(|key| !counts.contains_key(*key)) {
+            self.registry.remove(&PROBLEMS, &[alert, node]);
+        }
+        for ((alert, node), count) in &counts {
+            self.registry.gauge(&PROBLEMS, &[alert, node]).set(f64::from(*count));
+        }
+        *shown = counts;
+    }
+}
+
+/// Numbers of problems by the label values of [`PROBLEMS`].
+type Counts = BTreeMap<(&'static str, String), u32>;
+
+/// The alert of `problems` with one key. Its labels are the same on all nodes, so that it is one alert.
+fn alert_of(problems: &[Problem]) -> PostedAlert {
+    let Some(first) = problems.first() else { return PostedAlert::default() };
+    let mut labels = vec![("instance", first.node.as_str()), ("cause", first.subject.as_str())];
+    labels.retain(|(_, value)| !value.is_empty());
+    let texts: Vec<&str> = problems.iter().map(|problem| problem.text.as_str()).collect();
+    built_in(first.kind).alert(&labels, &first.summary(), &texts.join("\n"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Whether a problem has lasted after `looks`, in which `x` finds it.
+    fn has_lasted(looks: &str) -> bool {
+        let (key, mut sightings) =
+            ((ProblemKind::Unhealthy, String::new(), String::new()), Sightings::default());
+        for look in looks.chars() {
+            sightings.add_look(&(look == 'x').then(|| (key.clone(), Vec::new())).into_iter().collect());
+        }
+        sightings.has_lasted(&key)
+    }
+
+    #[test]
+    fn a_problem_lasts_if_most_looks_find_it() {
+        assert!(has_lasted("xxxxxxx") && has_lasted("xxx.xxx.xxx"));
+        assert!(!has_lasted("xxxxxx") && !has_lasted(&"x.".repeat(20)));
+        assert!(!has_lasted("xxxxxxxxxxxxxx.......xxxxxx"), "an earlier problem does not shorten the wait");
+    }
+}

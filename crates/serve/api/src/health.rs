@@ -1,0 +1,99 @@
+//! The health of an installation. The status, the exit code of its command, the UI and the built-in alerts all follow from one list
+//! of problems.
+
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+#[derive(Clone, Debug, Default)]
+pub struct ClusterHealth {
+    /// Everything that needs a person if it lasts, the worst first.
+    pub problems: Vec<Problem>,
+    /// Whether lost blocks alone make the cluster unhealthy. Waiting does not end them, and a restart cannot make them worse.
+    pub has_only_lost_blocks: bool,
+    /// Facts that need no action.
+    pub notes: Vec<String>,
+    /// Whether problems raise no alerts, although the operator has not chosen that.
+    pub offers_alerts: bool,
+}
+
+#[derive(Clone, Debug)]
+pub struct Problem {
+    pub kind: ProblemKind,
+    /// The node that it is about; empty if it can concern several, which `text` then names.
+    pub node: String,
+    /// Tells it from others of its kind on that node, and stays the same while it lasts. May be empty.
+    pub subject: String,
+    /// One line for everybody, with the nodes, the cause and the action that ends it.
+    pub text: String,
+    /// Whether rows are missing, or the loss of one more node could lose some. Rollouts wait only for such problems, because a
+    /// rollout may be the fix for the others.
+    pub is_unhealthy: bool,
+}
+
+/// Each kind has its own built-in alert.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ProblemKind {
+    NodeMissing,
+    /// Any other reason for which the cluster is unhealthy.
+    Unhealthy,
+    BucketUnavailable,
+    BlocksNotStored,
+    DiskFull,
+    DiskRunningOut,
+    CompactionFailing,
+    /// Any other lasting warning.
+    NeedsAttention,
+}
+
+/// Recent figures of one process, for the built-in dashboard. Nodes send it to each other.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct NodeHistory {
+    pub node: String,
+    /// Unix seconds, ascending.
+    pub times: Vec<i64>,
+    /// The value of each figure at these times, where it had one. Counters are totals since the start of the process.
+    pub values: BTreeMap<String, Vec<Option<f64>>>,
+}
+
+impl ClusterHealth {
+    pub fn is_healthy(&self) -> bool {
+        self.problems.iter().all(|problem| !problem.is_unhealthy)
+    }
+
+    /// The texts of the problems that make the cluster unhealthy, or of the others.
+    pub fn texts(&self, is_unhealthy: bool) -> Vec<&str> {
+        let wanted = self.problems.iter().filter(|problem| problem.is_unhealthy == is_unhealthy);
+        wanted.map(|problem| problem.text.as_str()).collect()
+    }
+}
+
+impl Problem {
+    /// A problem that leaves the cluster healthy.
+    pub fn new(kind: ProblemKind, subject: &str, text: String) -> Self {
+        Self { kind, node: String::new(), subject: subject.to_owned(), text, is_unhealthy: false }
+    }
+
+    pub fn unhealthy(text: String) -> Self {
+        Self { is_unhealthy: true, ..Self::new(ProblemKind::Unhealthy, "", text) }
+    }
+
+    /// A headline.
+    pub fn summary(&self) -> String {
+        let node = &self.node;
+        match self.kind {
+            ProblemKind::NodeMissing => format!("The node {node} is missing"),
+            ProblemKind::Unhealthy if node.is_empty() => "Trefoil is not healthy".to_owned(),
+            ProblemKind::Unhealthy => format!("Trefoil is not healthy on {node}"),
+            ProblemKind::BucketUnavailable => "The bucket cannot be reached".to_owned(),
+            ProblemKind::BlocksNotStored => "Blocks cannot be stored".to_owned(),
+            ProblemKind::DiskFull => format!("A disk of {node} is full"),
+            ProblemKind::DiskRunningOut => format!("A disk of {node} is running out of space"),
+            ProblemKind::CompactionFailing | ProblemKind::NeedsAttention => {
+                let mut letters = self.subject.chars();
+                letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
+            }
+        }
+    }
+}

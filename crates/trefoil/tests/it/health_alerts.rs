@@ -1,0 +1,211 @@
+//! A lasting problem of Trefoil itself fails `cluster status`, pages the operator once, and stays firing until it is over.
+
+use crate::alerts::webhook;
+use crate::harness::{HOUR, MINUTE, Server, TestClock, free_ports, trefoil, wait_for, wait_for_text};
+use crate::idle_cost::object_store::ObjectStore;
+use serde_json::{Value, json};
+use std::path::Path;
+use std::time::Duration;
+use tokio::sync::mpsc::UnboundedReceiver;
+
+/// Shorter than a pause that nodes notice.
+const STEP: Duration = Duration::from_millis(3334);
+const NONE: [&str; 0] = [];
+
+/// The receiver of all tenants, which has the default timers of a route.
+struct Receiver {
+    url: String,
+    messages: UnboundedReceiver<Value>,
+}
+
+impl Receiver {
+    async fn start() -> Self {
+        let (url, messages) = webhook().await;
+        Self { url, messages }
+    }
+
+    /// The alerts of the messages since the last call, each as `STATUS NAME INSTANCE: DESCRIPTION`.
+    fn take(&mut self) -> Vec<String> {
+        let messages = std::iter::from_fn(|| self.messages.try_recv().ok());
+        let alerts = messages.flat_map(|message| message["alerts"].as_array().unwrap().clone());
+        let line = |alert: Value| {
+            let [status, name, instance, text] =
+                ["/status", "/labels/alertname", "/labels/instance", "/annotations/description"]
+                    .map(|path| alert.pointer(path).and_then(Value::as_str).unwrap_or_default());
+            format!("{status} {name} {instance}: {text}")
+        };
+        alerts.map(line).collect()
+    }
+
+    #[track_caller]
+    fn expect_one(&mut self, start: &str, part: &str) {
+        let alerts = self.take();
+        assert!(matches!(&alerts[..], [one] if one.starts_with(start) && one.contains(part)), "{alerts:#?}");
+    }
+}
+
+/// A single server called `solo`, with several tenants.
+fn server(receiver: &Receiver) -> Server {
+    let server = Server::unconfigured();
+    let config = json!({
+        "auth_enabled": true,
+        "server": {"http_listen_address": "127.0.0.1", "http_listen_port": server.http_port, "otlp_http_port": 0, "otlp_grpc_port": 0},
+        "common": {"path_prefix": server.data(), "ring": {"instance_id": "solo"}},
+        "alertmanager": {"webhook_url": receiver.url},
+    });
+    server.write_config(&config.to_string());
+    server
+}
+
+/// Makes the file `rules` invalid after the start, because a server does not start with such a file.
+async fn start_and_break(server: &mut Server, rules: &Path) {
+    std::fs::write(rules, "groups: []").unwrap();
+    server.start().await;
+    std::fs::write(rules, "groups: [").unwrap();
+}
+
+/// The exit code and the output of `trefoil cluster status`.
+async fn status(server: &Server, options: &[&str]) -> (i32, String) {
+    let mut command = trefoil(&["cluster", "status", "--addr", &server.url()]);
+    command.args(options);
+    let output = tokio::task::spawn_blocking(move || command.output().unwrap()).await.unwrap();
+    (output.status.code().unwrap(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+}
+
+#[tokio::test]
+async fn a_revoked_key_pages_once_also_across_restarts() {
+    let (clock, store, mut receiver) =
+        (TestClock::start(), ObjectStore::start().await, Receiver::start().await);
+    let mut server = server(&receiver);
+    server.change_config(|config| config["common"]["storage"] = json!({"s3": store.settings("data")}));
+    server.start().await;
+    clock.advance_in_steps(5 * MINUTE, STEP).await;
+    assert_eq!((status(&server, &[]).await.0, receiver.take()), (0, vec![]));
+
+    store.set_refusal(Some(403));
+    clock.advance_in_steps(10 * MINUTE, STEP).await;
+    receiver.expect_one("firing TrefoilBucketUnavailable", "from solo");
+    let (code, text) = status(&server, &[]).await;
+    assert_eq!((code, text.matches("the bucket cannot be reached").count()), (1, 1), "{text}");
+    assert_eq!(status(&server, &["--wait"]).await.0, 0, "a rollout may bring the new key");
+
+    // A new process may refuse to start with a wrong key.
+    store.set_refusal(Some(503));
+    server.terminate().await;
+    server.start().await;
+    clock.advance_in_steps(12 * MINUTE, STEP).await;
+    let alerts = receiver.take();
+    assert!(alerts.iter().all(|alert| alert.starts_with("firing")), "{alerts:#?}");
+
+    store.set_refusal(None);
+    clock.advance_in_steps(12 * MINUTE, STEP).await;
+    let alerts = receiver.take();
+    assert!(alerts.iter().any(|alert| alert.starts_with("resolved TrefoilBucketUnavailable")), "{alerts:#?}");
+    assert_eq!(status(&server, &[]).await.0, 0);
+}
+
+#[tokio::test]
+async fn a_warning_reaches_only_the_operator_and_outlasts_any_downtime() {
+    let (clock, mut receiver) = (TestClock::start(), Receiver::start().await);
+    let mut server = server(&receiver);
+    let rules = server.dir().join("rules/team/rules.yaml");
+    std::fs::create_dir_all(rules.parent().unwrap()).unwrap();
+    server.change_config(|config| {
+        config["trefoil"]["audit_tenant"] = json!("operator");
+        config["ruler_storage"] = json!({"local": {"directory": server.dir().join("rules")}});
+    });
+    start_and_break(&mut server, &rules).await;
+    server.push_as("team", "a line").await;
+    clock.advance_in_steps(10 * MINUTE, STEP).await;
+    receiver.expect_one("firing TrefoilNeedsAttention", "on solo, a rule file cannot be loaded");
+    for (tenant, count) in [("operator", 1), ("team", 0), ("fake", 0)] {
+        let alerts = server.get_as(tenant, "/alertmanager/api/v2/alerts").await.unwrap();
+        assert_eq!(alerts.as_array().unwrap().len(), count, "{tenant}");
+    }
+    assert_eq!(server.metric("trefoil_problems", "TrefoilNeedsAttention").await, 1.0);
+
+    for downtime in [MINUTE, 4 * MINUTE, HOUR] {
+        server.terminate().await;
+        clock.advance_in_steps(downtime, downtime).await;
+        start_and_break(&mut server, &rules).await;
+        clock.advance_in_steps(11 * MINUTE, STEP).await;
+        assert_eq!(receiver.take(), NONE, "after {downtime:?}");
+    }
+
+    std::fs::remove_file(&rules).unwrap();
+    clock.advance_in_steps(12 * MINUTE, STEP).await;
+    receiver.expect_one("resolved TrefoilNeedsAttention", "");
+
+    server.terminate().await;
+    server.change_config(|config| config["trefoil"]["health_alerts"] = json!(false));
+    start_and_break(&mut server, &rules).await;
+    clock.advance_in_steps(10 * MINUTE, STEP).await;
+    assert_eq!((status(&server, &[]).await.0, receiver.take()), (1, vec![]));
+}
+
+/// Three nodes with the rule files in `directory`.
+async fn start_cluster(directory: &Path, receiver: &Receiver) -> [Server; 3] {
+    let ports = free_ports::<3>();
+    let join = ports.map(|port| format!("127.0.0.1:{port}"));
+    let mut nodes = [("a", ports[0]), ("b", ports[1]), ("c", ports[2])]
+        .map(|(name, port)| Server::node(name, "all", &directory.join("bucket"), port, &join));
+    for node in &mut nodes {
+        node.change_config(|config| {
+            config["alertmanager"]["webhook_url"] = json!(receiver.url);
+            config["rule_files"] = json!([directory.join("*.yaml")]);
+        });
+        node.start().await;
+    }
+    nodes[0].wait_for_ring(&[("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")]).await;
+    nodes
+}
+
+#[tokio::test]
+async fn a_cluster_pages_once_for_a_problem_of_all_nodes_also_across_a_rollout() {
+    let (clock, mut receiver) = (TestClock::start(), Receiver::start().await);
+    let directory = tempfile::tempdir().unwrap();
+    let mut nodes = start_cluster(directory.path(), &receiver).await;
+    clock.advance_in_steps(MINUTE, STEP).await;
+    let (code, text) = status(&nodes[0], &[]).await;
+    assert_eq!((code, text.lines().count()), (0, 4), "{text}");
+
+    std::fs::write(directory.path().join("rules.yaml"), "groups: [").unwrap();
+    clock.advance_in_steps(5 * MINUTE, STEP).await;
+    receiver.expect_one("firing TrefoilNeedsAttention", "on a, b, c, a rule file cannot be loaded");
+    let history = nodes[0].get_as("fake", "/cluster/history").await.unwrap();
+    let requests = history["nodes"][2]["values"]["requests"].as_array().unwrap();
+    assert!(history["nodes"][2]["node"] == "c" && requests[4].as_f64() > Some(0.0), "{history}");
+
+    for node in &mut nodes {
+        node.terminate().await;
+        start_and_break(node, &directory.path().join("rules.yaml")).await;
+    }
+    clock.advance_in_steps(7 * MINUTE, STEP).await;
+    assert_eq!(receiver.take(), NONE);
+}
+
+/// Only real processes can be killed, so the simulation checks the page that follows.
+#[tokio::test]
+async fn a_dead_node_fails_the_status_by_name() {
+    let (directory, receiver) = (tempfile::tempdir().unwrap(), Receiver::start().await);
+    let [a, _b, mut c] = start_cluster(directory.path(), &receiver).await;
+    c.kill();
+    let findings = async || a.get_as("fake", "/cluster/status").await.unwrap()["findings"].to_string();
+    wait_for_text("The node c is missing", findings).await;
+    assert_eq!(status(&a, &[]).await.0, 1);
+}
+
+#[tokio::test]
+async fn the_size_of_all_blocks_outlasts_a_restart() {
+    let (_clock, receiver) = (TestClock::start(), Receiver::start().await);
+    let mut server = server(&receiver);
+    server.start().await;
+    server.push_as("team", "a line").await;
+    server.flush().await;
+    let written = server.metric("trefoil_store_block_stored_bytes_total", "logs").await;
+    assert!(written > 0.0);
+    server.terminate().await;
+    server.start().await;
+    let size = async || server.metric("trefoil_store_catalogue_bytes", r#"logs",form="stored"#).await;
+    wait_for("the size", async || size().await >= written).await;
+}
