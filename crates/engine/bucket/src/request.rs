@@ -256,7 +256,7 @@ impl RequestExecutor {
         let deadline = || started.max(progress.last()) + REQUEST_TIMEOUT + request.transfer_time;
         let mut backoff = Backoff::new(RETRY_PAUSE, RETRY_PAUSE_MAX);
         let mut busy_backoff = Backoff::new(BUSY_PAUSE, Duration::MAX);
-        let mut failures = 0;
+        let (mut failures, mut paused) = (0, Duration::ZERO);
         loop {
             let sent = Instant::now();
             let attempt_deadline =
@@ -282,10 +282,13 @@ impl RequestExecutor {
                     failures += 1;
                     backoff.pause()
                 }
-                // These retries do not count towards `retries_max`. Only the deadline limits them.
+                // These retries do not count towards `retries_max`. Only their time limits them.
                 Retry::Later => busy_backoff.pause(),
             };
-            if Instant::now() + wait >= deadline() {
+            // The time for the transfer is not for pauses. A listing would otherwise sleep for many minutes after the store has
+            // recovered, while its caller holds a lock and reports nothing.
+            paused += wait;
+            if paused >= REQUEST_TIMEOUT || Instant::now() + wait >= deadline() {
                 return Err(error);
             }
             tracing::debug!(%error, ?wait, "request to object storage failed and is retried");

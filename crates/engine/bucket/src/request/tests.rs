@@ -60,17 +60,19 @@ async fn all_attempts_together_keep_the_deadline() {
 async fn a_busy_store_gets_longer_pauses_until_the_deadline() {
     let busy =
         || StoreError::Generic { store: "test", source: "status code: 503 Service Unavailable".into() };
-    let sent = parking_lot::Mutex::new(Vec::new());
-    let send = || async {
-        sent.lock().push(Instant::now());
-        Err::<(), _>(busy())
-    };
-    let failed = executor(2).execute(request(), send).await.unwrap_err();
-    assert_eq!(failed.kind(), ErrorKind::Unavailable);
-    let sent = sent.into_inner();
-    let pauses: Vec<f64> = sent.windows(2).map(|pair| (pair[1] - pair[0]).as_secs_f64()).collect();
-    assert!(pauses.len() >= 2 && pauses[0] >= 1.6 && pauses[1] >= 3.2, "{pauses:?}");
-    assert!(pauses.iter().sum::<f64>() <= 30.0, "{pauses:?}");
+    for transfer_time in [0, 512, 3600].map(Duration::from_secs) {
+        let sent = parking_lot::Mutex::new(Vec::new());
+        let send = || async {
+            sent.lock().push(Instant::now());
+            Err::<(), _>(busy())
+        };
+        let failed = executor(2).execute(Request { transfer_time, ..request() }, send).await.unwrap_err();
+        assert_eq!(failed.kind(), ErrorKind::Unavailable);
+        let sent = sent.into_inner();
+        let pauses: Vec<f64> = sent.windows(2).map(|pair| (pair[1] - pair[0]).as_secs_f64()).collect();
+        assert!(pauses.len() >= 2 && pauses[0] >= 1.6 && pauses[1] >= 3.2, "{pauses:?}");
+        assert!(pauses.iter().sum::<f64>() <= 30.0, "{transfer_time:?}: {pauses:?}");
+    }
 }
 
 #[tokio::test(start_paused = true)]
