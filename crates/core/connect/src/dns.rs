@@ -2,7 +2,7 @@
 
 use base::{Error, Result};
 use futures_util::future::BoxFuture;
-use simple_dns::rdata::RData;
+use simple_dns::rdata::{OPT, RData};
 use simple_dns::{CLASS, Name, Packet, PacketFlag, QCLASS, QTYPE, Question, RCODE, TYPE, header_buffer};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
@@ -11,6 +11,9 @@ use tokio::net::{TcpStream, UdpSocket};
 
 /// Time for the answer of one server.
 const TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Size of answers over UDP that queries announce with EDNS. Without that, Consul returns three random records of a service.
+const UDP_ANSWER_BYTES_MAX: u16 = 4096;
 
 /// File with the DNS servers of this host.
 const RESOLV_CONF: &str = "/etc/resolv.conf";
@@ -192,19 +195,26 @@ async fn ask(server: SocketAddr, name: &str, kind: RecordKind) -> Result<Vec<Rec
     };
     // An ID that can be guessed would make it easy to forge answers.
     let id = rand::random();
-    let query = query(id, name, kind)?;
+    let (over_udp, over_tcp) = (query(id, name, kind, true)?, query(id, name, kind, false)?);
     let exchange = async {
-        let answer = ask_udp(server, &query).await?;
-        // A truncated answer is complete over TCP. Only its header is read, because it may end within a record.
-        let is_truncated = header_buffer::has_flags(&answer, PacketFlag::TRUNCATION).unwrap_or(false);
-        if is_truncated { ask_tcp(server, &query).await } else { Ok(answer) }
+        let answer = ask_udp(server, &over_udp).await?;
+        if needs_tcp(&answer) { ask_tcp(server, &over_tcp).await } else { Ok(answer) }
     };
     let answer = tokio::time::timeout(TIMEOUT, exchange).await.map_err(|_| failed("no answer".to_owned()))?;
     let answer = answer.map_err(|error: std::io::Error| failed(error.to_string()))?;
     parse_answer(id, &answer).map_err(|error| failed(error.to_string()))
 }
 
-fn query(id: u16, name: &str, kind: RecordKind) -> Result<Vec<u8>> {
+/// Whether an answer over UDP may lack records. Only its header is read, because it may end within a record.
+fn needs_tcp(answer: &[u8]) -> bool {
+    let is_truncated = header_buffer::has_flags(answer, PacketFlag::TRUNCATION).unwrap_or(false);
+    // Consul leaves out the records that do not fit, and by default sets no flag.
+    let may_be_full = answer.len() > usize::from(UDP_ANSWER_BYTES_MAX / 4);
+    let rejects_edns = matches!(header_buffer::rcode(answer), Ok(RCODE::FormatError | RCODE::NotImplemented));
+    is_truncated || may_be_full || rejects_edns
+}
+
+fn query(id: u16, name: &str, kind: RecordKind, has_edns: bool) -> Result<Vec<u8>> {
     let invalid = || Error::invalid(format!("{name:?} is no DNS name"));
     // Only lengths are checked: DNS allows more characters than the library, which has the rules for names of hosts.
     if name.len() > NAME_BYTES_MAX
@@ -217,6 +227,8 @@ fn query(id: u16, name: &str, kind: RecordKind) -> Result<Vec<u8>> {
     let question =
         Question::new(Name::new_unchecked(name), QTYPE::TYPE(kind.number()), QCLASS::CLASS(CLASS::IN), false);
     packet.questions.push(question);
+    *packet.opt_mut() =
+        has_edns.then(|| OPT { opt_codes: Vec::new(), udp_packet_size: UDP_ANSWER_BYTES_MAX, version: 0 });
     packet.build_bytes_vec().map_err(|_| invalid())
 }
 
@@ -226,7 +238,7 @@ async fn ask_udp(server: SocketAddr, query: &[u8]) -> std::io::Result<Vec<u8>> {
     // A connected socket receives packets only from this server.
     socket.connect(server).await?;
     socket.send(query).await?;
-    let mut answer = vec![0; 4096];
+    let mut answer = vec![0; usize::from(UDP_ANSWER_BYTES_MAX)];
     loop {
         let length = socket.recv(&mut answer).await?;
         if answer.get(..2) == query.get(..2) {

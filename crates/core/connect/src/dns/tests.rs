@@ -93,7 +93,7 @@ fn compressed_answer(question: &[u8], flags: u16, hosts: &[&str]) -> Vec<u8> {
 
 #[test]
 fn reads_targets_with_compressed_names() {
-    let question = query(7, "_gossip._tcp.logs", RecordKind::Service).unwrap();
+    let question = query(7, "_gossip._tcp.logs", RecordKind::Service, false).unwrap();
     let found = parse_answer(7, &compressed_answer(&question, 0, &["a", "bc"])).unwrap();
     let target = |host: &str, port| Record::Service(format!("{host}._gossip._tcp.logs."), port);
     assert_eq!(found, [target("a", 7946), target("bc", 7947)]);
@@ -106,7 +106,7 @@ fn reads_targets_with_compressed_names() {
 
 #[test]
 fn damaged_answers_are_refused() {
-    let whole = compressed_answer(&query(7, "a.b", RecordKind::Service).unwrap(), 0, &["x", "y"]);
+    let whole = compressed_answer(&query(7, "a.b", RecordKind::Service, false).unwrap(), 0, &["x", "y"]);
     for length in 0..whole.len() {
         assert!(parse_answer(7, &whole[..length]).is_err(), "{length} bytes");
     }
@@ -156,11 +156,53 @@ async fn long_answers_come_over_tcp() {
     assert_eq!(resolver.records("members.logs", RecordKind::Service).await.unwrap().len(), 40);
 }
 
+/// Serves `count` records over TCP. Over UDP, `limit` takes the size that a query announces, and returns the number of records in the
+/// answer, or `None` to reject the query. No answer is marked as truncated.
+async fn serve_without_flag(count: u16, limit: fn(Option<u16>) -> Option<u16>) -> SocketAddr {
+    let (tcp, udp) = loop {
+        let tcp = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        if let Ok(udp) = UdpSocket::bind(tcp.local_addr().unwrap()).await {
+            break (tcp, udp);
+        }
+    };
+    let server = tcp.local_addr().unwrap();
+    let hosts = |count: u16| Vec::from_iter((0..count).map(|port| ("web.node.consul", port)));
+    tokio::spawn(async move {
+        let mut query = vec![0; 512];
+        let (length, client) = udp.recv_from(&mut query).await.unwrap();
+        let limit = limit(Packet::parse(&query[..length]).unwrap().opt().map(|opt| opt.udp_packet_size));
+        let mut reply = answer(&query[..length], &hosts(limit.unwrap_or(0).min(count)));
+        reply[3] |= u8::from(limit.is_none()); // format error
+        udp.send_to(&reply, client).await.unwrap();
+        let (mut stream, _) = tcp.accept().await.unwrap();
+        let mut query = vec![0; usize::from(stream.read_u16().await.unwrap())];
+        stream.read_exact(&mut query).await.unwrap();
+        assert!(Packet::parse(&query).unwrap().opt().is_none());
+        let whole = answer(&query, &hosts(count));
+        stream.write_u16(whole.len() as u16).await.unwrap();
+        stream.write_all(&whole).await.unwrap();
+    });
+    server
+}
+
+#[tokio::test]
+async fn all_records_are_found_whatever_a_server_leaves_out_over_udp() {
+    let as_consul = |size: Option<u16>| Some(size.map_or(3, |bytes| bytes / 64));
+    let without_edns = |size: Option<u16>| size.is_none().then_some(3);
+    for limit in [as_consul, without_edns] {
+        for count in [1, 3, 4, 8, 64, 65, 500] {
+            let server = serve_without_flag(count, limit).await;
+            let records = ask(server, "web.service.consul", RecordKind::Service).await.unwrap();
+            assert_eq!(records.len(), usize::from(count));
+        }
+    }
+}
+
 #[test]
 fn malformed_names_are_rejected() {
     for name in ["", "a..b", &"a".repeat(64), &["a"; 128].join(".")] {
         assert_eq!(
-            query(7, name, RecordKind::Service).unwrap_err().kind(),
+            query(7, name, RecordKind::Service, false).unwrap_err().kind(),
             base::ErrorKind::Invalid,
             "{name}"
         );
