@@ -73,8 +73,13 @@ impl KeyValueList {
             insecure_skip_verify: etcd.tls_insecure_skip_verify,
             ..TlsClientConfig::default()
         };
-        let options = ClientOptions { tls_config, proxy_from_environment: true, ..ClientOptions::default() };
-        let http = connect::client_builder(&options)?.timeout(REQUEST_TIMEOUT).build();
+        let is_etcd = config.store == "etcd";
+        // A proxy carries gRPC only in a tunnel, which is opened for TLS.
+        let has_tls = etcd.tls_enabled || etcd.endpoints.iter().all(|url| url.starts_with("https://"));
+        let proxy_from_environment = !is_etcd || has_tls;
+        let options = ClientOptions { tls_config, proxy_from_environment, ..ClientOptions::default() };
+        let http = connect::client_builder(&options)?.timeout(REQUEST_TIMEOUT);
+        let http = if is_etcd { http.http2_prior_knowledge() } else { http }.build();
         let http = http.map_err(|e| Error::bug("cannot make an HTTP client").with_source(e))?;
         let store: Box<dyn KeyValueStore> = match config.store.as_str() {
             "etcd" => Box::new(Etcd::new(&config.etcd, http)?),

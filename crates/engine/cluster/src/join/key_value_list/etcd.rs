@@ -1,12 +1,16 @@
-//! etcd by its JSON gateway, which every server has beside gRPC.
+//! etcd by gRPC. Its JSON gateway is off in some configurations, and rejects client certificates with a common name.
 
-use super::{KeyValueStore, check, unavailable};
+use super::{ADVICE, ANSWER_CHARS_MAX, KeyValueStore, check, unavailable};
 use base::{Error, Result};
-use base64::prelude::{BASE64_STANDARD, Engine as _};
 use config::cluster::EtcdConfig;
+use http_body_util::{BodyExt as _, Limited};
 use model::BoxFuture;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use prost::Message;
+
+/// Bytes before a message of gRPC: a flag for compression, and the length.
+const PREFIX_BYTES: usize = 5;
+/// Largest answer. A member takes about 150 bytes.
+const ANSWER_BYTES_MAX: usize = 16 << 20;
 
 /// A cluster of etcd.
 pub struct Etcd {
@@ -17,27 +21,37 @@ pub struct Etcd {
     http: reqwest::Client,
 }
 
-#[derive(Deserialize)]
-struct RangeAnswer {
-    #[serde(default)]
+/// The form of all requests that are used. They have a key and a value, a range, or credentials.
+#[derive(Message)]
+struct Arguments {
+    #[prost(bytes = "vec", tag = "1")]
+    first: Vec<u8>,
+    #[prost(bytes = "vec", tag = "2")]
+    second: Vec<u8>,
+}
+
+#[derive(Message)]
+struct RangeResponse {
+    #[prost(message, repeated, tag = "2")]
     kvs: Vec<KeyValue>,
 }
 
-#[derive(Deserialize)]
+#[derive(Message)]
 struct KeyValue {
-    key: String,
-    /// Missing for an empty value.
-    #[serde(default)]
-    value: String,
+    #[prost(bytes = "vec", tag = "1")]
+    key: Vec<u8>,
+    #[prost(bytes = "vec", tag = "5")]
+    value: Vec<u8>,
 }
 
-#[derive(Deserialize)]
-struct TokenAnswer {
+#[derive(Message)]
+struct AuthenticateResponse {
+    #[prost(string, tag = "2")]
     token: String,
 }
 
 impl Etcd {
-    /// The servers that `config` names.
+    /// The servers that `config` names. `http` must speak HTTP/2.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] without any.
@@ -60,10 +74,12 @@ impl Etcd {
         Ok(Self { servers, username, password, http })
     }
 
-    async fn call(&self, method: &str, body: &Value) -> Result<Value> {
-        let mut failures = Vec::new();
+    async fn call<T: Message + Default>(&self, method: &str, first: &[u8], second: &[u8]) -> Result<T> {
+        let (request, mut failures) = (frame(first, second), Vec::new());
         for server in &self.servers {
-            match self.call_server(server, method, body).await {
+            let answer =
+                async { self.send(server, method, request.clone(), self.token(server).await?).await };
+            match answer.await {
                 Ok(answer) => return Ok(answer),
                 Err(error) => failures.push(error.to_string()),
             }
@@ -72,36 +88,46 @@ impl Etcd {
         Err(Error::unavailable(failures.join("; ")))
     }
 
-    async fn call_server(&self, server: &str, method: &str, body: &Value) -> Result<Value> {
-        let mut request = self.http.post(format!("{server}/v3/{method}")).body(body.to_string());
-        if !self.username.is_empty() {
-            request = request.header("authorization", self.token(server).await?);
+    /// A token for the next request, if there is a user. Tokens expire, and requests are rare, so none is kept.
+    async fn token(&self, server: &str) -> Result<Option<String>> {
+        if self.username.is_empty() {
+            return Ok(None);
         }
-        let response = request.send().await.map_err(|e| unavailable(server, e))?;
-        parse(server, check(server, response).await?).await
+        let request = frame(self.username.as_bytes(), self.password.as_bytes());
+        Ok(Some(self.send::<AuthenticateResponse>(server, "Auth/Authenticate", request, None).await?.token))
     }
 
-    /// A token for the next request. Tokens expire, and requests are rare, so none is kept.
-    async fn token(&self, server: &str) -> Result<String> {
-        let body = json!({"name": self.username, "password": self.password}).to_string();
-        let response = self.http.post(format!("{server}/v3/auth/authenticate")).body(body).send().await;
-        let response = check(server, response.map_err(|e| unavailable(server, e))?).await?;
-        Ok(parse::<TokenAnswer>(server, response).await?.token)
+    async fn send<T: Message + Default>(
+        &self,
+        server: &str,
+        method: &str,
+        body: Vec<u8>,
+        token: Option<String>,
+    ) -> Result<T> {
+        let request = self.http.post(format!("{server}/etcdserverpb.{method}")).body(body);
+        let mut request = request.header("content-type", "application/grpc").header("te", "trailers");
+        if let Some(token) = token {
+            request = request.header("token", token);
+        }
+        let response = check(server, request.send().await.map_err(|e| unavailable(server, e))?).await?;
+        let (head, body) = http::Response::<reqwest::Body>::from(response).into_parts();
+        let other_server = || Error::unavailable(format!("{server} does not answer as etcd; {ADVICE}"));
+        let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await.map_err(|_| other_server())?;
+        // A failure without a message has its status among the headers.
+        let trailers = body.trailers().unwrap_or(&head.headers);
+        if trailers.get("grpc-status").ok_or_else(other_server)? != "0" {
+            let text = trailers.get("grpc-message").and_then(|text| text.to_str().ok()).unwrap_or_default();
+            return Err(Error::unavailable(format!("{server} answers: {text:.ANSWER_CHARS_MAX$}; {ADVICE}")));
+        }
+        let body = body.to_bytes();
+        body.get(PREFIX_BYTES..).and_then(|message| T::decode(message).ok()).ok_or_else(other_server)
     }
 }
 
-async fn parse<T: serde::de::DeserializeOwned>(server: &str, response: reqwest::Response) -> Result<T> {
-    let text = response.text().await.map_err(|e| unavailable(server, e))?;
-    serde_json::from_str(&text)
-        .map_err(|e| Error::unavailable(format!("{server} does not answer as etcd")).with_source(e))
-}
-
-fn encode(bytes: &[u8]) -> String {
-    BASE64_STANDARD.encode(bytes)
-}
-
-fn decode(text: &str) -> Option<String> {
-    String::from_utf8(BASE64_STANDARD.decode(text).ok()?).ok()
+/// The body of a request with these two fields.
+fn frame(first: &[u8], second: &[u8]) -> Vec<u8> {
+    let message = Arguments { first: first.to_vec(), second: second.to_vec() }.encode_to_vec();
+    [&[0][..], &(message.len() as u32).to_be_bytes(), &message].concat()
 }
 
 /// The first key behind all keys that begin with `prefix`.
@@ -114,28 +140,20 @@ fn end_of(prefix: &str) -> Vec<u8> {
 
 impl KeyValueStore for Etcd {
     fn put<'a>(&'a self, key: &'a str, value: String) -> BoxFuture<'a, Result<()>> {
-        Box::pin(async move {
-            let body = json!({"key": encode(key.as_bytes()), "value": encode(value.as_bytes())});
-            self.call("kv/put", &body).await.map(drop)
-        })
+        Box::pin(async move { self.call("KV/Put", key.as_bytes(), value.as_bytes()).await })
     }
 
     fn list<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Result<Vec<(String, String)>>> {
         Box::pin(async move {
-            let body = json!({"key": encode(prefix.as_bytes()), "range_end": encode(&end_of(prefix))});
-            let answer: RangeAnswer = serde_json::from_value(self.call("kv/range", &body).await?)
-                .map_err(|e| Error::unavailable("cannot read the answer of etcd").with_source(e))?;
-            Ok(answer
-                .kvs
-                .iter()
-                .filter_map(|pair| Some((decode(&pair.key)?, decode(&pair.value)?)))
-                .collect())
+            let range: RangeResponse = self.call("KV/Range", prefix.as_bytes(), &end_of(prefix)).await?;
+            let texts =
+                |pair: KeyValue| String::from_utf8(pair.key).ok().zip(String::from_utf8(pair.value).ok());
+            Ok(range.kvs.into_iter().filter_map(texts).collect())
         })
     }
 
     fn delete<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<()>> {
-        Box::pin(async move {
-            self.call("kv/deleterange", &json!({"key": encode(key.as_bytes())})).await.map(drop)
-        })
+        // A range without an end is a single key.
+        Box::pin(self.call("KV/DeleteRange", key.as_bytes(), &[]))
     }
 }

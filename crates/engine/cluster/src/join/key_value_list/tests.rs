@@ -68,8 +68,8 @@ async fn check_etcd(scheme: &str, options: &[String], client: EtcdConfig) {
 
 #[tokio::test]
 #[ignore = "needs etcd"]
-async fn etcd_has_the_list() {
-    check_etcd("http", &[], EtcdConfig::default()).await;
+async fn etcd_has_the_list_without_its_json_gateway() {
+    check_etcd("http", &["--enable-grpc-gateway=false".to_owned()], EtcdConfig::default()).await;
 }
 
 #[tokio::test]
