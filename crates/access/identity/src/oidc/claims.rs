@@ -110,7 +110,18 @@ impl Claims {
         let issuer = self.text("iss");
         // Google documents both forms.
         if issuer != config.issuer && !(is_google(config) && issuer == "accounts.google.com") {
-            return invalid(format!("the token has the issuer {issuer:?} instead of {:?}", config.issuer));
+            let is_entra_version_1 =
+                issuer.starts_with("https://sts.windows.net/") && config.issuer.ends_with("/v2.0");
+            let advice = if is_entra_version_1 {
+                "; Microsoft Entra issues access tokens of version 1 by default, so set api.requestedAccessTokenVersion to 2 in the \
+                 manifest of the API's app registration"
+            } else {
+                ""
+            };
+            return invalid(format!(
+                "the token has the issuer {issuer:?} instead of {:?}{advice}",
+                config.issuer
+            ));
         }
         let named = self.texts("aud");
         if !audiences.iter().any(|audience| named.contains(&audience.as_str())) {

@@ -108,6 +108,16 @@ async fn groups_come_from_the_userinfo_and_from_entras_roles() {
 }
 
 #[test]
+fn a_token_of_entra_in_version_1_is_rejected_with_the_setting_that_changes_it() {
+    let oidc = json!({"issuer": "https://login.microsoftonline.com/7/v2.0"});
+    let oidc = config(json!({ "oidc": oidc })).trefoil.sign_in.oidc;
+    for (issuer, has_advice) in [("https://sts.windows.net/7/", true), ("https://other.example.org", false)] {
+        let failure = Claims::from(json!({"iss": issuer})).check(&oidc, &[], 0).unwrap_err();
+        assert_eq!(format!("{failure:?}").contains("requestedAccessTokenVersion"), has_advice);
+    }
+}
+
+#[test]
 fn googles_domain_and_verified_address_can_be_groups() {
     let oidc = json!({"issuer": "https://accounts.google.com", "groups_claims": ["hd", "email", "realm.roles", "example.org/teams"]});
     let oidc = config(json!({ "oidc": oidc })).trefoil.sign_in.oidc;
