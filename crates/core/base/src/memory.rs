@@ -1,9 +1,17 @@
 //! Memory that this process may use: that of its container (control group), or of the host.
 
+pub use crate::platform::MemoryLimit;
+
 /// Used if neither control groups nor the host tell, in bytes.
 const UNKNOWN_BYTES: u64 = 4 << 30;
 
-/// Bytes of memory that this process may use.
+/// The limit that the system sets for this process.
+pub fn detected_limit() -> MemoryLimit {
+    let assumed = || MemoryLimit { bytes: UNKNOWN_BYTES, source: "none found; this is a default".to_owned() };
+    crate::platform::memory_limit().unwrap_or_else(assumed)
+}
+
+/// Bytes of [`detected_limit`].
 pub fn available_bytes() -> u64 {
-    crate::platform::memory_limit_bytes().unwrap_or(UNKNOWN_BYTES)
+    detected_limit().bytes
 }

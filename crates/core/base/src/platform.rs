@@ -27,6 +27,15 @@ pub fn has_process_ended(pid: u32) -> bool {
     pid.is_some_and(|pid| rustix::process::test_kill_process(pid) == Err(rustix::io::Errno::SRCH))
 }
 
+/// Memory that a process may use.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MemoryLimit {
+    /// Size of the memory.
+    pub bytes: u64,
+    /// The file or setting that has the number, for operators.
+    pub source: String,
+}
+
 /// The resources of this process. A field is `None` if the system does not tell.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct ProcessUsage {

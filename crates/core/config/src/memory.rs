@@ -1,6 +1,7 @@
 //! Division of the memory of a process among its parts.
 
 use crate::{Config, Role};
+use base::memory::MemoryLimit;
 
 /// Largest default of `trefoil.head_memory`.
 const HEAD_BYTES_MAX: u64 = 3 << 30;
@@ -39,16 +40,25 @@ pub struct MemoryPlan {
 }
 
 impl Config {
-    /// Divides the memory of the container or host. Reads the limit from the system each time.
+    /// The memory that the process may use. Reads the limit from the system each time.
+    pub fn memory_limit(&self) -> MemoryLimit {
+        match self.trefoil.memory_limit.0 {
+            0 => base::memory::detected_limit(),
+            bytes => MemoryLimit { bytes, source: "trefoil.memory_limit".to_owned() },
+        }
+    }
+
+    /// Divides [`Config::memory_limit`].
     pub fn memory_plan(&self) -> MemoryPlan {
         MemoryPlan::new(self, base::memory::available_bytes())
     }
 }
 
 impl MemoryPlan {
-    /// Takes the sizes that `config` sets, and shares of `available_bytes` for the others.
-    pub(crate) fn new(config: &Config, available_bytes: u64) -> Self {
+    /// Takes the sizes that `config` sets, and shares of the total for the others. Without a setting, that is `detected_bytes`.
+    pub(crate) fn new(config: &Config, detected_bytes: u64) -> Self {
         let or_default = |bytes: u64, default_bytes: u64| if bytes == 0 { default_bytes } else { bytes };
+        let available_bytes = or_default(config.trefoil.memory_limit.0, detected_bytes);
         let (quarter, settings) = (available_bytes / 4, &config.trefoil);
         let head_bytes = or_default(settings.head_memory.0, quarter.min(HEAD_BYTES_MAX));
         let cache_bytes = (available_bytes / 16).min(CACHE_BYTES_MAX);

@@ -169,8 +169,9 @@ settings! {
         http_server_read_timeout: Period = Period::seconds(30),
         /// A connection is closed when the client accepts no data for this long.
         http_server_write_timeout: Period = Period::seconds(30),
-        /// An idle connection is closed after this time.
-        http_server_idle_timeout: Period = Period::seconds(120),
+        /// An idle connection is closed after this time. It must exceed the time for which a load balancer keeps idle connections, or
+        /// some requests get status 502. Google Cloud's keeps them for 600 seconds.
+        http_server_idle_timeout: Period = Period::seconds(620),
         /// At shutdown, running requests get this long to finish.
         graceful_shutdown_timeout: Period = Period::seconds(30),
         /// Lowest level of messages in the server's own log: `debug`, `info`, `warn` or `error`.
@@ -388,6 +389,9 @@ settings! {
         wal_sync: String = "always".to_owned(),
         /// Maximum time between acknowledgement and sync with `wal_sync: interval`.
         wal_sync_interval: Period = Period(200_000_000),
+        /// Total memory of the process. All defaults that follow the memory of the container or host follow this instead. 0 means the
+        /// limit of the control group, or else the memory of the host. Set it where a container cannot see its limit, as in Amazon ECS.
+        memory_limit: ByteSize = ByteSize(0),
         /// Maximum memory for unflushed data of all tenants and signals. At the limit pushes wait, and after a few seconds are rejected
         /// with status 503. 0 means a quarter of the memory of the container or host, but at most 3 GB. The default limits on series,
         /// streams and ingestion rates grow with it.

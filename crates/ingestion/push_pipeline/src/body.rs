@@ -35,6 +35,8 @@ pub struct BodyLease {
     budget: ByteBudget,
     /// Bytes that another lease holds for the same push.
     sibling_bytes: u64,
+    /// Memory limit of the whole process.
+    process_bytes_max: u64,
 }
 
 impl BodyLease {
@@ -45,13 +47,13 @@ impl BodyLease {
     pub fn new(context: &PushContext) -> Result<Self, PushError> {
         let budget = context.memory().clone();
         let lease = budget.lease(0).map_err(|_| busy())?;
-        Ok(Self { lease, budget, sibling_bytes: 0 })
+        Ok(Self { lease, budget, sibling_bytes: 0, process_bytes_max: context.parts().process_bytes_max })
     }
 
     /// Makes an empty lease for the same push. A push for which both together can never fit gets 413, and is not repeated in vain.
     pub fn sibling(&self) -> Result<Self, PushError> {
         let lease = self.budget.lease(0).map_err(|_| busy())?;
-        Ok(Self { lease, budget: self.budget.clone(), sibling_bytes: self.lease.bytes() })
+        Ok(Self { lease, budget: self.budget.clone(), sibling_bytes: self.lease.bytes(), ..*self })
     }
 
     /// Takes from the budget what a body of `bytes` needs as it was sent.
@@ -70,7 +72,7 @@ impl BodyLease {
         // The memory of the process is not checked for the only push in progress. Otherwise a process whose memory never shrinks
         // would reject every push.
         let is_burst = all_bytes > bytes && all_bytes > self.budget.limit_bytes() / UNCHECKED_SHARE;
-        if all_bytes > share_bytes || (is_burst && !headroom::fits(all_bytes)) {
+        if all_bytes > share_bytes || (is_burst && !headroom::fits(all_bytes, self.process_bytes_max)) {
             return Err(busy());
         }
         self.grow(more)

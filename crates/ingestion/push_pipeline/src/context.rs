@@ -36,6 +36,10 @@ pub struct PushParts {
     pub pool: Pool,
     /// Memory for the bodies and rows of all pushes.
     pub memory: ByteBudget,
+    /// Memory limit of the whole process.
+    pub process_bytes_max: u64,
+    /// Returns the number of nodes among which the rates in `limits` are divided.
+    pub distributors: Box<dyn Fn() -> usize + Send + Sync>,
     /// Caches and rate limiters of admission.
     pub admission: Arc<AdmissionState>,
     /// The ingest rules in force.

@@ -1,16 +1,12 @@
 //! Looks at the memory that the process really holds. Budgets do not count everything, and a burst can fill several at once.
 
-use std::sync::LazyLock;
-
 /// Memory that each byte of a push takes during ingestion: as sent, decompressed, in a batch and in a head.
 const BYTES_PER_PUSHED_BYTE: u64 = 4;
 
-/// Memory that the process may reach with its pushes: seven eighths of that of its container or host.
-static BYTES_MAX: LazyLock<u64> = LazyLock::new(|| base::memory::available_bytes() / 8 * 7);
-
-/// Whether pushes of `pushed_bytes` fit beside what the process holds now. True where the system does not tell.
-pub fn fits(pushed_bytes: u64) -> bool {
-    fits_beside(base::platform::anonymous_memory_bytes(), pushed_bytes, *BYTES_MAX)
+/// Whether pushes of `pushed_bytes` fit beside what the process holds now, within seven eighths of its `limit_bytes`. True where the
+/// system does not tell.
+pub fn fits(pushed_bytes: u64, limit_bytes: u64) -> bool {
+    fits_beside(base::platform::anonymous_memory_bytes(), pushed_bytes, limit_bytes / 8 * 7)
 }
 
 fn fits_beside(held_bytes: Option<u64>, pushed_bytes: u64, bytes_max: u64) -> bool {

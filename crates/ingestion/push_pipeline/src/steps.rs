@@ -165,7 +165,7 @@ async fn append_within_rate<R: AdmittedRows>(
     {
         let refused = streams_above_rate(context, push, batch, limit, size).map_err(|error| {
             crate::lines::count_rate_limited(context, push, batch, &error);
-            PushError::from(error)
+            with_share_note(context, push, error.into())
         })?;
         if !refused.is_empty() {
             // Store the streams that fit now, so that they are kept even if the sender gives up retrying the whole push. Lines
@@ -174,11 +174,24 @@ async fn append_within_rate<R: AdmittedRows>(
                 let others = admitted.clone().narrowed(|batch| batch.without_streams(&refused));
                 store.append(&others).await?;
             }
-            return Err(rows.above_rate(context, push));
+            return Err(with_share_note(context, push, rows.above_rate(context, push)));
         }
     }
     let ack = store.append(admitted).await?;
     rows.finish(context, push, &ack).await
+}
+
+/// Says in the rejection of a push by a rate limit that the number in it is only the share of this node, if it is.
+fn with_share_note(context: &PushContext, push: &Push, mut error: PushError) -> PushError {
+    let count = (context.parts().distributors)();
+    if count > 1 && push.limits.ingestion_rate_strategy == "global" {
+        let note = format!(
+            "; this rate is 1/{count} of the tenant's limit, which is divided equally among {count} nodes: spread the pushes over \
+             all nodes, or set ingestion_rate_strategy: local to allow the whole limit on each"
+        );
+        error.text.extend(note.as_bytes());
+    }
+    error
 }
 
 /// Ascending positions of the streams for which the tenant's `limit` has no room. `size` is that of the whole batch.

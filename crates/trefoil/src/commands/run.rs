@@ -53,6 +53,11 @@ async fn serve(loaded: LoadedConfig, installation: Installation, is_demo: bool) 
     for note in &notes {
         tracing::warn!("{note}");
     }
+    let memory = config.memory_limit();
+    tracing::info!(
+        limit = %ByteSize(memory.bytes), source = memory.source,
+        "buffers and caches are sized for this memory limit"
+    );
     if !derived_limits.is_empty() {
         let limits: Vec<_> =
             derived_limits.iter().map(|limit| format!("{}: {}", limit.name, limit.value)).collect();

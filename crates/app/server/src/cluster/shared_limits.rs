@@ -38,7 +38,8 @@ pub fn divide(limits: TenantLimits, members: Members) -> TenantLimits {
     })
 }
 
-fn distributors(view: &View) -> usize {
+/// Number of nodes that share the limits.
+pub fn distributors(view: &View) -> usize {
     let healthy = view.members().iter().filter(|status| status.is_healthy).map(|status| &status.member);
     healthy
         .filter(|member| member.state == State::Active && member.roles.contains(&Role::Distributor))

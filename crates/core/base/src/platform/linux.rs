@@ -5,7 +5,7 @@ mod memory;
 mod process;
 
 pub use clock::clock_synchronization;
-pub use memory::memory_limit_bytes;
+pub use memory::memory_limit;
 pub use process::{anonymous_memory_bytes, malloc_bytes, process_usage, thread_ids, thread_state};
 
 use super::FileSystemKind;

@@ -4,7 +4,7 @@ mod process;
 
 pub use process::{anonymous_memory_bytes, malloc_bytes, process_usage, thread_ids, thread_state};
 
-use super::{ClockSynchronization, FileSystemKind};
+use super::{ClockSynchronization, FileSystemKind, MemoryLimit};
 use libc::c_int;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use rustix::time::ClockId;
@@ -39,8 +39,9 @@ pub fn process_id_space() -> Option<String> {
 }
 
 /// Bytes of memory of the host. macOS has no control groups.
-pub fn memory_limit_bytes() -> Option<u64> {
-    sysctl(c"hw.memsize").map(u64::from_ne_bytes)
+pub fn memory_limit() -> Option<MemoryLimit> {
+    let bytes = sysctl(c"hw.memsize").map(u64::from_ne_bytes)?;
+    Some(MemoryLimit { bytes, source: "hw.memsize".to_owned() })
 }
 
 /// Returns `None`, because the state of the clock is read only on Linux.

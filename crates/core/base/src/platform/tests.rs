@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 fn the_host_has_a_name_a_boot_and_memory() {
     assert!(!host_name().is_empty() && !host_name().ends_with('\n'));
     assert_eq!(boot_id().unwrap().len(), 36);
-    assert!(memory_limit_bytes().unwrap() > 64 << 20);
+    assert!(memory_limit().unwrap().bytes > 64 << 20);
 }
 
 #[test]

@@ -41,3 +41,12 @@ fn a_process_without_heads_gives_their_share_to_its_own_work() {
     assert_eq!(megabytes("distributor,querier"), [160, 32]);
     assert_eq!(megabytes("compactor"), [80, 112]);
 }
+
+#[test]
+fn a_set_total_has_the_effect_of_a_container_of_that_size() {
+    let mut config = Config::default();
+    let in_container = MemoryPlan::new(&config, 1 << 30);
+    config.trefoil.memory_limit.0 = 1 << 30;
+    assert_eq!((MemoryPlan::new(&config, 64 << 30), config.memory_plan()), (in_container, in_container));
+    assert_eq!(config.memory_limit().source, "trefoil.memory_limit");
+}

@@ -1,41 +1,56 @@
 //! The memory of the host, and the limits of control groups.
 
+use crate::platform::MemoryLimit;
 use std::fs;
 use std::path::Path;
 
-/// Bytes of memory of the container of this process, or of the host.
-pub fn memory_limit_bytes() -> Option<u64> {
+/// A file with a limit, and the key of its line if the file has other numbers too.
+type LimitFile = (&'static str, &'static str);
+
+/// Above `memory.high`, which is systemd's `MemoryHigh`, the kernel throttles the process.
+const VERSION_2: [LimitFile; 2] = [("memory.max", ""), ("memory.high", "")];
+/// `memory.stat` also reveals the limit of an outer group that a container cannot see, such as that of a task in Amazon ECS.
+const VERSION_1: [LimitFile; 2] =
+    [("memory.limit_in_bytes", ""), ("memory.stat", "hierarchical_memory_limit ")];
+
+/// The memory of the container of this process, or of the host.
+pub fn memory_limit() -> Option<MemoryLimit> {
     limit_below(Path::new("/"))
 }
 
 /// Reads the limits from `proc` and `sys` below `root`.
-fn limit_below(root: &Path) -> Option<u64> {
+fn limit_below(root: &Path) -> Option<MemoryLimit> {
     let read = |path: &str| fs::read_to_string(root.join(path)).unwrap_or_default();
-    let machine = read("proc/meminfo").lines().find_map(|line| {
+    let host = read("proc/meminfo").lines().find_map(|line| {
         let kib: u64 = line.strip_prefix("MemTotal:")?.trim().strip_suffix("kB")?.trim().parse().ok()?;
-        Some(kib << 10)
+        Some(MemoryLimit { bytes: kib << 10, source: "/proc/meminfo".to_owned() })
     });
     let groups = read("proc/self/cgroup");
     let limits = groups.lines().filter_map(|line| {
         // `0::/path` is a group of version 2, `4:memory:/path` one of version 1.
         let (_, group) = line.split_once(':')?;
         match group.split_once(':')? {
-            ("", path) => smallest_limit(root, "sys/fs/cgroup", path, "memory.max"),
-            ("memory", path) => smallest_limit(root, "sys/fs/cgroup/memory", path, "memory.limit_in_bytes"),
+            ("", path) => smallest_limit(&root.join("sys/fs/cgroup"), path, VERSION_2),
+            ("memory", path) => smallest_limit(&root.join("sys/fs/cgroup/memory"), path, VERSION_1),
             _ => None,
         }
     });
-    limits.chain(machine).min()
+    limits.chain(host).min_by_key(|limit| limit.bytes)
 }
 
 /// The smallest limit of the control group `path` and the groups around it. A container may see its own group as the
 /// outermost one, although `path` names it as the host does.
-fn smallest_limit(root: &Path, mount: &str, path: &str, file: &str) -> Option<u64> {
-    let mount = root.join(mount);
+fn smallest_limit(mount: &Path, path: &str, files: [LimitFile; 2]) -> Option<MemoryLimit> {
     let group = mount.join(path.trim_start_matches('/'));
-    let groups = group.ancestors().take_while(|group| group.starts_with(&mount));
-    let limit = |group: &Path| fs::read_to_string(group.join(file)).ok()?.trim().parse().ok();
-    groups.filter_map(limit).min()
+    let groups = group.ancestors().take_while(|group| group.starts_with(mount));
+    let limits = groups.flat_map(|group| files.map(|(name, key)| read_limit(&group.join(name), key)));
+    limits.flatten().min_by_key(|limit| limit.bytes)
+}
+
+fn read_limit(file: &Path, key: &str) -> Option<MemoryLimit> {
+    let text = fs::read_to_string(file).ok()?;
+    let bytes = text.lines().find_map(|line| line.strip_prefix(key)?.trim().parse().ok())?;
+    Some(MemoryLimit { bytes, source: file.display().to_string() })
 }
 
 #[cfg(test)]

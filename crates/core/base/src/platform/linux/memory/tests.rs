@@ -1,7 +1,7 @@
 use super::*;
 
-/// Files as a container sees them, and the memory that follows.
-fn available(files: &[(&str, &str)]) -> Option<u64> {
+/// Files as a container sees them, and the limit that follows.
+fn limit(files: &[(&str, &str)]) -> Option<MemoryLimit> {
     let root = tempfile::tempdir().unwrap();
     for (path, text) in files {
         let path = root.path().join(path);
@@ -9,6 +9,28 @@ fn available(files: &[(&str, &str)]) -> Option<u64> {
         fs::write(path, text).unwrap();
     }
     limit_below(root.path())
+}
+
+fn available(files: &[(&str, &str)]) -> Option<u64> {
+    limit(files).map(|limit| limit.bytes)
+}
+
+#[test]
+fn each_kind_of_limit_is_found_and_named() {
+    let host = ("proc/meminfo", "MemTotal: 8192 kB\n");
+    let groups = ("proc/self/cgroup", "4:memory:/ecs/task/app\n0::/system.slice/trefoil.service\n");
+    let unlimited = ("sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n");
+    for file in [
+        ("sys/fs/cgroup/system.slice/trefoil.service/memory.high", "5000\n"),
+        ("sys/fs/cgroup/system.slice/memory.max", "5000\n"),
+        (
+            "sys/fs/cgroup/memory/memory.stat",
+            "rss 1\nhierarchical_memory_limit 5000\nhierarchical_memsw_limit 9\n",
+        ),
+    ] {
+        let found = limit(&[host, groups, unlimited, file]).unwrap();
+        assert!(found.bytes == 5000 && found.source.ends_with(file.0), "{found:?}");
+    }
 }
 
 #[test]
