@@ -98,7 +98,7 @@ pub enum Command {
     Explain(ExplainOptions),
     /// Show the contents of a block and the size of its parts
     Inspect(InspectOptions),
-    /// Show which data is older than its retention period: `trefoil retention --dry-run`
+    /// Show which data retention would delete: `trefoil retention --dry-run`
     Retention(RetentionOptions),
     /// Back up all stored data to a folder; later runs are incremental: `trefoil backup /mnt/backup`
     Backup(BackupOptions),

@@ -20,12 +20,13 @@ pub async fn run(options: RetentionOptions) -> Result<()> {
     let limits = RuntimeLimits::open(&config)?.by_tenant();
     let (parse_selector, now_ns) = (query::parse_row_selector, Clock::System.now_ns());
     let pins = pins::PinStore::new(Documents::open(&bucket, StateKind::Pins));
-    let mut rows = Vec::new();
+    let (mut rows, mut has_estimates) = (Vec::new(), false);
     for signal in Signal::ALL {
         for expired in
             store::expired_rows(&bucket, signal, (&config, &limits), parse_selector, Some(&pins), now_ns)
                 .await?
         {
+            has_estimates |= expired.is_estimate;
             rows.push(vec![
                 expired.tenant.to_string(),
                 signal.name().to_owned(),
@@ -37,9 +38,15 @@ pub async fn run(options: RetentionOptions) -> Result<()> {
         }
     }
     if rows.is_empty() {
-        println!("no data in {} is older than its retention period", bucket.address());
+        println!("no data in {} is older than its retention period or beyond a size limit", bucket.address());
     } else {
         print_table(&["tenant", "signal", "entries", "text", "oldest", "newest"], rows);
+    }
+    if has_estimates {
+        eprintln!(
+            "the numbers are estimates: a size limit removes the older half of the time of a block until it fits, and may need \
+             one step more or fewer"
+        );
     }
     if config.compactor.retention_free_space.0 > 0 {
         eprintln!(

@@ -1,6 +1,8 @@
 //! Rows that retention would delete now, without deleting them. The preview makes the decisions of a pass with the same functions,
-//! and applies the same deletions to the rows of the blocks that the pass would rewrite.
+//! and applies the same deletions to the rows of the blocks that the pass would rewrite. A size limit takes several passes, for which
+//! the sizes of the rewritten blocks are estimated.
 
+use super::ExpiredBlocks;
 use super::pinned::expired_beside_pins;
 use super::streams::missing_mark;
 use super::tenant_rules::RulesByTenant;
@@ -11,10 +13,12 @@ use crate::retention_rules::{BlockRetention, RetentionRules, RowRetention, Selec
 use base::{ByteBudget, Error, Result};
 use bucket::Bucket;
 use config::Config;
-use hashbrown::HashSet;
+use hashbrown::HashMap;
 use model::{
-    BoxFuture, Deletion, PinnedRows, ReadPins, RunRows, RunStats, Signal, Tenant, TenantLimits, TimeRange,
+    BoxFuture, Deletion, PinnedRows, ReadPins, RowRef, RunRows, RunStats, Signal, Tenant, TenantLimits,
+    TimeRange,
 };
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Rows of a tenant that have expired.
@@ -30,9 +34,11 @@ pub struct ExpiredRows {
     pub min_ns: i64,
     /// Time of the newest row.
     pub max_ns: i64,
+    /// Whether the numbers depend on the estimated sizes of blocks that a size limit cuts.
+    pub is_estimate: bool,
 }
 
-/// Returns the rows of `signal` that a pass of retention would delete at `now_ns`, for each tenant that has some. Changes nothing.
+/// Returns the rows of `signal` that retention would delete at `now_ns`, for each tenant that has some. Changes nothing.
 ///
 /// # Errors
 /// [`base::ErrorKind::Unavailable`], [`base::ErrorKind::Corrupt`].
@@ -49,102 +55,200 @@ pub fn expired_rows<'a>(
         catalogue.open().await?;
         let (state, mut rules_by_tenant) =
             (catalogue.state(), RulesByTenant::new(limits, signal, parse_selector));
-        let (blocks, size_max) = (state.all_blocks().cloned().collect(), super::size_max(config, signal));
-        let whole = super::expired_blocks(blocks, &mut rules_by_tenant, size_max, now_ns).whole;
-        let whole: HashSet<&str> = whole.iter().map(|meta| meta.name.as_str()).collect();
-        let mut found = Vec::new();
+        let mut blocks = HashMap::new();
         for tenant in state.tenants() {
             let rules = rules_by_tenant.get(tenant);
             let pinned = match pins {
                 Some(pins) => pins.pinned_rows(tenant, signal, now_ns).await?,
                 None => PinnedRows::default(),
             };
-            let mut expired =
-                ExpiredRows { tenant: tenant.clone(), rows: 0, bytes: 0, min_ns: i64::MAX, max_ns: i64::MIN };
             for meta in state.blocks(tenant, TimeRange::ALL) {
-                let (is_whole, pinned) =
-                    (whole.contains(meta.name.as_str()), pinned.overlapping(meta.min_ns, meta.max_ns));
-                if is_whole && pinned.is_empty() {
-                    let BlockMeta { min_ns, max_ns, rows, raw_bytes: bytes, .. } = *meta;
-                    expired.add(RunStats { min_ns, max_ns, rows, bytes });
-                } else {
-                    let block =
-                        BlockPreview { bucket, meta: &meta, rules: rules.as_ref(), pinned, is_whole, now_ns };
-                    block.add_to(&mut expired).await?;
-                }
+                let (rules, pinned) = (rules.clone(), pinned.overlapping(meta.min_ns, meta.max_ns));
+                let (removed, kept) = (Tally::NONE, Tally::of(&meta));
+                let block =
+                    BlockPreview { meta, rules, pinned, now_ns, kept_from_ns: i64::MIN, removed, kept };
+                blocks.insert(block.meta.name.clone(), block);
             }
-            found.extend(Some(expired).filter(|expired| expired.rows > 0));
         }
-        Ok(found)
+        let is_estimate =
+            run_passes(bucket, &mut blocks, &mut rules_by_tenant, super::size_max(config, signal), now_ns)
+                .await?;
+        let mut by_tenant = BTreeMap::new();
+        for block in blocks.values().filter(|block| block.removed.0.rows > 0) {
+            by_tenant.entry(block.meta.tenant.clone()).or_insert(Tally::NONE).add(block.removed.0);
+        }
+        let of_tenant = |(tenant, Tally(RunStats { min_ns, max_ns, rows, bytes }))| ExpiredRows {
+            tenant,
+            rows,
+            bytes,
+            min_ns,
+            max_ns,
+            is_estimate,
+        };
+        Ok(by_tenant.into_iter().map(of_tenant).collect())
     })
 }
 
-/// A block that a pass does not remove without looking at it.
-struct BlockPreview<'a> {
-    bucket: &'a Bucket,
-    meta: &'a BlockMeta,
-    rules: Option<&'a Arc<RetentionRules>>,
-    /// The pins that overlap it.
-    pinned: PinnedRows,
-    /// Whether it would be removed without them.
-    is_whole: bool,
+/// Applies passes to `blocks`, by their names, until one removes nothing. Returns whether the size limit has cut a block.
+async fn run_passes(
+    bucket: &Bucket,
+    blocks: &mut HashMap<String, BlockPreview>,
+    rules_by_tenant: &mut RulesByTenant<'_>,
+    size_max: u64,
     now_ns: i64,
+) -> Result<bool> {
+    let (mut is_first, mut has_cut) = (true, false);
+    loop {
+        let remaining = blocks.values().filter_map(BlockPreview::remaining).collect();
+        let ExpiredBlocks { whole, mut cut } =
+            super::expired_blocks(remaining, rules_by_tenant, size_max, now_ns);
+        // Blocks are cut only after they have lost their expired streams.
+        cut.retain(|_| !is_first);
+        has_cut |= !cut.is_empty();
+        let limits = whole
+            .iter()
+            .map(|meta| (meta, i64::MAX))
+            .chain(cut.iter().map(|(meta, time_ns)| (meta, *time_ns)));
+        let limits: HashMap<&str, i64> =
+            limits.map(|(meta, time_ns)| (meta.name.as_str(), time_ns)).collect();
+        let mut has_changed = is_first;
+        for (name, block) in &mut *blocks {
+            let kept_from_ns = limits.get(name.as_str()).copied().unwrap_or(i64::MIN);
+            if is_first || kept_from_ns > block.kept_from_ns {
+                block.kept_from_ns = kept_from_ns;
+                block.apply(bucket).await?;
+                has_changed = true;
+            }
+        }
+        if !has_changed || size_max == 0 {
+            return Ok(has_cut);
+        }
+        is_first = false;
+    }
 }
 
-impl BlockPreview<'_> {
-    async fn add_to(&self, expired: &mut ExpiredRows) -> Result<()> {
-        let Self { bucket, meta, rules, now_ns, .. } = *self;
+/// The sum of some rows.
+#[derive(Clone, Copy)]
+struct Tally(RunStats);
+
+impl Tally {
+    const NONE: Self = Self(RunStats { min_ns: i64::MAX, max_ns: i64::MIN, rows: 0, bytes: 0 });
+
+    fn of(meta: &BlockMeta) -> Self {
+        Self(RunStats { min_ns: meta.min_ns, max_ns: meta.max_ns, rows: meta.rows, bytes: meta.raw_bytes })
+    }
+
+    fn add(&mut self, run: RunStats) {
+        let Self(sum) = self;
+        (sum.rows, sum.bytes) = (sum.rows + run.rows, sum.bytes + run.bytes);
+        (sum.min_ns, sum.max_ns) = (sum.min_ns.min(run.min_ns), sum.max_ns.max(run.max_ns));
+    }
+
+    fn add_row(&mut self, row: RowRef<'_>) {
+        let bytes = row.body.len() as u64 + row.metadata.pair_bytes();
+        self.add(RunStats { min_ns: row.ts_ns, max_ns: row.ts_ns, rows: 1, bytes });
+    }
+}
+
+/// A block, and what the passes so far would make of it.
+struct BlockPreview {
+    meta: Arc<BlockMeta>,
+    rules: Option<Arc<RetentionRules>>,
+    /// The pins that overlap it.
+    pinned: PinnedRows,
+    now_ns: i64,
+    /// Older rows are removed unless they are pinned; `i64::MAX` if the whole block has expired.
+    kept_from_ns: i64,
+    removed: Tally,
+    kept: Tally,
+}
+
+impl BlockPreview {
+    /// The block that the kept rows would make, with an estimate of its size.
+    fn remaining(&self) -> Option<Arc<BlockMeta>> {
+        let (Tally(kept), Tally(removed), meta) = (self.kept, self.removed, &self.meta);
+        if removed.rows == 0 {
+            return Some(meta.clone());
+        }
+        let weight = |rows: RunStats| (rows.bytes + rows.rows) as f64;
+        let page_bytes = meta.size_bytes.saturating_sub(meta.tail_bytes) as f64;
+        let size_bytes =
+            meta.tail_bytes + (page_bytes * weight(kept) / (weight(kept) + weight(removed))) as u64;
+        let RunStats { min_ns, max_ns, rows, .. } = kept;
+        (rows > 0).then(|| Arc::new(BlockMeta { min_ns, max_ns, rows, size_bytes, ..BlockMeta::clone(meta) }))
+    }
+
+    /// Divides the rows of the stored block into the removed and the kept ones.
+    async fn apply(&mut self, bucket: &Bucket) -> Result<()> {
+        let (meta, now_ns) = (self.meta.clone(), self.now_ns);
+        if self.kept_from_ns == i64::MAX && self.pinned.is_empty() {
+            (self.removed, self.kept) = (Tally::of(&meta), Tally::NONE);
+            return Ok(());
+        }
         let mut deletions = self.row_deletions();
-        let for_streams =
-            rules.filter(|rules| self.pinned.is_empty() && rules.first_expiry_ns(meta) <= now_ns);
+        let for_streams = self
+            .rules
+            .as_ref()
+            .filter(|rules| self.pinned.is_empty() && rules.first_expiry_ns(&meta) <= now_ns);
         if deletions.is_empty() && for_streams.is_none() {
             return Ok(());
         }
         let tail = bucket.get_ranges(&meta.name, meta.size_bytes, &[meta.tail_range()]).await?;
         let tail = tail.first().ok_or_else(|| Error::bug("the bucket returned no bytes for a range"))?;
-        let block = Arc::new(Block::open(meta.clone(), tail)?);
+        let block = Arc::new(Block::open(BlockMeta::clone(&meta), tail)?);
         let mut kept: Vec<u32> = (0..meta.streams).collect();
         if let Some(rules) = for_streams {
             match rules.apply(&block, now_ns)? {
                 BlockRetention::Unchanged { .. } => {}
                 BlockRetention::Expired => kept.clear(),
                 BlockRetention::Partial(ordinals) => kept = ordinals,
-                BlockRetention::Rows => deletions.push(Arc::new(RowRetention::new(rules, meta, now_ns))),
+                BlockRetention::Rows => deletions.push(Arc::new(RowRetention::new(rules, &meta, now_ns))),
             }
         }
-        for ordinal in (0..meta.streams).filter(|ordinal| kept.binary_search(ordinal).is_err()) {
-            block.run_stats(ordinal, TimeRange::ALL).into_iter().for_each(|run| expired.add(run));
+        (self.removed, self.kept) = (Tally::NONE, Tally::NONE);
+        for ordinal in 0..meta.streams {
+            let tally = match kept.binary_search(&ordinal) {
+                Err(_) => &mut self.removed,
+                Ok(_) if deletions.is_empty() => &mut self.kept,
+                Ok(_) => continue,
+            };
+            block.run_stats(ordinal, TimeRange::ALL).into_iter().for_each(|run| tally.add(run));
         }
         if deletions.is_empty() {
             return Ok(());
         }
         let cursor = BlockCursor::new(block, &kept, &ByteBudget::unbounded("preview of retention"))?;
-        self.add_deleted(cursor, &deletions, expired).await
+        self.add_rows(bucket, cursor, &deletions).await
     }
 
-    /// The deletions that trim a pinned block, and that apply the rules for single rows.
+    /// The deletions that cut the block, that trim it beside pins, and that apply the rules for single rows.
     fn row_deletions(&self) -> Vec<Arc<dyn Deletion>> {
-        let Self { meta, rules, is_whole, now_ns, .. } = *self;
-        let trimmed = expired_beside_pins(meta, rules, is_whole, now_ns).filter(|_| !self.pinned.is_empty());
+        let (meta, rules, now_ns) = (&*self.meta, self.rules.as_ref(), self.now_ns);
+        let cut = (self.kept_from_ns > i64::MIN).then(|| RowRetention::before(meta, self.kept_from_ns));
+        let trimmed = expired_beside_pins(meta, rules, false, now_ns).filter(|_| !self.pinned.is_empty());
         let is_due = |rows: &RowRetention| {
             rows.due_hash(meta).is_some_and(|hash| missing_mark(meta, hash, &self.pinned).is_some())
         };
         let single = rules.map(|rules| RowRetention::new(rules, meta, now_ns)).filter(is_due);
-        trimmed.into_iter().chain(single).map(|rows| self.pinned.exempt_from(Arc::new(rows))).collect()
+        [cut, trimmed, single]
+            .into_iter()
+            .flatten()
+            .map(|rows| self.pinned.exempt_from(Arc::new(rows)))
+            .collect()
     }
 
-    /// Reads all rows of `cursor`, about a page at a time, and adds those that `deletions` remove.
-    async fn add_deleted(
-        &self,
+    /// Reads all rows of `cursor`, about a page at a time, and adds each to the removed or the kept ones.
+    async fn add_rows(
+        &mut self,
+        bucket: &Bucket,
         mut cursor: BlockCursor,
         deletions: &[Arc<dyn Deletion>],
-        expired: &mut ExpiredRows,
     ) -> Result<()> {
         loop {
             let ranges = cursor.ranges_to_fetch()?;
             if !ranges.is_empty() {
                 cursor.add_fetched(
-                    self.bucket.get_ranges(&self.meta.name, self.meta.size_bytes, &ranges).await?.into(),
+                    bucket.get_ranges(&self.meta.name, self.meta.size_bytes, &ranges).await?.into(),
                 );
             }
             cursor.decode_next()?;
@@ -152,17 +256,8 @@ impl BlockPreview<'_> {
             let Some((stream, rows)) = stream.zip(cursor.next_run()) else { return Ok(()) };
             let remaining = RunRows::Plain(rows.clone()).without(stream.labels.as_ref(), deletions);
             let remaining = remaining.map(RunRows::into_plain).unwrap_or_default();
-            for row in crate::deletion::removed_rows(&rows, &remaining) {
-                let bytes = row.body.len() as u64 + row.metadata.pair_bytes();
-                expired.add(RunStats { min_ns: row.ts_ns, max_ns: row.ts_ns, rows: 1, bytes });
-            }
+            crate::deletion::removed_rows(&rows, &remaining).for_each(|row| self.removed.add_row(row));
+            remaining.rows().for_each(|row| self.kept.add_row(row));
         }
-    }
-}
-
-impl ExpiredRows {
-    fn add(&mut self, run: RunStats) {
-        (self.rows, self.bytes) = (self.rows + run.rows, self.bytes + run.bytes);
-        (self.min_ns, self.max_ns) = (self.min_ns.min(run.min_ns), self.max_ns.max(run.max_ns));
     }
 }

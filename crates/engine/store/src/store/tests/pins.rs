@@ -54,6 +54,69 @@ async fn stored(store: &Store) -> BTreeSet<(String, i64, String)> {
     rows_of(&runs(store, selection(Direction::Forward)).await).into_iter().collect()
 }
 
+/// Stores blocks of an hour, a day and a week, at random times of the last ten days.
+async fn write_random_blocks(store: &Store, random: &mut impl FnMut(u64) -> i64) {
+    let text = noise(1 << 18);
+    for _ in 0..=random(4) {
+        let (newest_ns, minutes) = (NOW_NS - random(72) * HOUR_NS, [60, 1440, 10_080][random(3) as usize]);
+        for app in ["a", "b"] {
+            let row =
+                |_| (newest_ns - random(minutes) * 60 * SECOND_NS, &text[random(250_000) as usize..][..1000]);
+            push(store, app, &Vec::from_iter((0..30).map(row))).await;
+        }
+        store.flush(None).await.unwrap();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_preview_equals_the_deletion() {
+    let mut estimates = 0;
+    for seed in 0..48u64 {
+        let mut state = seed;
+        let mut random = |end: u64| {
+            state = model::stream::fingerprint(&state.to_le_bytes());
+            (state % end) as i64
+        };
+        let mut setup = TestSetup::new();
+        let selector =
+            [r#"{app="a"}"#, r#"{app="a"} | level="""#, r#"{app=~".+"} | hold="yes""#][random(3) as usize];
+        let retention_stream = Vec::from_iter((random(2) == 0).then(|| rule(selector, 1 + random(12))));
+        let retention_period = Period([0, 2, 5][random(3) as usize] * DAY_NS);
+        setup.limits = Limits { retention_period, retention_stream, ..Limits::default() }.fixed();
+        let size_max = [0, 10_000, 30_000, 80_000][random(4) as usize];
+        setup.config.compactor.logs_retention_size = ByteSize(size_max);
+        let range = TimeRange::new(NOW_NS - (2 + random(6)) * DAY_NS, NOW_NS - 2 * DAY_NS + HOUR_NS);
+        let pin = (random(3) == 0).then_some(TestPin { app: "b", range, text: None, expires_ns: i64::MAX });
+        let (store, pins) = open(&setup, Vec::from_iter(pin)).await;
+        write_random_blocks(&store, &mut random).await;
+
+        let (settings, parse) = ((&setup.config, &setup.limits), row_selector::parse_row_selector);
+        let found = crate::expired_rows(&setup.bucket, Signal::Line, settings, parse, Some(&*pins), NOW_NS);
+        let found = found.await.unwrap().pop();
+        let mut predicted = vec![found.as_ref().map_or(0, |found| found.rows)];
+        if found.is_some_and(|found| found.is_estimate) {
+            estimates += 1;
+            // The estimated sizes of blocks may be off by this much.
+            for percent in [95, 105] {
+                setup.config.compactor.logs_retention_size = ByteSize(size_max * percent / 100);
+                predicted.push(expired_rows(&setup, Signal::Line, Some(&*pins), NOW_NS).await);
+            }
+        }
+        let before = block_rows(&store);
+        // A server removes whole blocks while it still rewrites the others.
+        store.engine.retain(NOW_NS).await.unwrap();
+        for _ in 0..12 {
+            store.retain(NOW_NS).await.unwrap();
+        }
+        let deleted = before - block_rows(&store);
+        assert!(
+            predicted.contains(&deleted),
+            "seed {seed}: {deleted} of {before} rows instead of {predicted:?}"
+        );
+    }
+    assert!((5..40).contains(&estimates), "{estimates}");
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn retention_keeps_the_rows_that_a_check_of_each_row_keeps() {
     const APPS: [&str; 3] = ["a", "b", "c"];
