@@ -151,6 +151,19 @@ impl Silence {
         Ok(Self { updated_ns: now_ns, ..self })
     }
 
+    /// Whether this new silence is the retry of the request that has created `earlier`, which still holds.
+    pub(crate) fn retries(&self, earlier: &Self) -> bool {
+        // A start in the past was moved to the time of the request.
+        let have_begun = self.starts_ns <= self.updated_ns && earlier.starts_ns <= self.updated_ns;
+        self.ends_ns == earlier.ends_ns
+            && (self.starts_ns == earlier.starts_ns || have_begun)
+            && self.updated_ns.saturating_sub(earlier.updated_ns) <= tenant_state::RETRY_WINDOW_NS
+            && (&self.matchers, &self.repeats, &self.policy)
+                == (&earlier.matchers, &earlier.repeats, &earlier.policy)
+            && (&self.created_by, &self.comment, &self.annotations)
+                == (&earlier.created_by, &earlier.comment, &earlier.annotations)
+    }
+
     /// The silence after it is ended at `now_ns`; `None` if it has ended already.
     pub(crate) fn expired(&self, now_ns: i64) -> Option<Self> {
         let starts_ns = self.starts_ns.min(now_ns);

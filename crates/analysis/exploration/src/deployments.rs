@@ -116,9 +116,31 @@ async fn read_list(
             deployment.display_name = Some(std::mem::replace(&mut deployment.service, shared.name.clone()));
         }
     }
-    deployments.reverse();
+    let deployments = without_retries(deployments.into_iter().rev());
     let changes = own_changes(reader, range, &names, &mut notes).await?;
     Ok(DeploymentList { deployments, changes, notes })
+}
+
+/// Leaves out each report that soon repeats the last one of its service. A report without a time is stored again when its client
+/// retries it after a timeout.
+fn without_retries(oldest_first: impl Iterator<Item = Deployment>) -> Vec<Deployment> {
+    let (mut kept, mut last_of_service) = (Vec::<Deployment>::new(), HashMap::<_, usize>::new());
+    for one in oldest_first {
+        let service = (one.service.clone(), one.display_name.clone());
+        if let Some(last) = last_of_service.get(&service).and_then(|at| kept.get_mut(*at))
+            && !one.text.is_empty()
+            && (&last.version, &last.text) == (&one.version, &one.text)
+            && one.time_ms - last.time_ms < PAUSE_NS / MS_NS
+        {
+            if last.previous.is_empty() {
+                last.previous = one.previous;
+            }
+        } else {
+            last_of_service.insert(service, kept.len());
+            kept.push(one);
+        }
+    }
+    kept
 }
 
 /// The server's own changes in `range` that concern the services `names`, or any service.

@@ -125,6 +125,17 @@ impl Pin {
         !self.alert.is_empty()
     }
 
+    /// Whether this new pin of a person is the retry of the request that has created `earlier`.
+    pub(crate) fn retries(&self, earlier: &Self) -> bool {
+        // An end in the future was moved to the time of the request.
+        let end_now = self.end_ms == self.created_ms && earlier.end_ms == earlier.created_ms;
+        (self.end_ms == earlier.end_ms || (end_now && self.end_ms > earlier.end_ms))
+            && (self.start_ms, self.expires_ms) == (earlier.start_ms, earlier.expires_ms)
+            && self.created_ms.saturating_sub(earlier.created_ms) <= tenant_state::RETRY_WINDOW_NS / MS_NS
+            && (&self.subjects, &self.policy) == (&earlier.subjects, &earlier.policy)
+            && (&self.note, &self.author, &self.alert) == (&earlier.note, &earlier.author, &earlier.alert)
+    }
+
     pub(crate) fn fingerprint(&self) -> u64 {
         model::stream::fingerprint(
             format!("{}{:?}", serde_json::json!(self), self.subjects.places).as_bytes(),

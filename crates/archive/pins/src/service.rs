@@ -53,7 +53,7 @@ impl PinService {
     }
 
     /// Measures the pin of a person, and stores it unless this is a dry run. Its range ends now at the latest, because the size of
-    /// later data is not known.
+    /// later data is not known. A retry replaces the pin of its earlier attempt.
     ///
     /// # Errors
     /// [`ErrorKind::Invalid`], [`ErrorKind::Limit`], and errors of the stores and the bucket.
@@ -71,10 +71,17 @@ impl PinService {
             self.measure(tenant, &mut pin).await?;
             if is_dry_run {
                 self.check_room(tenant, &self.list(tenant).await?, &pin, true)?;
-            } else {
-                self.put(tenant, None, &pin).await?;
+                return Ok(pin);
             }
-            Ok(pin)
+            let id = parking_lot::Mutex::new(String::new());
+            let put = |pins: &[Arc<Pin>]| {
+                let earlier = pins.iter().map(|stored| &**stored).find(|stored| pin.retries(stored));
+                let pin = Pin { id: earlier.unwrap_or(&pin).id.clone(), ..pin.clone() };
+                id.lock().clone_from(&pin.id);
+                self.plan_put(tenant, pins, earlier, &pin)
+            };
+            self.store.change(tenant, self.confirmed_ms(), &put).await?;
+            Ok(Pin { id: id.into_inner(), ..pin })
         })
     }
 
@@ -115,24 +122,32 @@ impl PinService {
 
     /// Stores `pin` as a new one, or in place of `previous`.
     pub(crate) async fn put(&self, tenant: &Tenant, previous: Option<&Pin>, pin: &Pin) -> Result<()> {
-        let put = |pins: &[Arc<Pin>]| {
-            let stored = pins.iter().find(|stored| stored.id == pin.id).map(|stored| &**stored);
-            // A write that seemed to fail may have been stored.
-            if stored == Some(pin) {
-                return Ok(Vec::new());
-            }
-            if stored != previous {
-                return Err(Error::new(ErrorKind::Conflict, "the pin was changed at the same time"));
-            }
-            if previous.is_none_or(|previous| pin.bytes > previous.bytes || pin.subjects != previous.subjects)
-            {
-                self.check_room(tenant, pins, pin, false)?;
-                let growth_bytes = memory_bytes(pin).saturating_sub(previous.map_or(0, memory_bytes));
-                self.quotas.charge(tenant, ObjectKind::Pin).resize(growth_bytes)?;
-            }
-            Ok(vec![PinEdit::Set(Arc::new(pin.clone()))])
-        };
-        self.store.change(tenant, self.confirmed_ms(), &put).await
+        self.store
+            .change(tenant, self.confirmed_ms(), &|pins| self.plan_put(tenant, pins, previous, pin))
+            .await
+    }
+
+    fn plan_put(
+        &self,
+        tenant: &Tenant,
+        pins: &[Arc<Pin>],
+        previous: Option<&Pin>,
+        pin: &Pin,
+    ) -> Result<Vec<PinEdit>> {
+        let stored = pins.iter().find(|stored| stored.id == pin.id).map(|stored| &**stored);
+        // A write that seemed to fail may have been stored.
+        if stored == Some(pin) {
+            return Ok(Vec::new());
+        }
+        if stored != previous {
+            return Err(Error::new(ErrorKind::Conflict, "the pin was changed at the same time"));
+        }
+        if previous.is_none_or(|previous| pin.bytes > previous.bytes || pin.subjects != previous.subjects) {
+            self.check_room(tenant, pins, pin, false)?;
+            let growth_bytes = memory_bytes(pin).saturating_sub(previous.map_or(0, memory_bytes));
+            self.quotas.charge(tenant, ObjectKind::Pin).resize(growth_bytes)?;
+        }
+        Ok(vec![PinEdit::Set(Arc::new(pin.clone()))])
     }
 
     /// Checks that `pin` fits beside `pins`. Alerts get half of each limit, so that they cannot keep people from pinning.

@@ -214,7 +214,9 @@ async fn invalid_pins_are_refused_with_the_reason() {
 async fn concurrent_pins_stay_within_the_budget_until_they_expire() {
     let setup = Setup::new(350);
     setup.push("a", 100).await;
-    let added = futures_util::future::join_all((0..8).map(|_| setup.add(shop()))).await;
+    let added =
+        futures_util::future::join_all((0..8).map(|at| setup.add(Pin { note: format!("{at}"), ..shop() })))
+            .await;
     assert_eq!((added.iter().flatten().count(), setup.list().await.len()), (3, 3));
     setup.service.maintain(true, &mut Vec::new()).await;
     let metrics = setup.service.registry.render();

@@ -87,8 +87,9 @@ pub use run_rows::{
 };
 pub use sample::{FLOAT_BODY_BYTES, METRIC_NAME, decode_float, float_body};
 pub use select::{
-    BoxFuture, Deletions, Direction, EraseStep, FieldValue, Follow, FollowEvent, Operate, Run, RunStats,
-    RunStream, ScanCounts, ScanStats, Select, Selection, SeparationTimes, StreamQuery, StreamStats,
+    BoxFuture, Deletions, Direction, EraseStep, FieldValue, Follow, FollowEvent, Operate, PlannedDeletion,
+    Run, RunStats, RunStream, ScanCounts, ScanStats, Select, Selection, SeparationTimes, StreamQuery,
+    StreamStats,
 };
 pub use signal::Signal;
 pub use span_columns::{SpanColumns, SpanFields, SpanRef, SpanRows};

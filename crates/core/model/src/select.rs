@@ -151,6 +151,14 @@ impl EraseStep {
 /// Gives the times until which rows of a tenant are stored apart from later ones, ascending.
 pub type SeparationTimes = Arc<dyn Fn(&Tenant) -> Result<Vec<i64>> + Send + Sync>;
 
+/// A deletion whose rows are counted, and not removed yet.
+pub struct PlannedDeletion<'a> {
+    /// Number of rows that it will remove; 0 if the store cannot tell.
+    pub rows: u64,
+    /// Removes them as [`Operate::delete`] does.
+    pub run: BoxFuture<'a, Result<u64>>,
+}
+
 /// Operates a storage node.
 pub trait Operate: Send + Sync {
     /// Writes the heads of one tenant, or of all tenants, to blocks.
@@ -195,6 +203,11 @@ pub trait Operate: Send + Sync {
         Box::pin(std::future::ready(Err(Error::invalid(
             "this store cannot delete individual log lines, samples or spans",
         ))))
+    }
+
+    /// Counts the rows of `deletion` before any is removed, so that the caller can keep their number across a crash.
+    fn plan_deletion(&self, deletion: Arc<dyn Deletion>) -> BoxFuture<'_, Result<PlannedDeletion<'_>>> {
+        Box::pin(std::future::ready(Ok(PlannedDeletion { rows: 0, run: self.delete(deletion) })))
     }
 
     /// Runs one step of erasing earlier rows from the WALs. After the last step, these rows exist only in blocks.

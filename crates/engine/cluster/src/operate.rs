@@ -7,7 +7,9 @@ use crate::view::View;
 use base::{Error, Result};
 use bytes::Bytes;
 use futures_util::future::{JoinAll, join_all};
-use model::{BoxFuture, Deletion, EraseStep, Operate, PerSignal, SeparationTimes, Signal, Tenant};
+use model::{
+    BoxFuture, Deletion, EraseStep, Operate, PerSignal, PlannedDeletion, SeparationTimes, Signal, Tenant,
+};
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -60,6 +62,14 @@ impl OperateAll {
         signal: Signal,
     ) -> Self {
         Self { local, network, handoff, signal }
+    }
+
+    /// Precedes a deletion. Otherwise an ingester would bring the rows back with its next flush or start.
+    async fn erase_all_logs(&self) -> Result<()> {
+        for step in EraseStep::ALL {
+            self.erase_logs(step).await?;
+        }
+        Ok(())
     }
 
     /// Sends a request about rows that are to be deleted to all other ingesters.
@@ -138,12 +148,15 @@ impl Operate for OperateAll {
 
     fn delete(&self, deletion: Arc<dyn Deletion>) -> BoxFuture<'_, Result<u64>> {
         Box::pin(async move {
-            // The logs of all ingesters are erased first. Otherwise an ingester would bring the rows back with its next flush
-            // or start.
-            for step in EraseStep::ALL {
-                self.erase_logs(step).await?;
-            }
+            self.erase_all_logs().await?;
             self.local.delete(deletion).await
+        })
+    }
+
+    fn plan_deletion(&self, deletion: Arc<dyn Deletion>) -> BoxFuture<'_, Result<PlannedDeletion<'_>>> {
+        Box::pin(async move {
+            self.erase_all_logs().await?;
+            self.local.plan_deletion(deletion).await
         })
     }
 

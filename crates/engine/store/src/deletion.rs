@@ -1,13 +1,13 @@
 //! Deletion of chosen rows: rewrites the blocks that hold them.
 //!
 //! ```text
-//! flush ─▶ blocks with such rows ─▶ copy all other rows into new blocks ─▶ replace the old ones
+//! flush ─▶ count the rows ─▶ blocks with such rows ─▶ copy all other rows into new blocks ─▶ replace the old ones
 //! ```
 //!
 //! A rewrite is a compaction of one block. An interrupted one changes nothing. The objects of the old blocks
 //! are deleted after `compactor.retention_delete_delay`, as those of a compaction's inputs.
 
-use crate::block::BlockMeta;
+use crate::block::{Block, BlockMeta};
 use crate::block_cache::RoundTrips;
 use crate::catalogue::{Day, NameHash, State};
 use crate::compact::{BlockCursor, CompactionMode, MergeError};
@@ -32,7 +32,7 @@ pub fn removed_rows<'r>(rows: &'r RowColumns, remaining: &'r RowColumns) -> impl
 
 /// Progress of one deletion.
 #[derive(Default)]
-struct Progress {
+pub struct Progress {
     /// Blocks that need no more work.
     clean: HashSet<NameHash>,
     /// Blocks whose objects are missing.
@@ -162,6 +162,65 @@ impl Engine {
         self.separation_times.get().map_or(Ok(Vec::new()), |times| times(tenant))
     }
 
+    /// Counts the rows that `deletion` removes from the blocks. The returned progress keeps [`Engine::delete_rows`] from reading the
+    /// blocks without such rows again.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`].
+    pub fn count_rows<'a>(
+        &'a self,
+        deletion: &'a Arc<dyn Deletion>,
+    ) -> BoxFuture<'a, Result<(u64, Progress)>> {
+        Box::pin(async move {
+            self.catalogue.refresh().await?;
+            let (mut rows, mut progress) = (0, Progress::default());
+            let folders = progress.open_days(&*self.catalogue.state_for_maintenance().await?, &**deletion);
+            for folder in folders {
+                let mut blocks = self.catalogue.blocks_in_folder(deletion.tenant(), &folder).await?;
+                blocks.retain(|meta| progress.is_open(meta, &**deletion));
+                for meta in &blocks {
+                    match self.count_in_block(meta, deletion).await {
+                        Ok(Some(count)) => rows += count,
+                        Ok(None) => drop(progress.clean.insert(NameHash::of(&meta.name))),
+                        Err(error) if self.bucket.is_outage(&error) => return Err(error),
+                        // The deletion reports this block, after it has removed the rows of the others.
+                        Err(_) => {}
+                    }
+                }
+            }
+            Ok((rows, progress))
+        })
+    }
+
+    /// Number of the rows that `deletion` removes from a block; `None` if it leaves the block as it is.
+    async fn count_in_block(
+        &self,
+        meta: &Arc<BlockMeta>,
+        deletion: &Arc<dyn Deletion>,
+    ) -> Result<Option<u64>> {
+        let _turn = self.unmergeable_blocks.lock().await;
+        let block = self.block_cache.get(meta, &ScanStats::default(), &RoundTrips::default()).await?;
+        let (mut cursor, mut total) = (self.open_matching(block, deletion).await?, None);
+        loop {
+            let deletion = deletion.clone();
+            let count = move |stream: &Stream, rows: RowColumns| {
+                deletion.apply(stream.labels.as_ref(), &rows).map(|kept| (rows.len() - kept.len()) as u64)
+            };
+            let Some((next, count)) = self.read_next_run(cursor, count).await? else { return Ok(total) };
+            (cursor, total) = (next, count.map(|count| count + total.unwrap_or(0)).or(total));
+        }
+    }
+
+    /// A cursor over the streams of `block` that `deletion` concerns.
+    async fn open_matching(&self, block: Arc<Block>, deletion: &Arc<dyn Deletion>) -> Result<BlockCursor> {
+        let (wanted, budget) = (deletion.clone(), self.compaction_memory.clone());
+        let open = move || {
+            let ordinals = block.matching_streams(wanted.matchers(), wanted.range())?;
+            BlockCursor::new(block, &ordinals, &budget)
+        };
+        self.pool.run(open).await?
+    }
+
     /// Removes or rewrites the rows of `deletion` in all blocks, and returns their number. Rows in heads must have been flushed. The
     /// future can be dropped at any point.
     ///
@@ -171,9 +230,9 @@ impl Engine {
         &'a self,
         deletion: &'a Arc<dyn Deletion>,
         mode: CompactionMode,
+        mut progress: Progress,
     ) -> BoxFuture<'a, Result<u64>> {
         Box::pin(async move {
-            let mut progress = Progress::default();
             loop {
                 // Meanwhile, another process may have compacted blocks that still had such rows.
                 self.catalogue.refresh().await?;
@@ -250,12 +309,7 @@ impl Engine {
         // Held as during compaction, so that only one store at a time needs the memory for it.
         let _turn = self.unmergeable_blocks.lock().await;
         let block = self.block_cache.get(meta, &ScanStats::default(), &RoundTrips::default()).await?;
-        let (opened, wanted, budget) = (block.clone(), deletion.clone(), self.compaction_memory.clone());
-        let matching = move || {
-            let ordinals = opened.matching_streams(wanted.matchers(), wanted.range())?;
-            BlockCursor::new(opened, &ordinals, &budget)
-        };
-        let matching = self.pool.run(matching).await??;
+        let matching = self.open_matching(block.clone(), deletion).await?;
         if !self.has_rows_of(matching, deletion).await? {
             clean.insert(NameHash::of(&meta.name));
             return Ok(0);

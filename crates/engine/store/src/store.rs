@@ -3,6 +3,7 @@
 use crate::background;
 use crate::compact::{CompactionMode, CompactionStats, MaintenanceShare};
 use crate::copy_blocks::{folder_bucket, snapshot_blocks};
+use crate::deletion::Progress;
 use crate::engine::{Engine, EngineParts, Phase};
 use crate::flush::FlushReason;
 use crate::label_set::LabelPart;
@@ -21,9 +22,9 @@ use hashbrown::HashSet;
 use model::late_days::{LateDays, LateDaysQuery};
 use model::{
     Ack, Append, Batch, BoxFuture, Copies, Deletion, Deletions, EraseStep, Estimate, Follow, FollowEvent,
-    LogState, Operate, Peers, PerSignal, Recent, RecentLogs, RecentQuery, RecentRows, RecentSource,
-    RecentStreams, Replicate, RunStream, Select, Selection, SeparationTimes, Signal, StreamQuery,
-    StreamStats, Tenant,
+    LogState, Operate, Peers, PerSignal, PlannedDeletion, Recent, RecentLogs, RecentQuery, RecentRows,
+    RecentSource, RecentStreams, Replicate, RunStream, Select, Selection, SeparationTimes, Signal,
+    StreamQuery, StreamStats, Tenant,
 };
 use std::path::PathBuf;
 use std::pin::Pin;
@@ -510,9 +511,27 @@ impl Operate for Store {
             engine.check_ready()?;
             let deleting = task::spawn_job("delete_rows", async move {
                 engine.flush_and_empty_log().await?;
-                engine.delete_rows(&deletion, CompactionMode::Background).await
+                engine.delete_rows(&deletion, CompactionMode::Background, Progress::default()).await
             });
             deleting.await.map_err(|e| Error::bug("a deletion panicked").with_source(e))?
+        })
+    }
+
+    fn plan_deletion(&self, deletion: Arc<dyn Deletion>) -> BoxFuture<'_, Result<PlannedDeletion<'_>>> {
+        Box::pin(async move {
+            let panicked = |e| Error::bug("a deletion panicked").with_source(e);
+            let (engine, counted) = (self.engine.clone(), deletion.clone());
+            engine.check_ready()?;
+            let counting = task::spawn_job("delete_rows", async move {
+                engine.flush_and_empty_log().await?;
+                engine.count_rows(&counted).await
+            });
+            let (rows, progress) = counting.await.map_err(panicked)??;
+            let engine = self.engine.clone();
+            let deleting =
+                async move { engine.delete_rows(&deletion, CompactionMode::Background, progress).await };
+            let run = async move { task::spawn_job("delete_rows", deleting).await.map_err(panicked)? };
+            Ok(PlannedDeletion { rows, run: Box::pin(run) })
         })
     }
 

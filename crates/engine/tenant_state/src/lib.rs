@@ -25,3 +25,7 @@ pub use erasure::{DeletedValues, Erasure, ErasureStage};
 pub use holders::{Holder, Holders};
 pub use kind::StateKind;
 pub use known_erasures::{Erasures, KnownErasures, RULE_WINDOW_MAX_NS, Reading};
+
+/// Time within which a request that equals an earlier one counts as its retry, and creates no second object. A client cannot know
+/// whether a request that has timed out was stored.
+pub const RETRY_WINDOW_NS: i64 = 30 * base::unit::MINUTE_NS;

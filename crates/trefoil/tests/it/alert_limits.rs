@@ -45,18 +45,21 @@ async fn alerts_beyond_the_limit_are_rejected_and_the_others_are_listed() {
 async fn silences_stop_at_the_limit_and_survive_a_kill() {
     let mut server = Server::with_limits("alertmanager_max_silences_count: 40");
     server.start().await;
-    let silence = json!({
-        "matchers": [{"name": "host", "value": "db.*", "isRegex": true}],
-        "startsAt": "2020-01-01T00:00:00Z", "endsAt": "2200-01-01T00:00:00Z", "comment": "x".repeat(1000),
-    });
-    for _ in 0..40 {
-        assert_eq!(post(&server, "silences", &silence).await.0, 200);
+    let silence = |number: usize| {
+        json!({
+            "matchers": [{"name": "host", "value": format!("db{number}-.*"), "isRegex": true}],
+            "startsAt": "2020-01-01T00:00:00Z", "endsAt": "2200-01-01T00:00:00Z", "comment": "x".repeat(1000),
+        })
+    };
+    for number in 0..40 {
+        assert_eq!(post(&server, "silences", &silence(number)).await.0, 200);
     }
     let before = list(&server, "silences").await;
     assert_eq!((before.len(), &before[0]["status"]), (40, &json!({"state": "active"})));
     server.kill();
     server.start().await;
     assert_eq!(list(&server, "silences").await, before);
-    let (status, text) = post(&server, "silences", &silence).await;
+    assert_eq!(post(&server, "silences", &silence(39)).await.0, 200, "a retry needs no room");
+    let (status, text) = post(&server, "silences", &silence(40)).await;
     assert!(status == 400 && text.contains("alertmanager_max_silences_count"), "{status} {text}");
 }

@@ -119,6 +119,8 @@ async fn one_node_evaluates_and_one_notifies() {
         "startsAt": "2020-01-01T00:00:00Z", "endsAt": "2100-01-01T00:00:00Z", "createdBy": "me", "comment": "",
     });
     for (number, node) in [&a, &b, &c].into_iter().enumerate() {
+        let mut silence = silence.clone();
+        silence["comment"] = format!("through node {number}").into();
         let request = http_client().post(format!("{}/alertmanager/api/v2/silences", node.url()));
         let request = request.header("x-scope-orgid", "a").header("content-type", "application/json");
         assert_eq!(request.body(silence.to_string()).send().await.unwrap().status(), 200);

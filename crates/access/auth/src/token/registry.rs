@@ -422,7 +422,11 @@ impl TokenRegistry {
                     return Ok(Vec::new());
                 }
                 if known.has_name(&token.name) {
-                    return Err(Error::invalid(format!("there is a token called {:?} already", token.name)));
+                    return Err(Error::invalid(format!(
+                        "there is a token called {:?} already; choose another name, or revoke it first if its secret is lost, as \
+                         after a timeout",
+                        token.name
+                    )));
                 }
                 self.quotas.check_count(&Tenant::single(), ObjectKind::Token, known.shared().count() + 1)?;
                 self.quotas.charge(&Tenant::single(), ObjectKind::Token).grow(entry.memory_bytes())?;

@@ -34,7 +34,7 @@ impl Node {
     async fn add_silence(&self, tenant: &Tenant) -> base::Result<String> {
         let alertmanager = self.service.for_tenant(tenant);
         alertmanager.ready().await;
-        alertmanager.set_silence(silence("A")).await
+        alertmanager.set_silence(silence(&super::documents::new_id())).await
     }
 
     async fn silence_count(&self, tenant: &Tenant) -> usize {

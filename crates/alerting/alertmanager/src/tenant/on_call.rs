@@ -68,6 +68,17 @@ fn memory_bytes(entry: &Override) -> u64 {
     OVERRIDE_BYTES + 2 * (entry.schedule.len() + entry.person.len()) as u64
 }
 
+impl Overrides {
+    /// The manual override that differs from `new` only in its id, unless a later one takes some of its time.
+    fn equal_in_force(&self, new: &Override) -> Option<&Override> {
+        let overlaps = |entry: &&Override| {
+            entry.schedule == new.schedule && entry.starts_ns < new.ends_ns && new.starts_ns < entry.ends_ns
+        };
+        let last = self.value.iter().rfind(overlaps).filter(|last| !is_imported(&last.id))?;
+        (*last == Override { id: last.id.clone(), ..new.clone() }).then_some(last)
+    }
+}
+
 impl Items for Overrides {
     type Item = Override;
 
@@ -237,7 +248,7 @@ impl Alertmanager {
         })
     }
 
-    /// Adds an override, and returns its id.
+    /// Adds an override, and returns its id. If an equal one applies already, as after a timeout, that id is returned.
     ///
     /// # Errors
     /// [`ErrorKind::Invalid`] for an unknown schedule or person, and for a time that is over; errors of the bucket.
@@ -255,9 +266,11 @@ impl Alertmanager {
             if entry.starts_ns >= entry.ends_ns || entry.ends_ns <= now_ns {
                 return Err(Error::invalid("the end must be after the start, and must not be in the past"));
             }
-            let id = new_id();
-            self.add_overrides(&[Override { id: id.clone(), ..entry }], None).await?;
-            Ok(id)
+            let new = Override { id: new_id(), ..entry };
+            self.add_overrides(std::slice::from_ref(&new), None).await?;
+            let stored =
+                self.shared.state.lock().overrides.equal_in_force(&new).map(|equal| equal.id.clone());
+            Ok(stored.unwrap_or(new.id))
         })
     }
 
@@ -324,6 +337,9 @@ impl Alertmanager {
         let add = |state: &State, is_retry: bool| {
             let Overrides { value: all, first_end_ns, .. } = &state.overrides;
             if is_retry && new.first().is_some_and(|first| all.iter().any(|entry| entry.id == first.id)) {
+                return Ok(Edit::default());
+            }
+            if replaced.is_none() && new.iter().all(|new| state.overrides.equal_in_force(new).is_some()) {
                 return Ok(Edit::default());
             }
             let is_removed = |entry: &&Override| {

@@ -94,6 +94,13 @@ impl SilenceChange {
             .filter(|(_, known)| known.silence.policy == self.requested.silence.policy);
         let silence = Silence::clone(&self.requested.silence);
         let silence = silence.settled(known.map(|(_, known)| &*known.silence), self.now_ns, &self.new_id)?;
+        // A silence that the request replaces must still be ended, unless the earlier attempt has done that.
+        let may_be_retry = silence.id == self.new_id
+            && known.is_none_or(|(_, known)| known.silence.expired(self.now_ns).is_none());
+        let earlier = || state.silences[self.list].iter().find(|earlier| silence.retries(&earlier.silence));
+        if let Some(earlier) = may_be_retry.then(earlier).flatten() {
+            return Ok((Edit::default(), earlier.silence.id.clone()));
+        }
         let (id, mut edit) = (silence.id.clone(), Edit::default());
         edit.put.push(self.requested.with(silence));
         edit.growth_bytes = self.requested.memory_bytes();

@@ -23,7 +23,7 @@ async fn many_pins_are_a_journal_that_reads_as_one_list_until_the_tenant_is_remo
     let other = PinStore::new(Documents::open(&setup.bucket.reconnect(), StateKind::Pins));
     let mut expected = Vec::new();
     for step in 0..100 {
-        expected.push(setup.add(shop()).await.unwrap());
+        expected.push(setup.add(Pin { note: format!("{step}"), ..shop() }).await.unwrap());
         if step % 9 == 8 {
             let removed = expected.remove(step / 2);
             setup.service.remove(&tenant, &removed.id, &Policy::unrestricted()).await.unwrap();

@@ -5,6 +5,7 @@ mod expiry;
 mod removal;
 mod restore;
 mod restored_times;
+mod retries;
 
 pub use restore::{RestoreScope, RestoredRequests, SavedRequests};
 
@@ -66,7 +67,8 @@ pub struct DeleteRequest {
     pub has_kept_separation: bool,
     /// Time at which the rows were removed from all blocks.
     pub finished_ns: Option<i64>,
-    /// Number of rows that were removed, with the lines that were rewritten if the query names the server's own streams.
+    /// Number of rows that were removed, with the lines that were rewritten if the query names the server's own streams. It is first
+    /// stored when the deletion begins.
     pub deleted_rows: u64,
 }
 
@@ -150,8 +152,8 @@ pub struct DeleteRequests {
     /// Times until which rows are not stored apart from later ones yet. They are not kept over a restart: the rows that the store
     /// has then may be later ones.
     waiting: Mutex<BTreeSet<(Tenant, Signal, i64)>>,
-    /// Requests by tenant and identity whose streams this node does not count as active any more.
-    ended: Mutex<BTreeSet<(Tenant, String)>>,
+    /// Requests by tenant, identity and arrival whose streams this node does not count as active any more.
+    ended: Mutex<BTreeSet<(Tenant, String, i64)>>,
     /// Tenants for which this node has removed expired requests that the previous version of their document still has.
     with_expired_history: Mutex<BTreeSet<Tenant>>,
     derived: derived::DerivedState,
@@ -214,8 +216,9 @@ impl DeleteRequests {
         Box::pin(async move {
             let Some(stores) = &self.stores else { return Ok(()) };
             let pending = self.due(0);
-            let key =
-                |(tenant, request, _): &(Tenant, DeleteRequest, _)| (tenant.clone(), request.id.clone());
+            let key = |(tenant, request, _): &(Tenant, DeleteRequest, _)| {
+                (tenant.clone(), request.id.clone(), request.received_until_ns())
+            };
             let known = {
                 let mut ended = self.ended.lock();
                 let keys: BTreeSet<_> = pending.iter().map(key).collect();
@@ -321,7 +324,7 @@ impl DeleteRequests {
     }
 
     /// Adds requests for the rows of all `queries` in `range`, and returns their common identity. Rows that are loaded from then on
-    /// are not concerned.
+    /// are not concerned. A [retry](retries) replaces its earlier attempt.
     ///
     /// # Errors
     /// [`ErrorKind::Invalid`] for an invalid query, [`ErrorKind::Limit`] with too many requests, and errors of the bucket.
@@ -333,12 +336,17 @@ impl DeleteRequests {
     ) -> BoxFuture<'a, Result<String>> {
         Box::pin(async move {
             removal::check_no_removal(queries)?;
-            self.ensure_room(tenant, queries).await?;
-            self.put(tenant, new_id(), queries, range).await
+            let now_ns = self.clock.now_ns();
+            let (id, known) = (retries::new_id(now_ns), self.of_tenant(tenant)?.requests);
+            if retries::earlier_attempt(&known, &new_requests(&id, queries, range, now_ns)).is_none() {
+                self.ensure_room(tenant, queries).await?;
+            }
+            self.put(tenant, id, queries, range).await
         })
     }
 
-    /// Stores the requests with the identity `id`, in the place of earlier ones with it, and returns `id`.
+    /// Stores the requests with the identity `id`, in the place of earlier ones with it. Returns `id`, or that of the earlier attempt
+    /// which they replace.
     fn put<'a>(
         &'a self,
         tenant: &'a Tenant,
@@ -347,30 +355,23 @@ impl DeleteRequests {
         range: TimeRange,
     ) -> BoxFuture<'a, Result<String>> {
         Box::pin(async move {
-            let created_ns = self.clock.now_ns();
-            let new = queries.iter().map(|(signal, query)| DeleteRequest {
-                id: id.clone(),
-                signal: *signal,
-                query: (*query).to_owned(),
-                start_ns: range.start_ns,
-                end_ns: range.end_ns,
-                created_ns,
-                received_until_ns: None,
-                has_kept_separation: false,
-                finished_ns: None,
-                deleted_rows: 0,
-            });
-            let parsed = self.parse_all(tenant, new.collect(), Origin::New).await?;
-            self.change(tenant, |requests| {
-                // An earlier attempt that seemed to fail may have stored these requests already.
+            let new = new_requests(&id, queries, range, self.clock.now_ns());
+            let parsed = self.parse_all(tenant, new.clone(), Origin::New).await?;
+            let replace = |requests: &mut Vec<ParsedRequest>| {
+                // A write that seemed to fail may have stored these requests already.
+                requests.retain(|known| known.request.id != id);
+                let id = retries::earlier_attempt(requests, &new).unwrap_or_else(|| id.clone());
                 requests.retain(|known| known.request.id != id);
                 if queries != ALL_ROWS {
                     self.check_room(tenant, requests, queries)?;
                 }
-                requests.extend(parsed.iter().cloned());
-                Ok(())
-            })
-            .await?;
+                for mut one in parsed.iter().cloned() {
+                    one.request.id.clone_from(&id);
+                    requests.push(one);
+                }
+                Ok(id)
+            };
+            let id = self.change(tenant, replace).await?;
             self.hide_derived().await;
             self.separate_later(tenant, &parsed);
             let separated = tokio::time::timeout(SEPARATION_TIMEOUT, self.separate()).await;
@@ -423,6 +424,29 @@ impl DeleteRequests {
             }
             Ok(())
         })
+    }
+
+    /// Stores the number of `rows` that `request` is about to delete, unless an interrupted run has stored a higher one. Returns the
+    /// request as it is now.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Missing`] if it was cancelled meanwhile, and errors of the bucket.
+    pub(crate) async fn note_count(
+        &self,
+        tenant: &Tenant,
+        request: &DeleteRequest,
+        rows: u64,
+    ) -> Result<DeleteRequest> {
+        if rows <= request.deleted_rows {
+            return Ok(request.clone());
+        }
+        let counted = DeleteRequest { deleted_rows: rows, ..request.clone() };
+        self.change(tenant, |requests| {
+            let found = requests.iter_mut().find(|parsed| [request, &counted].contains(&&parsed.request));
+            found.ok_or_else(missing)?.request.deleted_rows = rows;
+            Ok(counted.clone())
+        })
+        .await
     }
 
     /// Notes that the rows of `finished` were removed from all blocks.
@@ -591,16 +615,16 @@ impl DeleteRequests {
     }
 
     /// Changes the requests of a tenant. If another server changes them first, `edit` is applied to its version.
-    async fn change<'a>(
+    async fn change<'a, T>(
         &'a self,
         tenant: &'a Tenant,
-        edit: impl Fn(&mut Vec<ParsedRequest>) -> Result<()>,
-    ) -> Result<()> {
+        edit: impl Fn(&mut Vec<ParsedRequest>) -> Result<T>,
+    ) -> Result<T> {
         let edit = &edit;
         let attempt = |turn: Turn<'a>| async move {
             let known = if turn.is_repeated() { self.read(tenant).await? } else { self.of_tenant(tenant)? };
             let (version, mut requests) = (known.version, known.requests.to_vec());
-            edit(&mut requests)?;
+            let result = edit(&mut requests)?;
             let now_ns = self.clock.confirmed_ns();
             let expired = requests.extract_if(.., |parsed| parsed.request.is_expired(now_ns)).count();
             let content: Vec<_> = requests.iter().map(|parsed| &parsed.request).collect();
@@ -617,7 +641,7 @@ impl DeleteRequests {
             }
             let changed = TenantRequests { version: version + 1, requests: Arc::new(requests) };
             self.apply(self.loaded.write().get_or_insert_default(), tenant.clone(), changed);
-            Ok(Some(()))
+            Ok(Some(result))
         };
         self.documents.change(tenant.as_str(), attempt).await
     }
@@ -726,8 +750,25 @@ fn parse(quotas: &Quotas, tenant: &Tenant, request: DeleteRequest, origin: Origi
     Ok(ParsedRequest { request, deletion, whole_streams, alert_logs, _charge: Arc::new(charge) })
 }
 
-fn new_id() -> String {
-    format!("{:08x}", rand::random::<u32>())
+fn new_requests(
+    id: &str,
+    queries: &[(Signal, &str)],
+    range: TimeRange,
+    created_ns: i64,
+) -> Vec<DeleteRequest> {
+    let request = |(signal, query): &(Signal, &str)| DeleteRequest {
+        id: id.to_owned(),
+        signal: *signal,
+        query: (*query).to_owned(),
+        start_ns: range.start_ns,
+        end_ns: range.end_ns,
+        created_ns,
+        received_until_ns: None,
+        has_kept_separation: false,
+        finished_ns: None,
+        deleted_rows: 0,
+    };
+    queries.iter().map(request).collect()
 }
 
 fn missing() -> Error {

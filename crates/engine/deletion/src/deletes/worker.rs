@@ -96,7 +96,10 @@ async fn delete_due(requests: &DeleteRequests, stores: &PerSignal<Arc<dyn Operat
             if rewritten.as_ref().is_err_and(|error| error.kind() == ErrorKind::Missing) {
                 return rewritten;
             }
-            let rows = stores[request.signal].delete(deletion).await? + rewritten?;
+            let planned = stores[request.signal].plan_deletion(deletion).await?;
+            // The run after a crash finds only the rows that are left.
+            let request = requests.note_count(&tenant, &request, planned.rows).await?;
+            let rows = planned.run.await?.max(request.deleted_rows) + rewritten?;
             requests.erase_derived(&tenant, &request).await?;
             requests.finish(&tenant, &request, rows).await?;
             Ok::<_, base::Error>(rows)

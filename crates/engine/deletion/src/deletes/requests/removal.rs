@@ -1,6 +1,7 @@
 //! Removal of a whole tenant. Its record is a delete request for all rows, which every node follows anyway.
 
-use super::{DeleteRequest, DeleteRequests, ParsedRequest, new_id};
+use super::retries::new_id;
+use super::{DeleteRequest, DeleteRequests, ParsedRequest};
 use crate::deletes::condition::WHOLE_TENANT;
 use base::unit::DAY_NS;
 use base::{Error, Result};
@@ -27,7 +28,7 @@ impl DeleteRequests {
     pub fn remove_tenant<'a>(&'a self, tenant: &'a Tenant) -> BoxFuture<'a, Result<(String, u64)>> {
         Box::pin(async move {
             self.refresh().await?;
-            let (id, documents) = self.remove_once(tenant, new_id()).await?;
+            let (id, documents) = self.remove_once(tenant, new_id(self.clock.now_ns())).await?;
             // Until they notice, nodes evaluate rules, write span metrics and save what they have in memory.
             tokio::time::sleep(SETTLING_TIME).await;
             let (id, _) = self.remove_once(tenant, id).await?;

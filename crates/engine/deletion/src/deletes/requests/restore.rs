@@ -61,8 +61,13 @@ impl DeleteRequest {
         Self { has_kept_separation: false, ..self.with_fixed_rows() }
     }
 
+    /// Whether it is a retry of `other`, which has the same identity.
+    fn replaces(&self, other: &Self) -> bool {
+        self.received_until_ns() > other.received_until_ns()
+    }
+
     fn reopened(self, now_ns: i64) -> Self {
-        Self { created_ns: now_ns, finished_ns: None, ..self }
+        Self { created_ns: now_ns, finished_ns: None, deleted_rows: 0, ..self }
     }
 }
 
@@ -98,7 +103,9 @@ impl SavedRequests {
         let has_blocks = scope == RestoreScope::DocumentsAndBlocks;
         // If the tenant was removed after the backup's state was taken, the restore brings its objects back, so the removal
         // must no longer apply to them.
-        let is_later = |one: &&DeleteRequest| !self.of_state.iter().any(|saved| saved.id == one.id);
+        let is_later = |one: &&DeleteRequest| {
+            !self.of_state.iter().any(|saved| saved.id == one.id && !one.replaces(saved))
+        };
         let undone: HashSet<&str> =
             present.iter().filter(|one| one.removes_tenant()).filter(is_later).map(|one| &*one.id).collect();
         for request in present {
@@ -114,7 +121,10 @@ impl SavedRequests {
             }
         }
         let mut known: HashSet<_> = present.iter().map(key).collect();
+        let newest: HashMap<_, _> = self.newest.iter().map(|one| (key(one), one)).collect();
         for request in self.of_state.iter().chain(&self.newest) {
+            let request =
+                newest.get(&key(request)).copied().filter(|one| one.replaces(request)).unwrap_or(request);
             if !known.insert(key(request)) || times.is_cancelled(request) {
                 continue;
             }

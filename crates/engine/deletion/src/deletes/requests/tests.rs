@@ -23,7 +23,7 @@ async fn all_servers_see_a_request() {
     a.refresh().await.unwrap();
     b.refresh().await.unwrap();
     let first = a.add(&tenant, &[(Signal::Line, QUERY)], range).await.unwrap();
-    let second = b.add(&tenant, &[(Signal::Line, QUERY)], range).await.unwrap();
+    let second = b.add(&tenant, &[(Signal::Line, "{app=\"web\"}")], range).await.unwrap();
     a.refresh().await.unwrap();
     let ids: Vec<_> = a.all(&tenant).unwrap().into_iter().map(|request| request.id).collect();
     assert_eq!(ids, [first.clone(), second.clone()]);

@@ -72,6 +72,44 @@ async fn a_request_leaves_the_list_and_the_bucket_30_days_after_its_processing()
     }
 }
 
+/// Has this number of rows to delete, and is interrupted after each hundred.
+struct InterruptedStore(parking_lot::Mutex<u64>);
+
+impl Operate for InterruptedStore {
+    fn flush(&self, _: Option<Tenant>) -> BoxFuture<'_, Result<()>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
+    fn plan_deletion(&self, _: Arc<dyn Deletion>) -> BoxFuture<'_, Result<model::PlannedDeletion<'_>>> {
+        let rows = *self.0.lock();
+        let run = Box::pin(async move {
+            *self.0.lock() = rows.saturating_sub(100);
+            if rows > 100 { Err(Error::unavailable("killed")) } else { Ok(rows) }
+        });
+        Box::pin(std::future::ready(Ok(model::PlannedDeletion { rows, run })))
+    }
+
+    fn ready(&self) -> Result<()> {
+        Ok(())
+    }
+}
+
+#[tokio::test]
+async fn rows_that_interrupted_processes_have_deleted_are_counted() {
+    let (bucket, clock) = (Bucket::memory(), Clock::manual(DAY_NS));
+    let mut requests = with_one_request(&bucket, &clock).await;
+    let logs: Arc<dyn Operate> = Arc::new(CountingStore::default());
+    let stores =
+        PerSignal { logs: logs.clone(), metrics: Arc::new(InterruptedStore(324.into())), traces: logs };
+    for _ in 0..4 {
+        requests = DeleteRequests::new(Documents::open(&bucket, StateKind::DeleteRequests), clock.clone());
+        requests.refresh().await.unwrap();
+        delete_due(&requests, &stores, &config(0, true, true)).await;
+    }
+    let request = requests.all(&Tenant::single()).unwrap().remove(0);
+    assert_eq!((request.status(), request.deleted_rows), ("processed", 324));
+}
+
 /// Reports the same number of deleted rows for each call, or fails without one.
 struct FixedStore {
     rows: Option<u64>,
