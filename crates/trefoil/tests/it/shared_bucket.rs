@@ -40,6 +40,13 @@ async fn a_second_server_and_a_node_are_refused_before_they_change_anything() {
     let bucket = tempfile::tempdir().unwrap();
     let mut first = single_server("production", bucket.path());
     start_present(&mut first, bucket.path()).await;
+    let revisions = bucket.path().join("cluster/installation");
+    let has_member = |path: &PathBuf| fs::read_to_string(path).is_ok_and(|text| text.contains("production"));
+    let is_revision = |path: &&PathBuf| path.file_name().is_some_and(|name| name.len() == 20);
+    wait_for("the server is in the record", async || {
+        files(&revisions).iter().filter(is_revision).any(has_member)
+    })
+    .await;
     let objects = || {
         let mut objects = files(bucket.path());
         objects.retain(|path| !path.starts_with(bucket.path().join("cluster/presence")));
