@@ -17,6 +17,8 @@ pub struct Greeting {
     data: PathBuf,
     /// Log files of the demo. `None` without the demo.
     followed_files: Option<Vec<PathBuf>>,
+    /// Whether the first steps may include a push.
+    is_open: bool,
 }
 
 /// Maximum number of followed files that are listed.
@@ -39,14 +41,15 @@ pub fn build_warning() -> Option<&'static str> {
 }
 
 impl Greeting {
-    /// The greeting of `server`, whose data directory is `data`.
-    pub fn new(server: &api::Server, data: &Path) -> Self {
+    /// The greeting of `server`, whose data directory is `data`. It `is_open` unless it limits the changes of anonymous callers.
+    pub fn new(server: &api::Server, data: &Path, is_open: bool) -> Self {
         let addresses = server.addresses();
         Self {
             url: format!("{}{}", server.local_url(), server.path_prefix()),
             other_ports: addresses.iter().filter(|(name, _)| *name != "http").copied().collect(),
             data: std::fs::canonicalize(data).unwrap_or_else(|_| data.to_owned()),
             followed_files: None,
+            is_open,
         }
     }
 
@@ -98,6 +101,10 @@ impl Greeting {
                 lines.push("A small shop runs here, and has four incidents each hour. Find their causes in the browser, or from".to_owned());
                 lines.push("another terminal:".to_owned());
                 DEMO_QUERIES
+            }
+            None if !self.is_open => {
+                lines.push("\nQuery it from another terminal:".to_owned());
+                &["query up"]
             }
             None => {
                 lines.push(

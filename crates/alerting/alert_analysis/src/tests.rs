@@ -72,6 +72,7 @@ impl Fixture {
             quotas: quota::Quotas::default(),
             resend_ns: 60 * S,
             outage_tolerance_ns: 0,
+            predecessor: None,
             registry: Default::default(),
             evidence: 2,
             analysis: self.analysis.clone(),

@@ -91,6 +91,10 @@ pub struct Alert {
     /// Whether a delete request arrived after `reading` began, so that the evidence was dropped.
     #[serde(skip)]
     is_outdated: bool,
+    /// Whether it comes from Prometheus, and no evaluation has found it yet. It may then belong to another rule with the same name
+    /// and labels, so its end is not sent: Alertmanager resolves it unless that rule repeats it.
+    #[serde(skip)]
+    is_unconfirmed: bool,
     /// Service that fails, if the alert says so.
     #[serde(default)]
     pub failure: Option<ServiceFailure>,
@@ -286,7 +290,7 @@ impl AlertTracker {
             });
             alert.set_texts(texts, value, self.reading.clone());
             alert.resume(ts_ns, self.pace);
-            (alert.basis, alert.keep_firing_since_ns) = (basis, None);
+            (alert.basis, alert.keep_firing_since_ns, alert.is_unconfirmed) = (basis, None, false);
             if alert.state == AlertState::Pending && ts_ns - alert.active_ns >= timing.hold_ns {
                 (alert.state, alert.fired_ns) = (AlertState::Firing, Some(ts_ns));
             }
@@ -459,6 +463,7 @@ impl Alert {
     fn is_due(&self, ts_ns: i64, resend_ns: i64) -> bool {
         match (self.fired_ns, self.last_sent_ns) {
             (None, _) => false,
+            _ if self.is_unconfirmed && self.resolved_ns.is_some() => false,
             (_, None) => true,
             (_, Some(sent_ns)) => {
                 self.resolved_ns.is_some_and(|resolved_ns| resolved_ns > sent_ns)

@@ -13,10 +13,12 @@ mod missed;
 mod missing_data;
 mod new_errors;
 mod outage;
+mod predecessor;
 mod restore;
 mod sending;
 
 pub use alert_state::GroupState;
+pub use predecessor::Predecessor;
 pub use sending::AlertSink;
 
 use crate::alert::{Alert, AlertTracker, Pace};
@@ -101,6 +103,8 @@ pub struct Environment {
     pub analysis: Option<Arc<dyn Analysis>>,
     /// Sources in Trefoil itself that deliver nothing.
     pub stops: Stops,
+    /// The Prometheus whose history this process imports.
+    pub predecessor: Option<Arc<Predecessor>>,
 }
 
 /// Evaluates one group and keeps the states of its rules.
@@ -408,7 +412,7 @@ impl GroupEvaluator {
     ) -> RuleStatus {
         let (environment, share) = (self.environment.clone(), self.share.clone());
         let _permit = environment.shares.evaluation(&share).await;
-        let started = Instant::now();
+        let (started, was_importing) = (Instant::now(), self.is_importing());
         let frozen = self.frozen_beside(at, frozen_elsewhere, ts_ns);
         let (frozen_input, depth) = self.frozen_input(rule, &frozen).unzip();
         let found = match (written, rule.expression.new_error_matchers()) {
@@ -424,14 +428,15 @@ impl GroupEvaluator {
             Ok((samples, lack)) => self.apply_results(at, rule, samples, lack, ts_ns).await,
             Err(error) => Err(error),
         };
-        self.metrics.count_evaluation(result.is_ok());
+        let is_frozen = result.as_ref().is_err_and(freeze::freezes);
+        let is_held = is_frozen && was_importing;
+        self.metrics.count_evaluation(result.is_ok() || is_held);
         let error = self.note_outcome(at, result.as_ref().err(), depth.unwrap_or(0), ts_ns);
         // The alerts of a frozen rule are still active, so rules that read `ALERTS` need not freeze.
-        let is_frozen = result.as_ref().is_err_and(freeze::freezes);
         if rule.definition.is_alert() && (result.is_ok() || (is_frozen && !self.is_covered(ts_ns))) {
             self.record_alerts(at, rule, ts_ns);
         }
-        if let Some(error) = &error {
+        if let Some(error) = error.as_ref().filter(|_| !is_held) {
             tracing::warn!(
                 tenant = %self.group.key.tenant, group = %self.group.key, rule = rule.definition.name(), %error,
                 "the evaluation of a rule failed"

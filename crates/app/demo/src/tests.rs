@@ -120,6 +120,7 @@ async fn first_messages(rules: &str) -> Vec<Value> {
         quotas: quota::Quotas::default(),
         resend_ns: MINUTE_NS,
         outage_tolerance_ns: HOUR_NS,
+        predecessor: None,
         registry: Registry::default(),
         evidence: 3,
         analysis: Some(Arc::new(alert_analysis::Analyzer::default())),

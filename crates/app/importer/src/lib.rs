@@ -1,4 +1,5 @@
-//! Plans and runs the import of Loki's and Tempo's buckets. docs/internals/design/backup.md#imports has the reasons.
+//! Plans and runs the import of Loki's and Tempo's buckets, and reads stored metrics in [`samples`].
+//! docs/internals/design/backup.md#imports has the reasons.
 //!
 //! ```text
 //! location ─▶ loki, tempo ─▶ plan and jobs ─▶ workers ─▶ output ─▶ server
@@ -9,10 +10,12 @@
 mod halves;
 mod location;
 mod loki;
+mod objects;
 mod output;
 mod plan;
 mod progress;
 mod retention;
+pub mod samples;
 mod source;
 mod state;
 mod target;
@@ -21,6 +24,7 @@ mod workers;
 
 pub use halves::halves;
 pub use loki::{DeleteSource, Detection, LokiOptions};
+pub use objects::{StoredObjects, Upload};
 pub use plan::{Amount, Plan, Problems, TenantPlan};
 pub use progress::{Progress, Totals};
 pub use retention::Retention;
@@ -38,6 +42,8 @@ use std::sync::Arc;
 pub enum Product {
     Loki(LokiOptions),
     Tempo,
+    /// Only its [`StoredObjects`] are read from a bucket.
+    Mimir,
 }
 
 /// Settings of an import.
@@ -82,6 +88,7 @@ impl Options {
         match self.product {
             Product::Loki(_) => Signal::Line,
             Product::Tempo => Signal::Span,
+            Product::Mimir => Signal::Sample,
         }
     }
 }
@@ -113,6 +120,9 @@ impl Import {
         let (mut plan, jobs) = match &context.options.product {
             Product::Loki(options) => loki::plan(&context, options).await?,
             Product::Tempo => tempo::plan(&context).await?,
+            Product::Mimir => {
+                return Err(base::Error::invalid("Mimir's samples are imported from a copy of its blocks"));
+            }
         };
         plan.notes.extend(std::mem::take(&mut *context.notes.lock()));
         context.report_planning("");

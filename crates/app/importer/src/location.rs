@@ -25,8 +25,13 @@ impl Location {
             let stores = match options.product {
                 Product::Loki(_) => source_stores::of_loki(&file),
                 Product::Tempo => source_stores::of_tempo(&file).map(|store| vec![store]),
+                Product::Mimir => source_stores::of_mimir_objects(&file),
             };
-            let sections = [&file["common"]["storage"], &file["storage_config"], &file["storage"]];
+            let own = match options.product {
+                Product::Mimir => ["ruler_storage", "alertmanager_storage"],
+                _ => ["storage_config", "storage"],
+            };
+            let sections = [&file["common"]["storage"], &file[own[0]], &file[own[1]]];
             if !options.expand_env && sections.iter().any(|section| section.to_string().contains("${")) {
                 return Err(Error::invalid(format!(
                     "the storage settings in {text} have variables; add --expand-env"
@@ -51,7 +56,7 @@ impl Location {
     }
 }
 
-fn open(mut store: StorageConfig, options: &Options) -> Result<ReadOnlyBucket> {
+pub fn open(mut store: StorageConfig, options: &Options) -> Result<ReadOnlyBucket> {
     // The address identifies the state, so it must not depend on the working directory.
     if let Ok(path) = Path::new(&store.filesystem.chunks_directory).canonicalize() {
         let state = std::path::absolute(&options.state_directory).unwrap_or_default();

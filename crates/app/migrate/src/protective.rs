@@ -37,6 +37,7 @@ const NAMES: &[&str] = &[
     "alerting_enabled",
     "alertmanager_max_",
     "alertmanager_notification_rate_limit",
+    "anonymous_permissions",
     "backfill",
     "connection_string",
     "deletion_mode",

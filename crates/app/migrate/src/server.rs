@@ -1,6 +1,7 @@
 //! Loads the configuration of the server: defaults, then the file, then flags.
 
 use crate::effect::{self, KeyEffect, RefusedKey};
+use crate::flags::prometheus::RECEIVER;
 use crate::kind::FileKind;
 use crate::product::{self, Defaults, Product};
 use crate::{
@@ -16,6 +17,8 @@ use std::path::Path;
 
 /// Start of the pair for `-distributor.drop-label`. Each use of that flag adds a label to those of the file.
 const DROP_LABEL_FLAG: &str = "limits_config.drop_labels=";
+
+const PERMISSIONS: &str = "trefoil.anonymous_permissions";
 
 /// A configuration with the warnings about its file.
 pub struct LoadedConfig {
@@ -50,6 +53,8 @@ pub struct Sources<'a> {
     pub product: Option<Product>,
     /// Whether a file of Prometheus without a retention setting keeps metrics forever, instead of for 15 days.
     pub keeps_metrics: bool,
+    /// Whether the server has taken the place of a Prometheus, and so allows and opens only what that did.
+    pub replaces_prometheus: bool,
     /// Whether variables of the environment are replaced in the file.
     pub expand_env: bool,
     /// Pairs `KEY=VALUE` of `--set`.
@@ -80,8 +85,8 @@ pub fn load(sources: Sources<'_>) -> Result<LoadedConfig> {
 pub(crate) fn resolve(sources: &Sources<'_>, original: &Value) -> Result<(LoadedConfig, Value)> {
     let (product, mut file, mut warnings) = translate_file(sources, original.clone())?;
     check_names(sources.set)?;
-    let pairs =
-        sources.set.iter().chain(sources.flags.iter().filter(|pair| !pair.starts_with(DROP_LABEL_FLAG)));
+    let is_addition = |pair: &&String| pair.starts_with(DROP_LABEL_FLAG) || pair.starts_with(RECEIVER);
+    let pairs = sources.set.iter().chain(sources.flags.iter().filter(|pair| !is_addition(pair)));
     let (web, pairs): (Vec<_>, Vec<_>) = pairs.partition(|pair| pair.starts_with(web_config::FLAG));
     for (_, path) in web.iter().filter_map(|pair| pair.split_once('=')) {
         web_config::apply(path, &mut file)?;
@@ -89,6 +94,10 @@ pub(crate) fn resolve(sources: &Sources<'_>, original: &Value) -> Result<(Loaded
     let mut flags = tree::from_pairs(pairs)?;
     limits::parse_maps(&mut flags)?;
     tree::merge(&mut file, flags.clone());
+    // A flag separates the names with commas.
+    if let Some(names) = tree::text(&file, PERMISSIONS).map(str::to_owned) {
+        tree::set(&mut file, PERMISSIONS, names.split(',').map(str::trim).collect());
+    }
     let mut notes = overridden_by_flags(sources);
     if product == Product::Prometheus && !product::has_retention(&file) {
         if sources.keeps_metrics {
@@ -121,6 +130,7 @@ pub(crate) fn resolve(sources: &Sources<'_>, original: &Value) -> Result<(Loaded
         storage::check_backend(original, &config)?;
     }
     close_replaced_ports(&mut config, &file);
+    limit_to_prometheus(&mut config, &file, sources);
     let dropped = sources.flags.iter().filter_map(|pair| pair.strip_prefix(DROP_LABEL_FLAG));
     config.limits_config.drop_labels.extend(dropped.filter(|name| !name.is_empty()).map(str::to_owned));
     limits::check(&mut config.limits_config)?;
@@ -188,6 +198,25 @@ fn close_replaced_ports(config: &mut Config, file: &Value) {
         if !receiver.endpoint.is_empty() && tree::at(file, key).is_none() {
             *port = 0;
         }
+    }
+}
+
+/// Gives a server that replaces Prometheus the permissions and ports of Prometheus with the same flags, unless `file` sets others.
+fn limit_to_prometheus(config: &mut Config, file: &Value, sources: &Sources<'_>) {
+    let is_default = |key| sources.replaces_prometheus && tree::at(file, key).is_none();
+    if is_default("server.grpc_listen_port") && !config.joins_cluster() {
+        config.server.grpc_listen_port = 0;
+    }
+    let permissions = &mut config.trefoil.anonymous_permissions;
+    if is_default(PERMISSIONS) {
+        *permissions = vec!["read".to_owned()];
+    }
+    if permissions.iter().all(|name| name != "all") {
+        let receivers = sources.flags.iter().filter_map(|pair| pair.strip_prefix(RECEIVER));
+        // Only for Prometheus is the admin API off by default, so that it is on by somebody's choice.
+        let is_prometheus = sources.product == Some(Product::Prometheus);
+        let admin_api = (is_prometheus && config.trefoil.enable_admin_api).then_some("admin-api");
+        permissions.extend(receivers.chain(admin_api).map(str::to_owned));
     }
 }
 

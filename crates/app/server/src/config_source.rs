@@ -64,10 +64,21 @@ impl ConfigSource {
 
     /// Loads the file as that of `product`.
     pub(crate) fn load_as(&self, product: Product, has_default_retention: bool) -> Result<LoadedConfig> {
+        self.load_with(product, has_default_retention, false)
+    }
+
+    /// Like [`ConfigSource::load_as`], also for a server that has replaced Prometheus.
+    pub(crate) fn load_with(
+        &self,
+        product: Product,
+        has_default_retention: bool,
+        replaces_prometheus: bool,
+    ) -> Result<LoadedConfig> {
         let mut loaded = migrate::load(Sources {
             file: self.config_file.as_deref(),
             product: Some(product),
             keeps_metrics: !has_default_retention,
+            replaces_prometheus,
             expand_env: self.expand_env,
             set: &self.set,
             flags: &self.loki_flags,
@@ -137,6 +148,7 @@ fn check(config: &Config) -> Result<()> {
     api::push::check_document_fields(&config.limits_config).context("invalid limits_config")?;
     forward::check(&config.global, &config.remote_write).context("invalid configuration")?;
     auth::token::check_hashes(&config.trefoil.basic_auth_users).context("invalid configuration")?;
+    api::anonymous::check_names(config).context("invalid configuration")?;
     auth::Roles::new(config).context("invalid configuration")?;
     for (at, consumer) in config.kafka_consumers.iter().enumerate() {
         kafka::Consumer::check(consumer)

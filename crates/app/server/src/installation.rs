@@ -7,6 +7,7 @@
 mod backup_record;
 mod directory;
 mod last_run;
+mod replacement;
 mod retention;
 
 pub use retention::retention_text;
@@ -41,6 +42,8 @@ pub struct Installation {
     basis: Basis,
     directory: Directory,
     default_retention: DefaultRetention,
+    /// Whether the server has taken the place of a Prometheus.
+    replaces_prometheus: bool,
     /// Other data directories that the command line may mean, and that have data.
     unread_directories: Vec<PathBuf>,
     /// Whether 0.1.0 has run here without reading the default file.
@@ -92,6 +95,7 @@ impl Installation {
             && directory.usage.last_run().is_none()
             && matches!(without_file.usage, DirectoryUse::Unrecorded { .. });
         let default_retention = DefaultRetention::of(&source, product, &directory.usage);
+        let replaces_prometheus = replacement::replaces_prometheus(&source, product, &directory);
         if directory.path != of_file {
             source.data = Some(directory.path.clone());
         }
@@ -101,6 +105,7 @@ impl Installation {
             basis,
             directory,
             default_retention,
+            replaces_prometheus,
             unread_directories,
             has_run_without_file,
         })
@@ -132,8 +137,9 @@ impl Installation {
     /// An invalid configuration, and a file whose settings need another product.
     pub fn load(&self) -> Result<LoadedConfig> {
         let notes = self.check_keys()?;
+        let has_default_retention = self.default_retention != DefaultRetention::Off;
         let mut loaded =
-            self.source.load_as(self.product, self.default_retention != DefaultRetention::Off)?;
+            self.source.load_with(self.product, has_default_retention, self.replaces_prometheus)?;
         loaded.notes.extend(notes);
         loaded.notes.extend(self.directory_notes());
         Ok(loaded)
@@ -234,9 +240,14 @@ impl Installation {
         }
     }
 
+    fn last_run(&self, config: &Config) -> LastRun {
+        let last_run = LastRun::new(&self.source, self.product, retention::of_metrics(config));
+        LastRun { replaces_prometheus: self.replaces_prometheus, ..last_run }
+    }
+
     /// Logs how the server runs, and records it in the data directory.
     pub(crate) fn record(&self, config: &Config) {
-        let mut last_run = LastRun::new(&self.source, self.product, retention::of_metrics(config));
+        let mut last_run = self.last_run(config);
         let [logs_retention, metrics_retention, traces_retention] =
             Signal::ALL.map(|signal| retention_text(config, signal));
         let path = &PathBuf::from(&config.common.path_prefix);

@@ -31,6 +31,7 @@ mod pinning;
 mod process;
 mod process_history;
 mod process_info;
+mod prometheus_import;
 mod push_groups;
 mod remote_write;
 mod retention;

@@ -3,6 +3,7 @@
 use crate::cluster::ClusterNode;
 use crate::installation::Installation;
 use crate::process_info::process_info;
+use crate::prometheus_import::PrometheusImport;
 use crate::runtime_limits::RuntimeLimits;
 use crate::services::{self, Foundation, RunningServices};
 use crate::stop_signal::StopSignals;
@@ -107,16 +108,20 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     task::spawn_restarting("disk_space", move || watched.clone().make_room());
     let process = process_info(&config, installation.product(), build, log_level, stores.clone(), start_ns);
     let flush_on_shutdown = config.ingester.wal.flush_on_shutdown;
+    let import = PrometheusImport::open(&installation, &config, &limits, &clock).await;
     let foundation =
-        Foundation { config, clock, registry, pool, bucket, limits, tenancy, node, stores, time };
+        Foundation { config, clock, registry, pool, bucket, limits, tenancy, node, stores, time, import };
     let (context, services, handoff) = services::start(&foundation, pins, process, installation).await?;
-    let Foundation { bucket, node, stores, .. } = foundation;
+    let Foundation { bucket, node, stores, import, .. } = foundation;
     if let Some(audit) = context.access().audit.clone() {
         runtime_limits.note_changes(audit);
     }
     let http = api::Server::bind(context.clone()).await?;
     api::reports::start(&context, http.local_url())?;
     node.serve_http(&http);
+    if let Some(import) = import {
+        import.start(context, stores.clone());
+    }
     Ok(RunningServer { http, data, bucket, node, stores, services, handoff, flush_on_shutdown })
 }
 

@@ -14,7 +14,7 @@ use bucket::Bucket;
 use config::Config;
 use model::{PerSignal, TenantLimits};
 use rules::engines::Engines;
-use rules::evaluator::{AlertSink, Environment};
+use rules::evaluator::{AlertSink, Environment, Predecessor};
 use rules::expand::External;
 use rules::expression::Ambiguous;
 use rules::file::RuleGroup;
@@ -75,6 +75,8 @@ pub struct RulerParts<'a> {
     pub recorder: Option<&'a Arc<usage::Recorder>>,
     /// Sources whose stop freezes rules.
     pub stops: stopped_sources::Stops,
+    /// The Prometheus whose alerts the rules continue.
+    pub predecessor: Option<Arc<Predecessor>>,
     /// The changes of the server that explain missing data.
     pub own_changes: &'a Arc<api::own_changes::OwnChanges>,
     /// Places of rule files, which change when the configuration is reloaded.
@@ -112,7 +114,11 @@ pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
     };
     let (stores, store) = (parts.stores.clone(), services.store.clone());
     let (objects, catalog) = (parts.objects.cloned(), parts.integrations.clone());
+    let predecessor = parts.predecessor.clone();
     task::spawn("ruler_start", async move {
+        if let Some(predecessor) = predecessor {
+            predecessor.wait_for_alerts().await;
+        }
         wait_until_ready(&stores).await;
         if let Some(objects) = objects {
             task::spawn("kubernetes_rules", objects.follow_rules(ruler.clone()));
@@ -183,6 +189,7 @@ fn environment(parts: &RulerParts<'_>, sink: Arc<dyn AlertSink>) -> Result<Envir
         evidence: ruler.alert_evidence,
         analysis: Some(Arc::new(analyzer)),
         stops: parts.stops.clone(),
+        predecessor: parts.predecessor.clone(),
     })
 }
 

@@ -67,6 +67,8 @@ pub struct Foundation {
     pub stores: Stores,
     /// The confirmed time of all nodes.
     pub time: crate::cluster::ClusterTime,
+    /// The import of the Prometheus that the server has replaced.
+    pub import: Option<Arc<crate::prometheus_import::PrometheusImport>>,
 }
 
 impl Foundation {
@@ -156,6 +158,7 @@ pub async fn start(
         integrations: shared.integrations,
         marks: Some(marks),
         error_cache: Some(shared.error_cache),
+        prometheus_import: foundation.import.as_ref().map(|import| import.status()),
         usage: Some(usage.clone()),
         rules: Some(rules.clone()),
         alertmanager: Some(alertmanager.clone()),
@@ -216,10 +219,17 @@ async fn copy_older_blocks(
     older_blocks::start(config, bucket, own_stores, views, &node.name()).await
 }
 
-async fn start_core(foundation: &Foundation, stores: PerSignal<SignalStore>, quotas: Quotas) -> Result<Core> {
+async fn start_core(
+    foundation: &Foundation,
+    mut stores: PerSignal<SignalStore>,
+    quotas: Quotas,
+) -> Result<Core> {
     let Foundation { config, clock, registry, pool, bucket, limits, node, .. } = foundation;
     let query_memory = api::context::query_memory(config);
     let delta_sums = stores.metrics.delta_sums(limits, &query_memory, pool);
+    if let Some(import) = &foundation.import {
+        import.warn_in(&mut stores.metrics.select);
+    }
     Ok(Core {
         config: config.clone(),
         stores,
@@ -362,6 +372,7 @@ fn start_alerting(
         integrations,
         recorder: usage.recorder(),
         stops: node.sources().stops(),
+        predecessor: foundation.import.as_ref().and_then(|import| import.predecessor()),
         own_changes,
         files,
     })?;

@@ -9,6 +9,7 @@ use model::path_pattern::{entries, file_name};
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Read as _;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 /// Depth up to which directories are searched for blocks: a bucket has them below the tenants.
@@ -106,6 +107,28 @@ pub fn find(path: &Path) -> Result<Vec<Source>> {
     }
 }
 
+/// The sources that a Prometheus with the data `directory` reads, newest first, each with the Unix milliseconds that it may cover.
+///
+/// # Errors
+/// A directory that cannot be listed. A damaged block covers all times, and reading it reports the damage.
+pub fn find_own(directory: &Path) -> Result<Vec<(Source, Range<i64>)>> {
+    let is_finished_block = |path: &PathBuf| !file_name(path).contains(".tmp") && is_block(path);
+    let paths = entries(directory)?.into_iter().filter(is_finished_block);
+    let mut blocks = Vec::from_iter(paths.map(|path| (BlockMeta::read(&path).ok(), path)));
+    blocks.sort_by_key(|(meta, _)| std::cmp::Reverse(meta.as_ref().map(|meta| meta.max_time_ms)));
+    let mut logs = Vec::new();
+    add_logs(directory, blocks.iter().filter_map(|(meta, _)| meta.as_ref()), &mut logs)?;
+    let logs = logs.into_iter().map(|log| match log.kind {
+        SourceKind::Log { from_ms } => (log, from_ms..i64::MAX),
+        _ => (log, i64::MIN..i64::MAX),
+    });
+    let blocks = blocks.iter().map(|(meta, path)| {
+        let range_ms = meta.as_ref().map_or(i64::MIN..i64::MAX, |meta| meta.min_time_ms..meta.max_time_ms);
+        (source(path, SourceKind::Block), range_ms)
+    });
+    Ok(logs.chain(blocks).collect())
+}
+
 /// Refuses blocks of several tenants. One could read the series of the other, and equal series would overwrite each other.
 fn check_single_tenant(path: &Path, blocks: &[(BlockMeta, Source)]) -> Result<()> {
     let mut tenants = BTreeSet::new();
@@ -181,8 +204,17 @@ fn search(
     }
     // Blocks in subdirectories say nothing about this WAL.
     let own = blocks[known..].iter().filter(|(_, block)| block.path.parent() == Some(directory));
-    let complete = own.filter(|(meta, _)| !meta.is_partial());
-    let from_ms = complete.map(|(meta, _)| meta.max_time_ms).max().unwrap_or(i64::MIN);
+    add_logs(directory, own.map(|(meta, _)| meta), logs)
+}
+
+/// Adds the logs in `directory`, which has the `blocks`.
+fn add_logs<'a>(
+    directory: &Path,
+    blocks: impl Iterator<Item = &'a BlockMeta>,
+    logs: &mut Vec<Source>,
+) -> Result<()> {
+    let complete = blocks.filter(|meta| !meta.is_partial());
+    let from_ms = complete.map(|meta| meta.max_time_ms).max().unwrap_or(i64::MIN);
     for (name, from_ms) in [(log::MAIN, from_ms), (log::LATE, i64::MIN)] {
         let path = directory.join(name);
         if path.is_dir() && log::segments(&path)?.iter().any(|file| file.is_file()) {

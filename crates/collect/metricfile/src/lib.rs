@@ -18,7 +18,7 @@ mod series;
 pub mod text;
 pub mod victoria;
 
-pub use find::{Source, SourceKind, find};
+pub use find::{Source, SourceKind, find, find_own};
 pub use series::{SeriesBuffer, SeriesPart, Visit};
 
 #[cfg(test)]

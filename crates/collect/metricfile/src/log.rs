@@ -98,6 +98,38 @@ pub fn read(directory: &Path, from_ms: i64, visit: &mut Visit<'_>) -> Result<()>
     buffer.flush(segments.len() as u64, visit)
 }
 
+/// Returns the time in Unix milliseconds and the value of the newest float of each series in the WAL in `directory` that `is_wanted`.
+/// It is much quicker than [`read`], and keeps only those series in memory.
+///
+/// # Errors
+/// Files that cannot be read.
+pub fn last_floats(directory: &Path, is_wanted: &dyn Fn(&Labels) -> bool) -> Result<Vec<(Labels, i64, f64)>> {
+    let mut series = HashMap::<u64, (Labels, Option<(i64, f64)>)>::new();
+    for path in segments(directory)? {
+        segment::read(&path, &mut |bytes| {
+            match record::decode(bytes)? {
+                Record::Series(found) => {
+                    for (id, labels) in found.into_iter().filter(|(_, labels)| is_wanted(labels)) {
+                        series.entry(id).or_insert((labels, None));
+                    }
+                }
+                Record::Floats(samples) => {
+                    for (id, ts_ms, value) in samples {
+                        if let Some((_, last)) = series.get_mut(&id) {
+                            *last = Some((ts_ms, value));
+                        }
+                    }
+                }
+                _ => {}
+            }
+            Ok(())
+        })?;
+    }
+    let with_sample =
+        |(labels, last): (Labels, Option<(i64, f64)>)| last.map(|(ts_ms, value)| (labels, ts_ms, value));
+    Ok(series.into_values().filter_map(with_sample).collect())
+}
+
 /// Returns the WAL files in write order: the files of the newest checkpoint, then the later segments.
 pub fn segments(directory: &Path) -> Result<Vec<PathBuf>> {
     let entries = model::path_pattern::entries(directory)?;

@@ -345,6 +345,10 @@ settings! {
         /// Reject requests without a token. `trefoil token create` makes tokens for reading or writing the data of tenants, and
         /// for administration. The token names the tenant, whatever `auth_enabled` says.
         require_token: bool = false,
+        /// Changes that callers may make on a server without `require_token`; they may always read. It lists `all`, `read`, permissions of
+        /// tokens (`push`, `rules`, `silences`, `dashboards`, `deletes`, `write`, `admin`), or Prometheus' features `remote-write-receiver`,
+        /// `otlp-receiver` and `admin-api`, which its flags add. A server that has replaced Prometheus has the default `read`.
+        anonymous_permissions: Vec<String> = vec!["all".to_owned()],
         /// File with token hashes, in addition to the tokens that all nodes share in the bucket. A change takes effect within a second.
         /// Empty: `tokens.json` below `common.path_prefix`, whose tokens the other nodes of a cluster also accept.
         token_file: String = String::new(),

@@ -29,4 +29,9 @@ impl Config {
     pub fn has_default_tenant(&self) -> bool {
         !self.auth_enabled
     }
+
+    /// Whether the settings name a way to find other nodes.
+    pub fn joins_cluster(&self) -> bool {
+        !self.memberlist.join_members.is_empty() || self.common.ring.kvstore.is_used()
+    }
 }

@@ -10,7 +10,7 @@ mod testing;
 pub use access::Access;
 pub use guarded_store::GuardedStore;
 pub use process::{Build, ConfigMode, Lifecycle, LogLevel, Process};
-pub use services::{Incidents, RuleServices, Services};
+pub use services::{ImportStatus, Incidents, RuleServices, Services};
 
 use crate::cluster::Cluster;
 use crate::request_resources::{RequestResources, RequestResourcesByTenant};

@@ -5,6 +5,7 @@
 mod admin;
 mod agent_targets;
 pub mod alerts;
+pub mod anonymous;
 mod audit_middleware;
 mod authentication;
 pub mod client_address;

@@ -21,6 +21,7 @@ pub mod upload;
 pub use documents::check_document_fields;
 pub use wire::port::{BodyFormat, MessageFormat, PushError};
 
+use crate::anonymous::{self, Feature};
 use crate::context::Context;
 use crate::error::HttpError;
 use crate::error::json::ErrorText;
@@ -66,6 +67,7 @@ async fn receive(
     request: Request,
 ) -> Result<PushOutcome, PushError> {
     let tenants = tenants?;
+    anonymous::check(context.config(), Permission::Push, Feature::of_push(protocol))?;
     let tenant = tenants.single()?;
     let (parts, body) = request.into_parts();
     let is_backfill = backfill::is_backfill(context, tenant, &parts.headers);

@@ -30,6 +30,7 @@ use crate::alerts::{
     acknowledgements, active, config as alert_config, errors_as_strings, history, on_call, on_owner, routing,
     silences,
 };
+use crate::anonymous::Feature::{AdminApi, Lifecycle};
 use crate::audit_middleware::DataRead;
 use crate::cluster::{on_fit_node, on_role};
 use crate::context::Context;
@@ -323,7 +324,7 @@ fn prometheus_endpoints() -> Table {
         .merge(delete_requests::series_endpoints())
         .route(
             "/admin/tsdb/snapshot",
-            on(POST_OR_PUT, prometheus::snapshot::create, Operates(Permission::Write)),
+            on(POST_OR_PUT, prometheus::snapshot::create, Operates(Permission::Write)).feature(AdminApi),
         )
 }
 
@@ -555,9 +556,9 @@ fn admin_endpoints() -> Table {
         .route("/tempo/ready", get(process::ready).public(Always))
         .route("/-/ready", get(process::ready).public(Always))
         .route("/-/healthy", get(prometheus::status::healthy).public(Always))
-        .route("/-/reload", on(POST_OR_PUT, lifecycle::reload, ADMINISTERS))
+        .route("/-/reload", on(POST_OR_PUT, lifecycle::reload, ADMINISTERS).feature(Lifecycle))
         .route("/alertmanager/-/reload", on(POST_OR_PUT, lifecycle::reload, ADMINISTERS))
-        .route("/-/quit", on(POST_OR_PUT, lifecycle::quit, ADMINISTERS))
+        .route("/-/quit", on(POST_OR_PUT, lifecycle::quit, ADMINISTERS).feature(Lifecycle))
         .route("/targets", get(targets::targets))
         .route("/metrics", get(process::metrics))
         .route("/config", get(process::config))

@@ -243,9 +243,13 @@ async fn start_access(context: &Context) {
         task::spawn_job("provider_discovery", async move { sign_in.discover().await });
     }
     if is_open_to_network(context.config()) {
+        let changes = match crate::anonymous::allows_all(context.config()) {
+            true => "and change all data",
+            false => "all data",
+        };
         tracing::warn!(
             port = context.config().server.http_listen_port,
-            "this server listens on the network without authentication, so whoever reaches it can read and change all data; set \
+            "this server listens on the network without authentication, so whoever reaches it can read {changes}; set \
              trefoil.sign_in or trefoil.require_token, or set server.http_listen_address to 127.0.0.1"
         );
     }

@@ -5,12 +5,12 @@ use base::unit::ByteSize;
 use clap::{ArgGroup, Args as ClapArgs};
 use std::path::PathBuf;
 
-const BUCKETS: &str = "Loki and Tempo";
+const BUCKETS: &str = "Loki, Mimir and Tempo";
 const LOKI: &str = "Loki";
 
 /// `trefoil import`
 #[derive(Clone, Debug, ClapArgs)]
-#[command(group(ArgGroup::new("source").required(true).args(["paths", "loki", "tempo"])))]
+#[command(group(ArgGroup::new("source").required(true).args(["paths", "loki", "mimir", "tempo"])))]
 pub struct ImportOptions {
     /// Data directories of Prometheus, blocks, OpenMetrics files, and exports of VictoriaMetrics
     pub paths: Vec<PathBuf>,
@@ -18,7 +18,7 @@ pub struct ImportOptions {
     #[allow(missing_docs)]
     pub connection: ConnectionOptions,
     /// Label to add to all metric series, as `name=value`; can be repeated
-    #[arg(long, short, conflicts_with_all = ["loki", "tempo"])]
+    #[arg(long, short, conflicts_with_all = ["loki", "mimir", "tempo"])]
     pub label: Vec<String>,
     /// Skip data before this time: `-30d`, `2026-12-01` or Unix time [default: the start of the server's retention period]
     #[arg(long, allow_hyphen_values = true)]
@@ -32,12 +32,18 @@ pub struct ImportOptions {
     /// Print neither progress nor summary
     #[arg(long, short)]
     pub quiet: bool,
-    /// Import Loki's logs from its configuration file, a folder, `s3://BUCKET/PREFIX`, `gs://…` or `azure://…`
+    /// Import Loki's logs and stored rules from its configuration file, a folder, `s3://BUCKET/PREFIX`, `gs://…` or `azure://…`
     #[arg(long, value_name = "SOURCE", help_heading = BUCKETS)]
     pub loki: Option<String>,
     /// Import Tempo's traces from a source in the same forms
     #[arg(long, value_name = "SOURCE", help_heading = BUCKETS)]
     pub tempo: Option<String>,
+    /// Import Mimir's stored rules, receivers and silences from a source in the same forms. For its samples, name a copy of the blocks
+    #[arg(long, value_name = "SOURCE", conflicts_with = "rules", help_heading = BUCKETS)]
+    pub mimir: Option<String>,
+    /// Stored rules, receivers and silences: import them `after` the data, import `only` them, or `skip` them
+    #[arg(long, default_value = "after", value_parser = ["after", "only", "skip"], conflicts_with = "tempo", help_heading = BUCKETS)]
+    pub rules: String,
     /// Print the plan and import nothing
     #[arg(long, alias = "dry-run", conflicts_with = "paths", help_heading = BUCKETS)]
     pub plan: bool,

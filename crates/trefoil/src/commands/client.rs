@@ -324,7 +324,8 @@ impl importer::Server for Client {
         let url = format!("{}{path}", self.base_url);
         let request = match body {
             Some(body) => self.uploads.post(url).header("content-type", "application/x-protobuf").body(body),
-            None => self.uploads.get(url),
+            // Only this type tells the configuration of the Alertmanager from the alerts, which have the same path.
+            None => self.uploads.get(url).header("accept", "application/yaml, */*"),
         };
         let request = self.with_credentials(request).header("x-scope-orgid", tenant);
         Box::pin(async move {

@@ -2,8 +2,9 @@
 
 mod destination;
 mod history;
+mod objects;
+mod own_import;
 mod positions;
-mod reader;
 
 use super::client::Client;
 use super::push::parse_labels;
@@ -13,12 +14,12 @@ use crate::args::ImportOptions;
 use crate::terminal::{Colors, ProgressBar, count_text, time_text};
 use anyhow::{Result, anyhow, bail};
 use base::unit::MS_NS;
-use destination::{Destination, KeptSamples, UnstoredSamples};
+use destination::{Destination, UnstoredSamples};
 use futures_util::{StreamExt as _, stream};
+use importer::samples::{Batch, KeptSamples, ReadOptions, ReadSummary, read_all};
 use metricfile::Source;
 use model::Labels;
 use positions::Positions;
-use reader::{Batch, ReadOptions, ReadSummary, read_all};
 use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, oneshot};
 
@@ -45,10 +46,26 @@ struct SentSummary {
 
 /// Runs `trefoil import`.
 pub async fn run(options: ImportOptions) -> Result<()> {
-    if let Some(location) = options.loki.as_ref().or(options.tempo.as_ref()) {
-        return history::run(&options, location).await;
+    let data = match options.loki.as_ref().or(options.tempo.as_ref()) {
+        _ if options.mimir.is_some() || options.rules == "only" => Ok(()),
+        Some(location) => history::run(&options, location).await,
+        None => import_metrics(&options).await,
+    };
+    // Rules come last, because they would raise false alerts on data that is still missing.
+    match data {
+        Ok(()) => objects::import(&options).await,
+        Err(error) => {
+            objects::warn_of_those_left_out(&options).await;
+            Err(error)
+        }
     }
+}
+
+async fn import_metrics(options: &ImportOptions) -> Result<()> {
     let client = Client::new(&options.connection)?;
+    if own_import::follow(&client, options).await? {
+        return Ok(());
+    }
     let labels = if options.label.is_empty() { Labels::default() } else { parse_labels(&options.label, "")? };
     let mut sources = Vec::new();
     for path in &options.paths {
@@ -63,8 +80,8 @@ pub async fn run(options: ImportOptions) -> Result<()> {
         }
         sources.extend(found);
     }
-    let (from_ms, to_ms) = time_range(&options)?;
-    let org_id = history::named_tenant(&options).unwrap_or_default();
+    let (from_ms, to_ms) = time_range(options)?;
+    let org_id = history::named_tenant(options).unwrap_or_default();
     let destination = Destination::ask(&client, &org_id).await?;
     let target = format!("{} {} {labels}", client.base_url(), destination.tenant);
     // An explicit start overrides the retention.
@@ -81,10 +98,10 @@ pub async fn run(options: ImportOptions) -> Result<()> {
         // Fails only if the command has ended.
         let _ = result_sender.send(read_all(&read_sources, &starts, &read_options, &sender));
     })?;
-    let sent = send_all(&client, &destination, batches, &sources, &mut positions, &options).await;
+    let sent = send_all(&client, &destination, batches, &sources, &mut positions, options).await;
     positions.save();
     let (sent, read) = (sent?, result.await?);
-    print_summary(&options, &sent, &read, started.elapsed());
+    print_summary(options, &sent, &read, started.elapsed());
     if !sent.refusals.is_empty() || !read.errors.is_empty() {
         bail!(
             "not everything was imported. Run the command again after you have fixed the cause; the import resumes where it stopped"

@@ -69,7 +69,7 @@ async fn serve(loaded: LoadedConfig, installation: Installation, is_demo: bool) 
         config.wal_directory().display().to_string(),
         config.block_directory().display().to_string(),
     ];
-    let log_level = Box::new(log_level);
+    let (log_level, is_open) = (Box::new(log_level), api::anonymous::allows_all(&config));
     let options = ServerOptions {
         config,
         shared_limits,
@@ -87,7 +87,7 @@ async fn serve(loaded: LoadedConfig, installation: Installation, is_demo: bool) 
     };
     task::spawn_restarting("free_memory", allocator::wake_threads);
     let (http, data) = (server.http(), server.data());
-    let mut greeting = Greeting::new(http, data);
+    let mut greeting = Greeting::new(http, data, is_open);
     let mut demo = None;
     if is_demo {
         let started = demo::start(data, http.local_url(), http.own_token(), log_copy).await?;

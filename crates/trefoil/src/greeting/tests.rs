@@ -8,6 +8,7 @@ fn greeting(files: Option<Vec<PathBuf>>) -> Greeting {
         other_ports: vec![("otlp-grpc", ([127, 0, 0, 1], 4317).into())],
         data: "/data".into(),
         followed_files: files,
+        is_open: true,
     }
 }
 

@@ -46,6 +46,7 @@ mod health_alerts;
 mod idle_cost;
 mod import_loki;
 mod import_loki_golden;
+mod import_rules;
 mod import_tempo;
 mod incident_file;
 mod influx;

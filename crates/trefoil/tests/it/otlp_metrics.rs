@@ -375,6 +375,7 @@ async fn a_server_with_a_file_of_prometheus_keeps_its_translation_and_warns_of_t
     server.flags = vec![
         format!("--config.file={}", server.dir().join("trefoil.yaml").display()),
         "-config.from=prometheus".to_owned(),
+        "--web.enable-otlp-receiver".to_owned(),
         format!("--web.listen-address=127.0.0.1:{}", server.http_port),
         format!("--storage.tsdb.path={}", server.data().display()),
     ];

@@ -1,6 +1,8 @@
 //! Takes the place of a Prometheus (the program `prometheus` on the PATH, see `.ci/servers`): the same file, flags and port, and
 //! its history.
 
+mod switch;
+
 use crate::harness::{Process, Server, http_client, run, trefoil, wait_for};
 use crate::metrics::millisecond_without_scrape;
 use serde_json::Value;
@@ -31,12 +33,13 @@ fn config(port: u16) -> String {
 const RULES: &str = "groups: [{name: jobs, rules: [{record: 'job:up:sum', expr: sum by (job) (up)}]}]";
 
 /// Prometheus with the configuration and the data below `directory`.
-fn prometheus(directory: &Path, port: u16) -> Process {
+fn prometheus(directory: &Path, port: u16, flags: &[&str]) -> Process {
     let mut command = Command::new("prometheus");
     command
         .arg(format!("--config.file={}", directory.join("prometheus.yml").display()))
         .arg(format!("--storage.tsdb.path={}", directory.join("metrics2").display()))
         .arg(format!("--web.listen-address=127.0.0.1:{port}"))
+        .args(flags)
         .stderr(Stdio::null());
     Process::spawn(&mut command)
 }
@@ -100,7 +103,7 @@ async fn a_prometheus_is_replaced_in_place() {
     let port = server.http_port;
     server.write_config(&config(port));
     std::fs::write(server.dir().join("rules.yml"), RULES).unwrap();
-    let mut child = prometheus(server.dir(), port);
+    let mut child = prometheus(server.dir(), port, &[]);
     let url = server.url();
     let count = "count_over_time(job:up:sum{job=\"prometheus\"}[1h])";
     wait_for_result(&url, count, |result| is_value(result, |count| count >= 16.0)).await;
@@ -126,7 +129,7 @@ async fn a_prometheus_is_replaced_in_place() {
         .await;
     let import = || run(trefoil(&["import", "--addr", &url]).env("XDG_STATE_HOME", server.dir()).arg(&data));
     let printed = import();
-    assert!(printed.err.contains("samples imported in "), "{}", printed.err);
+    assert!(printed.err.contains("the server has imported "), "{}", printed.err);
     let after = results(&url, &start, &end).await;
     assert!(after.iter().zip(&before).all(|(after, before)| is_same(after, before)), "{after:?}\n{before:?}");
 

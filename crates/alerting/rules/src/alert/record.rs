@@ -20,6 +20,15 @@ impl AlertTracker {
         }
     }
 
+    /// Takes `alerts` as the result of a complete evaluation at `complete_ns` by another program. Older stored alerts end with it.
+    pub(crate) fn take_over(&mut self, alerts: Vec<(AlertTexts, Record)>, complete_ns: i64) {
+        self.complete_ns = complete_ns;
+        for (texts, record) in alerts {
+            let alert = Alert { is_unconfirmed: true, ..Alert::new(texts, &record) };
+            self.alerts.insert(alert.texts.labels.clone(), alert);
+        }
+    }
+
     /// Merges the `stored` state. `external` are the labels that are added to all messages.
     pub(crate) fn adopt(&mut self, stored: RuleState, external: &Labels) {
         let mut merged = self.state(0);
@@ -60,6 +69,7 @@ impl Alert {
             reference: None,
             reading: None,
             is_outdated: false,
+            is_unconfirmed: false,
             failure: None,
             causes: Vec::new(),
             last_sent_ns: None,

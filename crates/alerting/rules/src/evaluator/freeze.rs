@@ -72,6 +72,9 @@ impl GroupEvaluator {
     pub(super) fn update_frozen_alert(&mut self, cause: Option<(&str, &str)>, ts_ns: i64) {
         let (count, timing) =
             (self.frozen_count(), AlertTiming { hold_ns: FROZEN_HOLD_NS, keep_firing_ns: 0 });
+        if count > 0 && self.is_importing() {
+            return;
+        }
         self.metrics.set_frozen(count);
         // The updates fail only if two alerts have the same labels.
         let Some((rule, error)) = cause else {

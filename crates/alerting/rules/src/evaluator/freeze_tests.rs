@@ -363,3 +363,66 @@ async fn a_frozen_ruler_follows_the_one_that_stands_in_and_raises_no_alert() {
     assert_eq!(node.changes(), ["0 Down firing", "90 Down resolved"]);
     assert_eq!(node.fixture.query(RULE_FROZEN, 600).await, "");
 }
+
+/// A node that lacks old samples because it imports them. `alerts` are the name, the host, the state and the second of the last sample of
+/// alerts that Prometheus has had for an hour.
+fn importing(alerts: &[(&str, &str, &str, i64)]) -> (Arc<Node>, Arc<Environment>, Arc<Predecessor>) {
+    let ((node, environment), predecessor) = (Node::new(), Arc::new(Predecessor::new(START * S)));
+    let samples = alerts.iter().flat_map(|&(name, instance, state, second)| {
+        let labels = |more: &[(&'static str, &str)]| {
+            Labels::from_pairs([&[("alertname", name), ("instance", instance)][..], more].concat())
+        };
+        let (ts_ms, active_s) =
+            ((START + second) * 1000, if state == "ended" { f64::NAN } else { (START - 3600) as f64 });
+        [
+            (labels(&[(METRIC_NAME, ALERTS_FOR_STATE)]), ts_ms, active_s),
+            (labels(&[(METRIC_NAME, ALERTS), (ALERT_STATE, state)]), ts_ms, 1.0),
+        ]
+    });
+    predecessor.set_alerts(samples.collect(), START * S);
+    node.set(Faults { lacks_old: true, has_remainder: true, ..Faults::default() });
+    let environment =
+        Environment { predecessor: Some(predecessor.clone()), ..Environment::clone(&environment) };
+    (node, Arc::new(environment), predecessor)
+}
+
+#[tokio::test]
+async fn an_import_holds_rules_and_continues_the_alerts_of_prometheus_over_a_restart() {
+    let (node, environment, predecessor) = importing(&[
+        ("Firing", "a", "firing", -10),
+        ("Expired", "a", "firing", -600),
+        ("Ended", "a", "ended", -10),
+        ("Pending", "a", "pending", -10),
+    ]);
+    let held = ["Firing", "Expired", "Ended"]
+        .map(|name| format!("{{alert: {name}, expr: 'max_over_time(up[1d])', for: 30m}}"));
+    // The second rule with the name `Firing` must not resolve the alert of the first.
+    let rules = held.join(", ")
+        + ", {alert: Firing, expr: up > 5}, {alert: Pending, expr: up, for: 62m}, {alert: Average, expr: 'avg_over_time(up[1d]) < 2'}";
+    let group = &mut evaluator(&environment, "g", &rules);
+    node.run(&mut [group], 15, 300, Some(1.0)).await;
+    let group = &mut evaluator(&environment, "g", &rules);
+    node.run(&mut [group], 315, 900, Some(1.0)).await;
+    assert_eq!(node.changes(), ["15 Firing firing", "120 Pending firing"]);
+    assert!(
+        environment
+            .registry
+            .render()
+            .contains("evaluation_failures_total{user=\"fake\",rule_group=\"ns;g\"} 0")
+    );
+
+    node.set(Faults::default());
+    predecessor.end_import();
+    node.run(&mut [group], 915, 1200, Some(9000.0)).await;
+    assert_eq!(node.changes()[2..], ["915 Expired firing"]);
+}
+
+#[tokio::test]
+async fn rules_that_a_failed_import_leaves_frozen_are_an_alert() {
+    let (node, environment, predecessor) = importing(&[]);
+    let group = &mut evaluator(&environment, "g", "{alert: Absent, expr: 'absent_over_time(up[1d])'}");
+    node.run(&mut [group], 15, 600, None).await;
+    predecessor.end_import();
+    node.run(&mut [group], 615, 1200, None).await;
+    assert!(matches!(&node.changes()[..], [change] if change.starts_with("915 ")), "{:?}", node.changes());
+}

@@ -53,6 +53,7 @@ impl GroupEvaluator {
         ts_ns: i64,
     ) -> Result<(Vec<ResultSample>, Option<Lack>)> {
         let freeze = |cause| Lack { cause, freezes: true, basis: Basis::Unknown };
+        let is_held = self.is_importing();
         // The losses are found first. Rows that arrive in between would otherwise hide a loss from which the results still suffer.
         let query = self.query_of(GroupRule::new(self.group.clone(), at), ts_ns).await;
         let rule = query.rule.parsed();
@@ -70,7 +71,7 @@ impl GroupEvaluator {
             return Err(lack.cause);
         }
         // A node that is cut off sees old samples in the bucket without their successors, and the majority evaluates the rule.
-        let remainder = match self.is_cut_off {
+        let remainder = match self.is_cut_off || is_held {
             true => None,
             false => Box::pin(self.query_remainder(at, query, frozen, is_readable, ts_ns)).await,
         };

@@ -29,6 +29,7 @@ impl GroupEvaluator {
         self.needs_restoration = !is_whole;
         stored.date_back(ts_ns - 1);
         if self.previous_ns.is_none() {
+            self.continue_alerts(&stored, ts_ns).await;
             self.arrive(&mut stored, schedule, ts_ns).await;
         }
         let (group, external) = (self.group.clone(), self.environment.external.labels.get());
@@ -55,6 +56,7 @@ impl GroupEvaluator {
         // Reports are stored only if they change something, so after a crash the metric is more exact.
         self.previous_ns = self.last_evaluation_ns(ts_ns).await.unwrap_or_default().or(reported_ns);
         if reported_ns.is_none()
+            && !self.is_importing()
             && let Err(error) = self.read_recorded_alerts(ts_ns).await
         {
             tracing::warn!(%error, group = %self.group.key, "cannot read the timers of alerts, which may begin anew");

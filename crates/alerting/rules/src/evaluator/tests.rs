@@ -98,6 +98,7 @@ impl Fixture {
             quotas,
             resend_ns: MINUTE_NS,
             outage_tolerance_ns: HOUR_NS,
+            predecessor: None,
             registry: Registry::default(),
             evidence: 2,
             analysis: None,

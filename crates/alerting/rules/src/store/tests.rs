@@ -34,6 +34,7 @@ fn with_memory(bucket: &Bucket, limits: Limits, object_bytes: u64) -> (Arc<Ruler
         quotas: Quotas::new(limits.fixed(), object_bytes, Clock::System, base::metrics::Registry::default()),
         resend_ns: 1,
         outage_tolerance_ns: 1,
+        predecessor: None,
         registry: base::metrics::Registry::default(),
         evidence: 0,
         analysis: None,

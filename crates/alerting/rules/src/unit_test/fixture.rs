@@ -69,6 +69,7 @@ impl Fixture {
             quotas: quota::Quotas::default(),
             resend_ns: 0,
             outage_tolerance_ns: 0,
+            predecessor: None,
             registry: Registry::default(),
             evidence: 0,
             analysis,

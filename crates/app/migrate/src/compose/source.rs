@@ -307,6 +307,8 @@ impl Reader<'_> {
             let path = source.working_directory.join(pair.split_once('=').unwrap_or_default().1);
             tree::merge(&mut file, read_web_config(&path, &source.mounts)?);
         }
+        // The server of a project takes the pushes of all its products.
+        line.take(&[crate::flags::prometheus::RECEIVER]);
         let mut flags = tree::from_pairs(&line.pairs)?;
         limits::parse_maps(&mut flags)?;
         tree::merge(&mut file, flags.clone());

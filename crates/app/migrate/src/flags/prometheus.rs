@@ -32,11 +32,16 @@ const FEATURES: [(&str, &str); 2] = [
     ("extra-scrape-metrics", "global.extra_scrape_metrics"),
 ];
 
+/// Start of the pair for a flag that turns on one of Prometheus' receivers. Each adds a name to `trefoil.anonymous_permissions`.
+pub const RECEIVER: &str = "prometheus_receiver=";
+
+/// The names of the receivers in flags and permissions, and in `--enable-feature` of Prometheus 2.
+const RECEIVERS: [(&str, &str); 2] =
+    [("remote-write-receiver", "remote-write-receiver"), ("otlp-receiver", "otlp-write-receiver")];
+
 /// Beginnings of flags about parts that Trefoil does not have, or has always on.
 const WITHOUT_EFFECT: &[&str] = &[
     "web.console.",
-    "web.enable-remote-write-receiver",
-    "web.enable-otlp-receiver",
     "web.page-title",
     "web.user-assets",
     "web.remote-write-receiver.",
@@ -71,6 +76,12 @@ pub fn settings(flag: &str, value: &str) -> Option<Vec<(String, String)>> {
     if let Some((_, key)) = KEYS.iter().find(|(known, _)| *known == flag) {
         return Some(vec![set(key, value)]);
     }
+    let receiver = |name: &str| set(RECEIVER.trim_end_matches('='), name);
+    let switched = flag.trim_start_matches("no-").strip_prefix("web.enable-");
+    if let Some((name, _)) = RECEIVERS.iter().find(|(name, _)| switched == Some(name)) {
+        let is_on = !flag.starts_with("no-") && value != "false";
+        return Some(Vec::from_iter(is_on.then(|| receiver(name))));
+    }
     Some(match flag {
         "web.listen-address" => {
             let (host, port) = value.rsplit_once(':').unwrap_or((value, "9090"));
@@ -90,9 +101,10 @@ pub fn settings(flag: &str, value: &str) -> Option<Vec<(String, String)>> {
             vec![set("common.path_prefix", &path), set("ruler.prefer_promql", "true")]
         }
         "enable-feature" => {
-            let features =
-                FEATURES.iter().filter(|(name, _)| value.split(',').any(|feature| feature.trim() == *name));
-            features.map(|(_, key)| set(key, "true")).collect()
+            let has = |name: &str| value.split(',').any(|feature| feature.trim() == name);
+            let features = FEATURES.iter().filter(|(name, _)| has(name)).map(|(_, key)| set(key, "true"));
+            let receivers = RECEIVERS.iter().filter(|(_, feature)| has(feature));
+            features.chain(receivers.map(|(name, _)| receiver(name))).collect()
         }
         flag if WITHOUT_EFFECT.iter().any(|start| flag.trim_start_matches("no-").starts_with(start)) => {
             Vec::new()

@@ -1,15 +1,15 @@
-//! Warnings about the rule groups and Alertmanager configurations that clients have sent to Loki or Mimir. Trefoil does not read them,
-//! so their alerts would stop at the switch. Both products keep them in `common.storage` unless the file names another place.
+//! Warnings about the rule groups and Alertmanager configurations that clients have sent to Loki or Mimir. The server does not read
+//! them, so their alerts stop until they are imported. Both products keep them in `common.storage` unless the file names another place.
 
 use crate::effect::{Effects, KeyEffect, ignored};
 use crate::tree;
 use serde_json::Value;
 
 pub const RULES_NOT_READ: KeyEffect = ignored(
-    "rules that Loki or Mimir has stored are not read; save them with lokitool or mimirtool before you stop it, and upload them again, or use rule files",
+    "rules that Loki or Mimir has stored are not read; copy them with `trefoil import --loki FILE` or `--mimir FILE`",
 );
 pub const CONFIGURATIONS_NOT_READ: KeyEffect = ignored(
-    "Alertmanager configurations and silences that Mimir has stored are not read; save them with mimirtool and amtool before you stop it, and upload them again",
+    "Alertmanager configurations and silences that Mimir has stored are not read; copy them with `trefoil import --mimir FILE`",
 );
 
 /// Adds the warning for a file of Loki whose ruler has its rules in a bucket.

@@ -461,7 +461,8 @@ fn rules_and_configurations_that_another_product_has_stored_get_a_warning() {
     ] {
         std::fs::write(&file, format!("{{{product}, {keys}}}")).unwrap();
         let warnings = load(Sources { file: Some(&file), ..Sources::default() }).unwrap().warnings;
-        let about_uploads = warnings.iter().filter(|warning| warning.contains("upload them again"));
+        let about_uploads =
+            warnings.iter().filter(|warning| warning.contains("copy them with `trefoil import"));
         let named: Vec<_> = about_uploads.filter_map(|warning| warning.split(':').next()).collect();
         assert_eq!(named, expected, "{product}, {keys}");
     }

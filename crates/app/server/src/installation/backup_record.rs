@@ -1,8 +1,8 @@
 //! Carries the product of a configuration file through a backup, if the file alone would suggest another one.
 
 use super::directory::Directory;
-use super::last_run::{self, DirectoryUse, LastRun};
-use super::retention::{self, DefaultRetention};
+use super::last_run::{self, DirectoryUse};
+use super::retention::DefaultRetention;
 use super::{Basis, Installation, choose_product};
 use anyhow::{Context as _, Result, bail};
 use config::Config;
@@ -35,9 +35,9 @@ impl Installation {
     pub fn save_product(&self, config: &Config, directory: &Path) -> Result<()> {
         let path = Self::record_path(directory);
         let failure = || format!("cannot change {}", path.display());
-        if self.needs_record_for_product() {
+        if self.needs_record_for_product() || self.replaces_prometheus {
             base::file::create_directory(directory).with_context(failure)?;
-            LastRun::new(&self.source, self.product, retention::of_metrics(config)).write(directory)?;
+            self.last_run(config).write(directory)?;
         } else if !has_never_run(&self.directory) && path.exists() {
             std::fs::remove_file(&path).with_context(failure)?;
         }
@@ -45,11 +45,22 @@ impl Installation {
     }
 
     /// Takes the product that [`Installation::save_product`] has recorded in `saved`, unless the command line or an earlier run
-    /// decides it. Returns whether the product has changed.
+    /// decides it. Returns whether the new data directory needs a record.
     ///
     /// # Errors
     /// A damaged record, and one for a file of another name, which may or may not be the same file.
     pub fn adopt_product(&mut self, saved: &Path) -> Result<bool> {
+        let is_new = has_never_run(&self.directory);
+        let has_changed = self.adopt_other_product(saved)?;
+        if is_new {
+            let has_replaced =
+                DirectoryUse::of(saved).last_run().is_some_and(|last| last.replaces_prometheus);
+            self.replaces_prometheus = has_replaced && self.product == Product::Prometheus;
+        }
+        Ok(has_changed || (is_new && self.replaces_prometheus))
+    }
+
+    fn adopt_other_product(&mut self, saved: &Path) -> Result<bool> {
         if self.basis == Basis::CommandLine || !has_never_run(&self.directory) {
             return Ok(false);
         }

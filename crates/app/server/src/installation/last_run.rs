@@ -27,11 +27,19 @@ pub struct LastRun {
     pub config_file: Option<String>,
     /// 0 means forever.
     pub metrics_retention_ns: i64,
+    /// Whether the first server in the directory has taken the place of a Prometheus.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub replaces_prometheus: bool,
 }
 
 impl LastRun {
     pub fn new(source: &ConfigSource, product: Product, metrics_retention: Period) -> Self {
-        Self { product, config_file: absolute_file(source), metrics_retention_ns: metrics_retention.ns() }
+        Self {
+            product,
+            config_file: absolute_file(source),
+            metrics_retention_ns: metrics_retention.ns(),
+            replaces_prometheus: false,
+        }
     }
 
     pub fn had_file_of(&self, source: &ConfigSource) -> bool {

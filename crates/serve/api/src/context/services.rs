@@ -16,6 +16,20 @@ use scrape::Scraper;
 use spanmetrics::SpanMetrics;
 use std::sync::Arc;
 
+/// Progress of the import that a server runs on the directory of the Prometheus that it has replaced.
+#[derive(Clone, Debug, Default, serde::Deserialize, serde::Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ImportStatus {
+    /// Absolute path of Prometheus' directory.
+    pub directory: String,
+    pub done_bytes: u64,
+    pub total_bytes: u64,
+    /// Whether every source has been tried.
+    pub has_ended: bool,
+    /// Reasons why samples are missing.
+    pub errors: Vec<String>,
+}
+
 /// Components beside the stores. An ordinary server has all that its settings enable; the server of `trefoil open` has nearly none.
 #[derive(Clone, Default)]
 pub struct Services {
@@ -27,6 +41,8 @@ pub struct Services {
     pub marks: Option<MarkStore>,
     /// The groups of errors of past hours and days, and recent diagnoses.
     pub error_cache: Option<Arc<error_groups::SummaryCache>>,
+    /// Progress of the import of the Prometheus that the server has replaced.
+    pub prometheus_import: Option<tokio::sync::watch::Receiver<ImportStatus>>,
     /// Recorded reads and monthly volumes.
     pub usage: Option<Arc<usage::UsageService>>,
     /// Recording and alerting rules.

@@ -5,11 +5,12 @@ use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::push::{BodyFormat, MessageFormat, PushError, body};
 use crate::tenant::Tenants;
+use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse as _, Response};
 use base::unit::{ByteSize, MS_NS};
 use http::{StatusCode, Uri, header};
-use model::{Deletions, Limits, Signal, Tenant};
+use model::{BoxFuture, Deletions, Limits, Signal, Tenant};
 use push_pipeline::{DeletedRows, Push, store_push};
 use serde_json::{Value, json};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -101,11 +102,42 @@ async fn pinned_beyond_retention(
 /// Stores the body, and answers with the numbers of rejected and of deleted rows.
 pub async fn receive(State(context): State<Context>, tenants: Tenants, request: Request) -> HttpResult {
     let (parts, content) = request.into_parts();
-    let signal = signal_of(&parts.uri);
-    let mut push = begin(&context, signal, tenants.single()?).await?;
-    let content = body::read(&context, content).await.map_err(http_error)?;
-    push.limits = import_limits(&push.limits, !has_parameter(&parts.uri, "detection=off"));
-    let deletions = deletions(&context, signal, &push.tenant, &parts.uri).await?;
+    let UnstoredRows { rejected, deleted, error } =
+        store(&context, tenants.single()?, &parts.uri, content).await?;
+    Ok(json_response(&json!({"rejected": rejected, "deleted": deleted, "error": error})))
+}
+
+/// The rows of an import that the server has not stored.
+#[derive(Default)]
+pub struct UnstoredRows {
+    pub rejected: u64,
+    /// Rows that delete requests match.
+    pub deleted: u64,
+    /// Reason for the rejection.
+    pub error: Option<String>,
+}
+
+/// Stores a remote write of samples that the server itself has read from another system's files.
+///
+/// # Errors
+/// Nothing was stored, and the same call may succeed later.
+pub fn store_samples<'a>(
+    context: &'a Context,
+    tenant: &'a Tenant,
+    body: Vec<u8>,
+) -> BoxFuture<'a, base::Result<UnstoredRows>> {
+    Box::pin(async move {
+        let stored = store(context, tenant, &Uri::from_static("/metrics"), body.into()).await;
+        stored.map_err(|error| base::Error::unavailable(error.text().to_owned()))
+    })
+}
+
+async fn store(context: &Context, tenant: &Tenant, uri: &Uri, content: Body) -> HttpResult<UnstoredRows> {
+    let signal = signal_of(uri);
+    let mut push = begin(context, signal, tenant).await?;
+    let content = body::read(context, content).await.map_err(http_error)?;
+    push.limits = import_limits(&push.limits, !has_parameter(uri, "detection=off"));
+    let deletions = deletions(context, signal, &push.tenant, uri).await?;
     let deleted = deletions.filter(|all| !all.is_empty()).map(|all| Arc::new(DeletedRows::new(all)));
     push.deleted_rows = deleted.clone();
     push.input_bytes = content.bytes.len();
@@ -116,7 +148,7 @@ pub async fn receive(State(context): State<Context>, tenants: Tenants, request: 
         error => {
             let error = error.map(|error| String::from_utf8_lossy(&error.text).into_owned());
             let deleted = deleted.map_or(0, |deleted| deleted.count());
-            Ok(json_response(&json!({"rejected": outcome.rejected, "deleted": deleted, "error": error})))
+            Ok(UnstoredRows { rejected: outcome.rejected, deleted, error })
         }
     }
 }

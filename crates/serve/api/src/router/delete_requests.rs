@@ -5,6 +5,7 @@ use super::methods::{get, on};
 use super::table::Table;
 use super::{DELETE, POST, POST_OR_PUT, parameters};
 use crate::admin::delete;
+use crate::anonymous::Feature::AdminApi;
 use crate::query::prometheus::delete_series;
 use crate::query::trefoil::deletes;
 use quota::ObjectKind::DeleteRequest;
@@ -37,12 +38,16 @@ pub fn series_endpoints() -> Table {
             "/admin/tsdb/delete_series",
             get(delete_series::list)
                 .and(POST_OR_PUT, delete_series::add, Stores(DeleteRequest))
-                .parameters(&["match[]", "start", "end", "dry_run"]),
+                .parameters(&["match[]", "start", "end", "dry_run"])
+                .feature(AdminApi),
         )
         .route(
             "/admin/tsdb/cancel_delete_request",
             on(POST_OR_PUT, delete_series::cancel, Removes(DeleteRequest))
                 .parameters(parameters::CANCELLATION),
         )
-        .route("/admin/tsdb/clean_tombstones", on(POST_OR_PUT, delete_series::clean, Removes(DeleteRequest)))
+        .route(
+            "/admin/tsdb/clean_tombstones",
+            on(POST_OR_PUT, delete_series::clean, Removes(DeleteRequest)).feature(AdminApi),
+        )
 }

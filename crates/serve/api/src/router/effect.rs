@@ -59,6 +59,14 @@ impl Effect {
         }
     }
 
+    /// The permission that an anonymous caller needs. A server that is only to be read must not store requests for detail either.
+    pub fn anonymous_permission(self) -> Permission {
+        match (self, self.permission()) {
+            (Self::Stores(_) | Self::Removes(_), Permission::Read) => Permission::Write,
+            (_, permission) => permission,
+        }
+    }
+
     /// The limits on size and rate that apply to a request.
     pub fn limits(self) -> Option<(ObjectKind, Action)> {
         match self {

@@ -4,6 +4,7 @@ use super::POST;
 use super::effect::Effect::Pushes;
 use super::methods::on;
 use super::table::Table;
+use crate::anonymous::Feature;
 use crate::push::import;
 use http::Method;
 
@@ -11,6 +12,6 @@ pub fn endpoints() -> Table {
     let methods = || on(&[Method::GET], import::describe, Pushes).and(POST, import::receive, Pushes);
     Table::new()
         .route("/trefoil/api/v1/import/logs", methods())
-        .route("/trefoil/api/v1/import/metrics", methods())
+        .route("/trefoil/api/v1/import/metrics", methods().feature(Feature::RemoteWrite))
         .route("/trefoil/api/v1/import/traces", methods())
 }

@@ -4,6 +4,7 @@
 use super::admission;
 use super::effect::Effect;
 use super::parameters::{self, Names};
+use crate::anonymous::{self, Feature};
 use crate::audit_middleware;
 use crate::context::Context;
 use crate::guard::{Dialect, Guard, Public};
@@ -33,13 +34,14 @@ struct Endpoint {
     effect: Effect,
     /// The only parameters that a request may have; `None` if others are ignored.
     parameters: Option<Names>,
+    feature: Option<Feature>,
 }
 
 impl Handler<(), Context> for Endpoint {
     type Future = ResponseFuture;
 
     fn call(self, mut request: Request, context: Context) -> ResponseFuture {
-        let Self { handler, effect, parameters } = self;
+        let Self { handler, effect, parameters, feature } = self;
         request.extensions_mut().insert(RequiredPermission(effect.permission()));
         request.extensions_mut().get_or_insert_default::<Audience>();
         if effect == Effect::Reads {
@@ -51,6 +53,9 @@ impl Handler<(), Context> for Endpoint {
             return audit_middleware::read(request, &context, answer);
         }
         Box::pin(async move {
+            if let Err(refused) = anonymous::check(context.config(), effect.anonymous_permission(), feature) {
+                return refused.into_response();
+            }
             let (request, turn) = match admission::admit(request, &context, effect).await {
                 Ok(admitted) => admitted,
                 Err(refused) => return refused.into_response(),
@@ -153,6 +158,12 @@ impl Methods {
         self
     }
 
+    /// Declares that the methods so far belong to a feature of Prometheus.
+    pub(super) fn feature(mut self, feature: Feature) -> Self {
+        self.endpoints.iter_mut().for_each(|(_, endpoint)| endpoint.feature = Some(feature));
+        self
+    }
+
     /// Declares the only parameters of the last handler. A destructive one has none without this.
     pub fn parameters(mut self, known: Names) -> Self {
         if let Some((_, last)) = self.endpoints.last_mut() {
@@ -171,7 +182,7 @@ impl Methods {
         // Every standard method has a filter.
         let filters = methods.iter().filter_map(|method| MethodFilter::try_from(method.clone()).ok());
         let parameters = parameters::is_destructive(methods, effect).then(Names::default);
-        let endpoint = Endpoint { handler, effect, parameters };
+        let endpoint = Endpoint { handler, effect, parameters, feature: None };
         self.endpoints.extend(filters.reduce(MethodFilter::or).map(|filter| (filter, endpoint)));
         for method in methods {
             let guard = Guard { operates: matches!(effect, Effect::Operates(_)), ..Guard::default() };

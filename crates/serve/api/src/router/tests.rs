@@ -1,4 +1,5 @@
 mod access;
+mod anonymous;
 mod callers;
 mod comparison;
 mod folders;

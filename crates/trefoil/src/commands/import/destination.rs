@@ -4,10 +4,11 @@ use crate::commands::client::{Client, refusal};
 use crate::commands::upload::{push_body, push_in_parts};
 use anyhow::{Result, bail};
 use base::Clock;
-use base::unit::{MS_NS, Period};
+use base::unit::Period;
 use importer::Retention;
+use importer::samples::KeptSamples;
+use model::Signal;
 use model::limits::StreamRetention;
-use model::{LabelsRef, Signal};
 use outbox::Verdict;
 use reqwest::Method;
 use serde::Deserialize;
@@ -136,29 +137,6 @@ fn warn_of_live_path(client: &Client) {
          against the series limit, samples of a standby HA replica are dropped, deleted samples come back, and samples beyond \
          the default retention may be left out. To avoid this, upgrade the server or allow the path, and add --again"
     ));
-}
-
-/// The samples that retention and pins keep. The default keeps all.
-#[derive(Default)]
-pub struct KeptSamples {
-    retention: Retention,
-    pinned_ranges_ms: Vec<(i64, i64)>,
-    /// The settings as text. While they stay the same, a sample that has expired remains expired.
-    pub settings: String,
-}
-
-impl KeptSamples {
-    /// Returns a test of whether the server keeps the sample of a series at a time in Unix milliseconds. A pin counts for all series.
-    pub fn of_series<'a>(&'a self, labels: LabelsRef<'_>) -> impl Fn(i64) -> bool + use<'a> {
-        let oldest_ns = self.retention.oldest_ns_of(labels);
-        move |ts_ms: i64| {
-            ts_ms.saturating_mul(MS_NS) >= oldest_ns
-                || self
-                    .pinned_ranges_ms
-                    .iter()
-                    .any(|&(first_ms, last_ms)| (first_ms..=last_ms).contains(&ts_ms))
-        }
-    }
 }
 
 /// The samples of a request that the server has not stored.

@@ -94,7 +94,7 @@ pub async fn run(args: &ImportOptions, location: &str) -> Result<()> {
     Ok(())
 }
 
-fn options(args: &ImportOptions, location: &str) -> Result<Options> {
+pub fn options(args: &ImportOptions, location: &str) -> Result<Options> {
     let deletes = match args.delete_requests.as_deref() {
         None => DeleteSource::Bucket,
         Some("none") => DeleteSource::None,
@@ -118,7 +118,11 @@ fn options(args: &ImportOptions, location: &str) -> Result<Options> {
         bail!("--from must be before --to");
     }
     Ok(Options {
-        product: if args.loki.is_some() { Product::Loki(loki) } else { Product::Tempo },
+        product: match (&args.loki, &args.tempo) {
+            (Some(_), _) => Product::Loki(loki),
+            (_, Some(_)) => Product::Tempo,
+            _ => Product::Mimir,
+        },
         location: location.to_owned(),
         expand_env: args.expand_env,
         tenants: args.tenant.iter().map(|text| TenantChoice::from(text.as_str())).collect(),
@@ -148,7 +152,7 @@ fn tenant_of_headers(headers: &[String]) -> Option<String> {
     Some(tenant.trim().to_owned())
 }
 
-fn warn(text: &str) {
+pub fn warn(text: &str) {
     clear_progress();
     eprintln!("{}", Colors::stderr().warning(&visible(text)));
 }

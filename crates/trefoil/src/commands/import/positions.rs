@@ -1,19 +1,11 @@
 //! How far earlier runs of `trefoil import` have come, in a file of the user.
 
+use importer::samples::Position;
 use metricfile::{Source, SourceKind};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::UNIX_EPOCH;
-
-/// A place in a source up to which the server has the samples.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct Position {
-    /// See [`Source::read`].
-    pub offset: u64,
-    /// Whether the time range or the retention has excluded samples before `offset`.
-    pub is_filtered: bool,
-}
 
 /// A position in the file.
 #[derive(Deserialize, Serialize)]

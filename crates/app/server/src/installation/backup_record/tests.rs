@@ -1,5 +1,6 @@
 use super::*;
 use crate::config_source::ConfigSource;
+use crate::installation::last_run::LastRun;
 
 #[test]
 fn a_restored_server_reads_its_file_as_the_original_did() {
@@ -29,4 +30,33 @@ fn a_restored_server_reads_its_file_as_the_original_did() {
 
     back_up_after_run_as(Product::Prometheus);
     assert!(!Installation::record_path(&saved).exists());
+}
+
+#[test]
+fn a_restored_server_has_the_anonymous_permissions_of_the_original() {
+    for (has_replaced, expected) in [(true, "read"), (false, "all")] {
+        let root = tempfile::tempdir().unwrap();
+        let [file, old, saved, new] = ["a.yml", "old", "saved", "new"].map(|name| root.path().join(name));
+        std::fs::write(&file, "scrape_configs: []").unwrap();
+        let find = |data: &Path| {
+            let (config_file, product, data) =
+                (Some(file.clone()), Some(Product::Prometheus), Some(data.to_owned()));
+            Installation::find(ConfigSource { config_file, product, data, ..ConfigSource::default() })
+                .unwrap()
+        };
+        let config = |data: &Path| find(data).load().unwrap().config;
+        std::fs::create_dir_all(&old).unwrap();
+        let first = find(&old).last_run(&config(&old));
+        LastRun { replaces_prometheus: has_replaced, ..first }.write(&old).unwrap();
+        find(&old).save_product(&config(&old), &saved).unwrap();
+
+        let mut restored = find(&new);
+        if restored.adopt_product(&saved).unwrap() {
+            restored.save_product(&config(&new), &new).unwrap();
+        }
+        std::fs::create_dir_all(new.join("bucket")).unwrap();
+        for data in [&old, &new] {
+            assert_eq!(config(data).trefoil.anonymous_permissions, [expected]);
+        }
+    }
 }

@@ -25,6 +25,7 @@ pub async fn runtime_info(
     administrator: HttpResult<Administrator>,
     State(context): State<Context>,
 ) -> Response {
+    let import = context.services().prometheus_import.as_ref().filter(|_| administrator.is_ok());
     let (directory, host) = match administrator {
         Ok(Administrator) => (std::env::current_dir().unwrap_or_default(), base::platform::host_name()),
         Err(_) => Default::default(),
@@ -38,7 +39,7 @@ pub async fn runtime_info(
         [(!retention.is_zero()).then(|| retention.prometheus_text()), (size.0 > 0).then(|| size.to_string())];
     let limits: Vec<String> = limits.into_iter().flatten().collect();
     let is_limited = context.config().compactor.retention_enabled;
-    success(&json!({
+    let mut info = json!({
         "startTime": rfc3339(start_ns),
         "CWD": directory.to_string_lossy(),
         "hostname": host,
@@ -52,7 +53,11 @@ pub async fn runtime_info(
         "GOGC": "",
         "GODEBUG": "",
         "storageRetention": if is_limited { limits.join(" or ") } else { String::new() },
-    }))
+    });
+    if let Some(status) = import {
+        info["import"] = json!(*status.borrow());
+    }
+    success(&info)
 }
 
 /// Returns the progress of the WAL replay. The replay is always complete by the time a client can call this.

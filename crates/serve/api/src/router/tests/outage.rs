@@ -153,6 +153,7 @@ fn rule_services(context: &Context, outage: &Arc<Outage>) -> RuleServices {
         quotas: context.quotas().clone(),
         resend_ns: HOUR_NS,
         outage_tolerance_ns: HOUR_NS,
+        predecessor: None,
         registry: context.registry().clone(),
         evidence: 0,
         analysis: None,

@@ -1,6 +1,6 @@
 use super::*;
 use crate::args::ConnectionOptions;
-use base::unit::DAY_NS;
+use base::unit::{DAY_NS, MS_NS};
 use model::Labels;
 use reqwest::StatusCode;
 

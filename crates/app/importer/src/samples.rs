@@ -1,10 +1,10 @@
-//! Reads the sources and puts their samples into requests.
+//! Reads stored metrics and puts their samples into requests.
 
-use super::destination::KeptSamples;
-use super::positions::Position;
+use crate::Retention;
+use base::unit::MS_NS;
 use base::{Error, Result};
 use metricfile::{SeriesPart, Source};
-use model::{Labels, LabelsBuilder};
+use model::{Labels, LabelsBuilder, LabelsRef};
 use tokio::sync::mpsc::Sender;
 use wire::series::Series;
 
@@ -16,6 +16,38 @@ const SERIES_SAMPLES_MAX: usize = 20_000;
 
 /// Errors that are kept.
 const ERRORS_MAX: usize = 20;
+
+/// A place in a source up to which the server has the samples.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct Position {
+    /// See [`Source::read`].
+    pub offset: u64,
+    /// Whether the time range or the retention has excluded samples before `offset`.
+    pub is_filtered: bool,
+}
+
+/// The samples that retention and pins keep. The default keeps all.
+#[derive(Default)]
+pub struct KeptSamples {
+    pub retention: Retention,
+    pub pinned_ranges_ms: Vec<(i64, i64)>,
+    /// The settings as text. While they stay the same, a sample that has expired remains expired.
+    pub settings: String,
+}
+
+impl KeptSamples {
+    /// Returns a test of whether the server keeps the sample of a series at a time in Unix milliseconds. A pin counts for all series.
+    pub fn of_series<'a>(&'a self, labels: LabelsRef<'_>) -> impl Fn(i64) -> bool + use<'a> {
+        let oldest_ns = self.retention.oldest_ns_of(labels);
+        move |ts_ms: i64| {
+            ts_ms.saturating_mul(MS_NS) >= oldest_ns
+                || self
+                    .pinned_ranges_ms
+                    .iter()
+                    .any(|&(first_ms, last_ms)| (first_ms..=last_ms).contains(&ts_ms))
+        }
+    }
+}
 
 /// Samples of one or several series.
 pub struct Batch {
@@ -77,7 +109,7 @@ pub fn read_all(
         done_bytes += source.bytes;
         match result {
             Ok(()) => {}
-            // The command has ended.
+            // The import has ended.
             Err(_) if sender.is_closed() => return summary,
             Err(error) if summary.errors.len() < ERRORS_MAX => {
                 let (path, error) = (source.path.display().to_string(), error.to_string());
