@@ -52,7 +52,7 @@ pub struct Reader<'a> {
 pub const STREAM_CHUNK_LEN: usize = 512;
 
 /// The error about a value that was skipped, and the JSON of that value.
-pub type Skipped<'a> = (WireError, &'a [u8]);
+pub type SkippedValue<'a> = (WireError, &'a [u8]);
 
 impl<'a> Reader<'a> {
     /// Reads `input` like a Go program that has all of it in memory.
@@ -121,7 +121,7 @@ impl<'a> Reader<'a> {
     pub fn attempt_or_text<T>(
         &mut self,
         decode: impl FnOnce(&mut Self) -> Result<T, WireError>,
-    ) -> Result<Result<T, Skipped<'a>>, WireError> {
+    ) -> Result<Result<T, SkippedValue<'a>>, WireError> {
         let start = self.at;
         let error = match decode(self) {
             Ok(value) => return Ok(Ok(value)),

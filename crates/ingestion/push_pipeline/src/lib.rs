@@ -9,6 +9,7 @@ mod deleted_rows;
 mod headroom;
 pub mod kafka;
 pub mod lines;
+mod otlp_processes;
 mod push;
 mod rows;
 mod samples;

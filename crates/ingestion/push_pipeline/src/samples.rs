@@ -3,10 +3,8 @@
 mod decode;
 mod exports;
 mod overwrites;
-mod processes;
 
 pub use decode::DecodedSamples;
-pub(crate) use processes::settle as settle_processes;
 
 use crate::body::{self, BodyLease};
 use crate::context::{LimitKind, PushContext};

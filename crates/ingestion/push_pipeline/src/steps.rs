@@ -51,7 +51,7 @@ async fn take_steps<R: AdmittedRows>(
     let (mut decoded, mut lease) = decode::<R>(context, &push, lease).await?;
     let processes = decoded.rows.unsettled_processes();
     if !processes.is_empty() {
-        Box::pin(crate::samples::settle_processes(context, &push, processes)).await;
+        Box::pin(crate::otlp_processes::settle(context, &push, processes)).await;
         (decoded, lease) = decode::<R>(context, &push, lease).await?;
     }
     if let Some(candidate) = decoded.rows.candidate().cloned() {

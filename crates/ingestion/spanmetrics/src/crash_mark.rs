@@ -2,7 +2,7 @@
 //!
 //! It has the id of the machine's boot, because journals are not synced. It is empty if a journal could not be written.
 
-use crate::journal::Recovered;
+use crate::journal::Recovery;
 use base::{Warning, Warnings};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -39,7 +39,7 @@ pub struct CrashMark {
 
 impl CrashMark {
     /// Reports what the previous process has lost, which has left the journals `recovered` and perhaps a file at `path`.
-    pub fn open(path: PathBuf, recovered: &Recovered, warnings: Warnings) -> Self {
+    pub fn open(path: PathBuf, recovered: &Recovery, warnings: Warnings) -> Self {
         let state = match std::fs::read_to_string(&path) {
             Ok(boot) if Some(&boot) == base::platform::boot_id().as_ref() => State::Trusting,
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => State::Absent,

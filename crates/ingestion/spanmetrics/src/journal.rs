@@ -7,12 +7,11 @@
 //! a file of its own, and a file is removed when the store has confirmed its collection.
 
 mod files;
-pub mod format;
 
-pub use files::{Files, Recovered, recover};
+pub use files::{Files, Recovery, recover};
 
+use crate::journal_format::Frame;
 use crate::series::SeriesTable;
-use format::Frame;
 use model::Tenant;
 use std::path::Path;
 use std::sync::Arc;
@@ -30,7 +29,7 @@ impl Generation {
     const RECOVERED: Self = Self(0);
 }
 
-/// What the files of a journal lack.
+/// The changes that the files of a journal lack.
 #[derive(Debug)]
 pub struct Update {
     /// Frames to append, the older generation first.
@@ -55,7 +54,7 @@ pub struct Journal {
     is_closed: bool,
 }
 
-/// What the current generation holds.
+/// The content of the current generation.
 #[derive(Debug, Default)]
 struct Usage {
     groups: u64,

@@ -20,6 +20,7 @@ mod attributes;
 mod crash_mark;
 mod graph;
 mod journal;
+mod journal_format;
 mod limit_watch;
 mod meeting;
 mod moving_spans;
@@ -41,7 +42,7 @@ pub use service::SpanMetrics;
 pub fn decode_untrusted(bytes: &[u8]) {
     let _ = moving_spans::decode(bytes);
     let _ = repeats::Claim::decode(bytes);
-    let _ = journal::format::Content::decode(bytes).map(|content| content.samples());
+    let _ = journal_format::Content::decode(bytes).map(|content| content.samples());
 }
 
 /// Metrics that this crate makes, with their help texts: counters, then histograms without the suffix of their series.

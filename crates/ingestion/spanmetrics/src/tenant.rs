@@ -228,7 +228,7 @@ impl TenantMetrics {
         self.journal.iter_mut().for_each(Journal::confirm);
     }
 
-    /// What the files of the journal lack at `now_ns`.
+    /// Takes out the changes that the files of the journal lack at `now_ns`.
     pub fn journal_update(&mut self, now_ns: i64) -> Option<Update> {
         // A value that has changed since a collection must not have the time of its sample.
         self.note(now_ns.max(self.collected_ns.saturating_add(MS_NS)));

@@ -20,7 +20,7 @@ pub fn logs(body: &[u8]) -> Result<LogsData<'_>, WireError> {
     let mut reader = Reader::new(body);
     let reader = &mut reader;
     let mut logs = LogsData::default();
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"resourceLogs" | b"resource_logs" => {
                 list(reader, &mut logs.resources, |reader| resource_logs(reader, &mut logs.invalid))?;
@@ -30,6 +30,16 @@ pub fn logs(body: &[u8]) -> Result<LogsData<'_>, WireError> {
     }
     logs.invalid.finish(logs.record_count() > 0)?;
     Ok(logs)
+}
+
+/// Like [`Reader::next_field`], but skips members that are `null`, which protobuf's JSON takes for absent.
+pub(super) fn next_member<'a>(reader: &mut Reader<'a>) -> Result<Option<Cow<'a, [u8]>>, WireError> {
+    loop {
+        match reader.next_field()? {
+            Some(_) if reader.peek_token() == b'n' => drop(reader.skip()?),
+            name => return Ok(name),
+        }
+    }
 }
 
 /// Decodes the elements of an array and appends them to `out`.
@@ -50,7 +60,7 @@ fn resource_logs<'a>(
     invalid: &mut InvalidItems,
 ) -> Result<ResourceLogs<'a>, WireError> {
     let mut out = ResourceLogs::default();
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"resource" => resource(reader, &mut out.attributes)?,
             b"scopeLogs"
@@ -70,7 +80,7 @@ pub(super) fn resource<'a>(
     reader: &mut Reader<'a>,
     attributes: &mut Vec<KeyValue<'a>>,
 ) -> Result<(), WireError> {
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"attributes" => *attributes = key_values(reader, 0)?,
             _ => drop(reader.skip()?),
@@ -81,7 +91,7 @@ pub(super) fn resource<'a>(
 
 fn scope_logs<'a>(reader: &mut Reader<'a>, invalid: &mut InvalidItems) -> Result<ScopeLogs<'a>, WireError> {
     let mut out = ScopeLogs::default();
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"scope" | b"instrumentationLibrary" | b"instrumentation_library" => {
                 scope(reader, &mut out.scope)?;
@@ -101,7 +111,7 @@ fn scope_logs<'a>(reader: &mut Reader<'a>, invalid: &mut InvalidItems) -> Result
 
 /// Decodes a scope into `out`.
 pub(super) fn scope<'a>(reader: &mut Reader<'a>, out: &mut Scope<'a>) -> Result<(), WireError> {
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"name" => out.name = reader.string()?,
             b"version" => out.version = reader.string()?,
@@ -117,7 +127,7 @@ pub(super) fn scope<'a>(reader: &mut Reader<'a>, out: &mut Scope<'a>) -> Result<
 
 fn log_record<'a>(reader: &mut Reader<'a>) -> Result<LogRecord<'a>, WireError> {
     let mut out = LogRecord::default();
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"timeUnixNano" | b"time_unix_nano" => out.time_ns = number(reader, "ReadUint64")?,
             b"observedTimeUnixNano" | b"observed_time_unix_nano" => {
@@ -215,7 +225,7 @@ pub(super) fn key_values<'a>(reader: &mut Reader<'a>, depth: usize) -> Result<Ve
     let mut out = Vec::new();
     list(reader, &mut out, |reader| {
         let mut pair = KeyValue::default();
-        while let Some(name) = reader.next_field()? {
+        while let Some(name) = next_member(reader)? {
             match name.as_ref() {
                 b"key" => pair.key = reader.string()?,
                 b"value" => pair.value = any_value(reader, depth)?,
@@ -232,7 +242,7 @@ pub(super) fn any_value<'a>(reader: &mut Reader<'a>, depth: usize) -> Result<Any
         return Err(reader.error("ReadValue", "exceeded max depth"));
     }
     let mut out = AnyValue::Empty;
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         out = match name.as_ref() {
             b"stringValue" | b"string_value" => AnyValue::String(reader.string()?),
             b"boolValue" | b"bool_value" => AnyValue::Bool(reader.bool()?),
@@ -247,7 +257,7 @@ pub(super) fn any_value<'a>(reader: &mut Reader<'a>, depth: usize) -> Result<Any
             }
             b"arrayValue" | b"array_value" => {
                 let mut values = Vec::new();
-                while let Some(name) = reader.next_field()? {
+                while let Some(name) = next_member(reader)? {
                     match name.as_ref() {
                         b"values" => list(reader, &mut values, |reader| any_value(reader, depth + 1))?,
                         _ => drop(reader.skip()?),
@@ -257,7 +267,7 @@ pub(super) fn any_value<'a>(reader: &mut Reader<'a>, depth: usize) -> Result<Any
             }
             b"kvlistValue" | b"kvlist_value" => {
                 let mut pairs = Vec::new();
-                while let Some(name) = reader.next_field()? {
+                while let Some(name) = next_member(reader)? {
                     match name.as_ref() {
                         b"values" => pairs = key_values(reader, depth + 1)?,
                         _ => drop(reader.skip()?),

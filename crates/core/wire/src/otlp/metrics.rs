@@ -49,6 +49,8 @@ pub struct Metric<'a> {
     pub unit: Cow<'a, [u8]>,
     /// Data points.
     pub data: MetricData<'a>,
+    /// Further data points, which could not be decoded.
+    pub invalid_points: crate::error::InvalidItems,
 }
 
 /// Data points of a metric by its type.

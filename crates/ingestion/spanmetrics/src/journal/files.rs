@@ -1,7 +1,7 @@
 //! The files of journals. All functions block.
 
-use super::format::{Content, header};
 use super::{Generation, Update};
+use crate::journal_format::{Content, header};
 use hashbrown::HashMap;
 use model::sample::float_body;
 use model::{Batch, BatchBuilder, Labels, LabelsRef, RowRef, Signal, Tenant};
@@ -74,9 +74,9 @@ impl Files {
     }
 }
 
-/// What earlier processes have left in their journals.
+/// The content of the journals that earlier processes have left.
 #[derive(Debug, Default)]
-pub struct Recovered {
+pub struct Recovery {
     /// The samples of each tenant, and the files that have them.
     pub tenants: Vec<(Batch, Vec<PathBuf>)>,
     /// Whether a process had spans that no series counted yet.
@@ -89,9 +89,9 @@ pub struct Recovered {
 type Samples = HashMap<Labels, BTreeMap<i64, f64>>;
 
 /// Reads all files in `directory`, and removes those that are of no use.
-pub fn recover(directory: &Path, now_ns: i64) -> Recovered {
+pub fn recover(directory: &Path, now_ns: i64) -> Recovery {
     let (mut recovered, mut tenants) =
-        (Recovered::default(), BTreeMap::<Tenant, (Samples, Vec<PathBuf>)>::new());
+        (Recovery::default(), BTreeMap::<Tenant, (Samples, Vec<PathBuf>)>::new());
     for path in fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()) {
         let bytes = fs::read(&path).unwrap_or_default();
         let Some(content) = Content::decode(&bytes) else {
@@ -109,7 +109,7 @@ pub fn recover(directory: &Path, now_ns: i64) -> Recovered {
         paths.push(path);
     }
     let with_batch = |(tenant, (samples, paths))| (batch_of(tenant, &samples, now_ns), paths);
-    Recovered { tenants: tenants.into_iter().map(with_batch).collect(), ..recovered }
+    Recovery { tenants: tenants.into_iter().map(with_batch).collect(), ..recovered }
 }
 
 fn batch_of(tenant: Tenant, samples: &Samples, now_ns: i64) -> Batch {

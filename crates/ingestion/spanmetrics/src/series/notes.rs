@@ -1,9 +1,9 @@
-//! Finds the values of a table that its [journal](crate::journal) lacks.
+//! Finds the values of a table that its journal lacks.
 
 use super::{Group, SeriesTable};
-use crate::journal::format::Frame;
+use crate::journal_format::Frame;
 
-/// What the current generation of the journal knows of a group.
+/// The state of a group in the current generation of the journal.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Note {
     /// Number of the group in the file; `None` until its labels are there.

@@ -1,8 +1,8 @@
 //! Decoder for `ExportMetricsServiceRequest` in JSON. [`crate::otlp::json`] describes the encoding.
 
-use crate::error::WireError;
+use crate::error::{InvalidItems, WireError};
 use crate::go_json::Reader;
-use crate::otlp::json::{id, key_values, list, number, resource, scope};
+use crate::otlp::json::{id, key_values, list, next_member, number, resource, scope};
 use crate::otlp::metrics::{
     CUMULATIVE, DataPoints, ExponentialBuckets, ExponentialHistogramDataPoint, HistogramDataPoint, Metric,
     MetricData, MetricsData, NumberDataPoint, PointExemplar, PointHeader, ResourceMetrics, ScopeMetrics, Sum,
@@ -18,7 +18,7 @@ pub fn metrics(body: &[u8]) -> Result<MetricsData<'_>, WireError> {
     let mut reader = Reader::new(body);
     let reader = &mut reader;
     let mut out = MetricsData::default();
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"resourceMetrics" | b"resource_metrics" => list(reader, &mut out.resources, resource_metrics)?,
             _ => drop(reader.skip()?),
@@ -29,7 +29,7 @@ pub fn metrics(body: &[u8]) -> Result<MetricsData<'_>, WireError> {
 
 fn resource_metrics<'a>(reader: &mut Reader<'a>) -> Result<ResourceMetrics<'a>, WireError> {
     let mut out = ResourceMetrics::default();
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"resource" => resource(reader, &mut out.attributes)?,
             b"scopeMetrics"
@@ -44,7 +44,7 @@ fn resource_metrics<'a>(reader: &mut Reader<'a>) -> Result<ResourceMetrics<'a>, 
 
 fn scope_metrics<'a>(reader: &mut Reader<'a>) -> Result<ScopeMetrics<'a>, WireError> {
     let mut out = ScopeMetrics::default();
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"scope" | b"instrumentationLibrary" | b"instrumentation_library" => {
                 scope(reader, &mut out.scope)?;
@@ -59,21 +59,22 @@ fn scope_metrics<'a>(reader: &mut Reader<'a>) -> Result<ScopeMetrics<'a>, WireEr
 
 fn metric<'a>(reader: &mut Reader<'a>) -> Result<Metric<'a>, WireError> {
     let mut out = Metric::default();
-    while let Some(name) = reader.next_field()? {
+    let invalid = &mut out.invalid_points;
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"name" => out.name = reader.string()?,
             b"description" => out.description = reader.string()?,
             b"unit" => out.unit = reader.string()?,
-            b"gauge" => out.data = MetricData::Gauge(points(reader, number_point)?.0.points),
+            b"gauge" => out.data = MetricData::Gauge(points(reader, number_point, invalid)?.0.points),
             b"sum" => {
-                let (points, is_monotonic) = points(reader, number_point)?;
+                let (points, is_monotonic) = points(reader, number_point, invalid)?;
                 out.data = MetricData::Sum(Sum { points, is_monotonic });
             }
-            b"histogram" => out.data = MetricData::Histogram(points(reader, histogram_point)?.0),
+            b"histogram" => out.data = MetricData::Histogram(points(reader, histogram_point, invalid)?.0),
             b"exponentialHistogram" | b"exponential_histogram" => {
-                out.data = MetricData::ExponentialHistogram(points(reader, exponential_point)?.0);
+                out.data = MetricData::ExponentialHistogram(points(reader, exponential_point, invalid)?.0);
             }
-            b"summary" => out.data = MetricData::Summary(points(reader, summary_point)?.0.points),
+            b"summary" => out.data = MetricData::Summary(points(reader, summary_point, invalid)?.0.points),
             _ => drop(reader.skip()?),
         }
     }
@@ -84,12 +85,19 @@ fn metric<'a>(reader: &mut Reader<'a>) -> Result<Metric<'a>, WireError> {
 fn points<'a, P>(
     reader: &mut Reader<'a>,
     point: fn(&mut Reader<'a>) -> Result<P, WireError>,
+    invalid: &mut InvalidItems,
 ) -> Result<(DataPoints<P>, bool), WireError> {
     let mut out = DataPoints::default();
     let mut is_monotonic = false;
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
-            b"dataPoints" | b"data_points" => list(reader, &mut out.points, point)?,
+            b"dataPoints" | b"data_points" => {
+                while reader.next_element()? {
+                    if let Some(point) = invalid.check(reader.attempt(point)?)? {
+                        reader.budget.push(&mut out.points, point)?;
+                    }
+                }
+            }
             b"aggregationTemporality" | b"aggregation_temporality" => out.temporality = temporality(reader)?,
             b"isMonotonic" | b"is_monotonic" => is_monotonic = reader.bool()?,
             _ => drop(reader.skip()?),
@@ -140,21 +148,26 @@ fn count(reader: &mut Reader<'_>) -> Result<u64, WireError> {
 }
 
 fn number_point<'a>(reader: &mut Reader<'a>) -> Result<NumberDataPoint<'a>, WireError> {
-    let mut out = NumberDataPoint::default();
+    let (mut out, mut value) = (NumberDataPoint::default(), None);
     while let Some(name) = reader.next_field()? {
         match name.as_ref() {
-            b"asDouble" | b"as_double" => out.value = float(reader)?,
-            b"asInt" | b"as_int" => out.value = number::<i64>(reader, "ReadInt64")? as f64,
+            name if reader.peek_token() == b'n' => {
+                reader.skip()?;
+                // JavaScript writes NaN and the infinities as `null`. Without a value, the point would be stored as 0.
+                value = value.or(matches!(name, b"asDouble" | b"as_double").then_some(f64::NAN));
+            }
+            b"asDouble" | b"as_double" => value = Some(float(reader)?),
+            b"asInt" | b"as_int" => value = Some(number::<i64>(reader, "ReadInt64")? as f64),
             b"exemplars" => list(reader, &mut out.exemplars, exemplar)?,
             other => header_field(reader, other, &mut out.header)?,
         }
     }
-    Ok(out)
+    Ok(NumberDataPoint { value: value.unwrap_or(0.0), ..out })
 }
 
 fn histogram_point<'a>(reader: &mut Reader<'a>) -> Result<HistogramDataPoint<'a>, WireError> {
     let mut out = HistogramDataPoint::default();
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"count" => out.count = count(reader)?,
             b"sum" => out.sum = Some(float(reader)?),
@@ -169,7 +182,7 @@ fn histogram_point<'a>(reader: &mut Reader<'a>) -> Result<HistogramDataPoint<'a>
 
 fn exponential_point<'a>(reader: &mut Reader<'a>) -> Result<ExponentialHistogramDataPoint<'a>, WireError> {
     let mut out = ExponentialHistogramDataPoint::default();
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"count" => out.count = count(reader)?,
             b"sum" => out.sum = Some(float(reader)?),
@@ -187,7 +200,7 @@ fn exponential_point<'a>(reader: &mut Reader<'a>) -> Result<ExponentialHistogram
 
 fn exponential_buckets(reader: &mut Reader<'_>) -> Result<ExponentialBuckets, WireError> {
     let mut out = ExponentialBuckets::default();
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"offset" => out.offset = number(reader, "ReadInt32")?,
             b"bucketCounts" | b"bucket_counts" => list(reader, &mut out.counts, count)?,
@@ -199,7 +212,7 @@ fn exponential_buckets(reader: &mut Reader<'_>) -> Result<ExponentialBuckets, Wi
 
 fn summary_point<'a>(reader: &mut Reader<'a>) -> Result<SummaryDataPoint<'a>, WireError> {
     let mut out = SummaryDataPoint::default();
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"count" => out.count = count(reader)?,
             b"sum" => out.sum = float(reader)?,
@@ -212,7 +225,7 @@ fn summary_point<'a>(reader: &mut Reader<'a>) -> Result<SummaryDataPoint<'a>, Wi
 
 fn quantile(reader: &mut Reader<'_>) -> Result<(f64, f64), WireError> {
     let mut out = (0.0, 0.0);
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"quantile" => out.0 = float(reader)?,
             b"value" => out.1 = float(reader)?,
@@ -224,7 +237,7 @@ fn quantile(reader: &mut Reader<'_>) -> Result<(f64, f64), WireError> {
 
 fn exemplar<'a>(reader: &mut Reader<'a>) -> Result<PointExemplar<'a>, WireError> {
     let mut out = PointExemplar::default();
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"timeUnixNano" | b"time_unix_nano" => out.time_ns = number(reader, "ReadUint64")?,
             b"asDouble" | b"as_double" => out.value = float(reader)?,

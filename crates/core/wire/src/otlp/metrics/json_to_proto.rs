@@ -210,6 +210,11 @@ fn put_fields(
     };
     while let Some(name) = reader.next_field()? {
         match (fields.iter().find(|field| is_name(field.0, &name)), reader.peek_token()) {
+            // JavaScript writes NaN and the infinities as `null`. A decoder takes the last value, so any other one wins.
+            (Some(Field("asDouble", number, _)), b'n') if !has_ids => {
+                reader.skip()?;
+                out.splice(..0, [*number as u8 * 8 + 1].into_iter().chain(f64::NAN.to_le_bytes()));
+            }
             (None, _) | (_, b'n') => drop(reader.skip()?),
             (Some(field), b'[') => {
                 while reader.next_element()? {

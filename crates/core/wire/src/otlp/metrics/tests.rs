@@ -375,6 +375,33 @@ fn protobuf_and_json_decode_to_the_same() {
     assert_eq!(proto::metrics(b"\x0a\x09x").unwrap_err().to_string(), "unexpected EOF");
 }
 
+#[test]
+fn null_is_an_absent_member_and_no_point_fails_its_request() {
+    let request = |points: &str| {
+        let metric = format!(r#"{{"name": "g", "unit": null, "gauge": {{"dataPoints": [{points}]}}}}"#);
+        format!(
+            r#"{{"resourceMetrics": [{{"resource": null, "scopeMetrics": [{{"metrics": [{metric}]}}]}}]}}"#
+        )
+    };
+    let valid = r#"{"asDouble": null, "flags": null, "attributes": [{"key": "k", "value": {"doubleValue": null}}]},
+        {"asInt": 5, "asDouble": null}, {"asDouble": null, "asInt": 6}, {"asInt": null, "asDouble": 7}"#;
+    let values = |metrics: MetricsData<'_>| {
+        let MetricData::Gauge(points) = &metrics.resources[0].scopes[0].metrics[0].data else {
+            panic!("no gauge")
+        };
+        Vec::from_iter(points.iter().map(|point| point.value.to_string()))
+    };
+    let rewritten = json_to_proto::metrics(request(valid).as_bytes()).unwrap();
+    assert_eq!(values(proto::metrics(&rewritten).unwrap()), ["NaN", "5", "6", "7"]);
+    let mixed = request(&format!(r#"{{"asInt": "many"}}, {valid}, {{"timeUnixNano": 1.5}}"#));
+    let metrics = json::metrics(mixed.as_bytes()).unwrap();
+    let rejected = to_series(&metrics, &with_suffixes(), &mut Lines::default()).unwrap();
+    assert!(rejected.count == 2 && rejected.reasons[0].contains("many"), "{rejected:?}");
+    assert_eq!(values(metrics), ["NaN", "5", "6", "7"]);
+    let logs = br#"{"resourceLogs": [{"scopeLogs": [{"logRecords": [{"severityNumber": null, "traceId": null}]}]}]}"#;
+    assert_eq!(crate::otlp::json::logs(logs).unwrap().record_count(), 1);
+}
+
 proptest! {
     #[test]
     fn any_bytes_are_decoded_or_refused(bytes in proptest::collection::vec(any::<u8>(), 0..100), at in any::<u16>()) {

@@ -117,6 +117,9 @@ type PointResult = Result<base::Result<()>, WireError>;
 
 impl<V: SeriesVisitor> Translator<'_, V> {
     fn metric(&mut self, metric: &Metric<'_>) -> Result<(), WireError> {
+        if let Some(error) = &metric.invalid_points.first_error {
+            self.rejected.add(metric.invalid_points.count, metric, &error.to_string());
+        }
         let (kind, type_suffix) = types(&metric.data);
         let options = self.context.options;
         let translate = if options.keeps_name(&metric.name) { utf8_metric_name } else { metric_name };

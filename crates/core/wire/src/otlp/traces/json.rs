@@ -2,7 +2,7 @@
 
 use crate::error::{InvalidItems, WireError};
 use crate::go_json::Reader;
-use crate::otlp::json::{any_value, key_values, list, number};
+use crate::otlp::json::{any_value, key_values, list, next_member, number};
 use crate::otlp::traces::{
     DecodedTraces, RejectedSpans, SpanBuilder, add_scope, enum_number, to_attributes, to_text, to_value,
 };
@@ -22,7 +22,7 @@ pub fn traces(body: &[u8]) -> Result<DecodedTraces, WireError> {
     let mut reader = Reader::new(body);
     let reader = &mut reader;
     let (mut traces, mut invalid) = (DecodedTraces::default(), InvalidItems::default());
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"resourceSpans" | b"resource_spans" | b"batches" => {
                 while reader.next_element()? {
@@ -49,7 +49,7 @@ fn resource_spans(
     invalid: &mut InvalidItems,
 ) -> Result<(), WireError> {
     let (mut resource, mut scopes) = (Resource::default(), Vec::<PendingScope>::new());
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"resource" => decode_resource(reader, &mut resource)?,
             b"scopeSpans"
@@ -71,7 +71,7 @@ fn resource_spans(
 }
 
 fn decode_resource(reader: &mut Reader<'_>, out: &mut Resource) -> Result<(), WireError> {
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"attributes" => out.attributes = to_attributes(key_values(reader, 0)?),
             b"droppedAttributesCount" | b"dropped_attributes_count" => {
@@ -89,7 +89,7 @@ fn scope_spans(
     invalid: &mut InvalidItems,
 ) -> Result<PendingScope, WireError> {
     let (mut scope, mut spans) = (InstrumentationScope::default(), Vec::new());
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"scope" | b"instrumentationLibrary" | b"instrumentation_library" => {
                 decode_scope(reader, &mut scope)?;
@@ -110,7 +110,7 @@ fn scope_spans(
 }
 
 fn decode_scope(reader: &mut Reader<'_>, scope: &mut InstrumentationScope) -> Result<(), WireError> {
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"name" => scope.name = to_text(reader.string()?),
             b"version" => scope.version = to_text(reader.string()?),
@@ -126,7 +126,7 @@ fn decode_scope(reader: &mut Reader<'_>, scope: &mut InstrumentationScope) -> Re
 
 fn decode_span(reader: &mut Reader<'_>) -> Result<SpanBuilder, WireError> {
     let mut builder = SpanBuilder::default();
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         let span = &mut builder.span;
         match name.as_ref() {
             b"traceId" | b"trace_id" => builder.span.trace_id = id(reader, "trace id", &mut builder)?,
@@ -167,7 +167,7 @@ fn decode_span(reader: &mut Reader<'_>) -> Result<SpanBuilder, WireError> {
 }
 
 fn status(reader: &mut Reader<'_>, span: &mut Span) -> Result<(), WireError> {
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"message" => span.status_message = to_text(reader.string()?),
             b"code" => span.status = decode_enum(reader, &STATUS_CODES)?,
@@ -179,7 +179,7 @@ fn status(reader: &mut Reader<'_>, span: &mut Span) -> Result<(), WireError> {
 
 fn event(reader: &mut Reader<'_>) -> Result<Event, WireError> {
     let mut out = Event::default();
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"timeUnixNano" | b"time_unix_nano" => out.ts_ns = number::<u64>(reader, "ReadUint64")? as i64,
             b"name" => out.name = to_text(reader.string()?),
@@ -195,7 +195,7 @@ fn event(reader: &mut Reader<'_>) -> Result<Event, WireError> {
 
 fn link(reader: &mut Reader<'_>, builder: &mut SpanBuilder) -> Result<Link, WireError> {
     let mut out = Link::default();
-    while let Some(name) = reader.next_field()? {
+    while let Some(name) = next_member(reader)? {
         match name.as_ref() {
             b"traceId" | b"trace_id" => out.trace_id = id(reader, "link's trace id", builder)?,
             b"spanId" | b"span_id" => out.span_id = id(reader, "link's span id", builder)?,

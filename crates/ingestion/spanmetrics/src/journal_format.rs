@@ -71,7 +71,7 @@ impl Frame {
     }
 }
 
-/// What a file says after its last whole frame.
+/// The content of a file up to its last whole frame.
 #[derive(Debug)]
 pub struct Content<'a> {
     pub tenant: Tenant,
@@ -146,7 +146,7 @@ mod tests {
     use super::*;
     use model::Labels;
 
-    const GOLDEN: &[u8] = include_bytes!("1.journal");
+    const GOLDEN: &[u8] = include_bytes!("journal_format/1.journal");
 
     fn labels(name: &str) -> Labels {
         Labels::from_pairs([("__name__", name)])
