@@ -482,7 +482,7 @@ pub struct TraceOptions {
     #[command(flatten)]
     #[allow(missing_docs)]
     pub connection: ConnectionOptions,
-    /// Also show attributes, events and links
+    /// Also show attributes, events, logged exceptions, and links in both directions
     #[arg(long, short)]
     pub verbose: bool,
     /// Maximum number of spans; failed and slow spans are preferred. 0 shows all

@@ -63,6 +63,8 @@ pub struct AdmittedLines {
     pub truncated: LineTotals,
     /// Lines whose metadata was truncated, and the bytes that were removed from it.
     pub truncated_metadata: LineTotals,
+    /// The number of lines that had different values for one name of metadata, and the first such name.
+    pub ambiguous_metadata: Option<(u64, String)>,
     pub repeats: Repeats,
 }
 

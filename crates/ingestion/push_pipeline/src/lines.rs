@@ -97,6 +97,13 @@ impl AdmittedRows for AdmittedLines {
 
     fn count(&self, context: &PushContext, push: &Push) {
         metrics::count(context.registry(), &push.tenant, self);
+        if let Some((lines, name)) = &self.ambiguous_metadata {
+            let example = format!(
+                "the line is stored, but with only one value of {name:.200}, which is the stored name of several attributes of \
+                 the record or its resource; rename one of them"
+            );
+            push.note_discard(context, Signal::Line, metrics::AMBIGUOUS_METADATA, *lines, &example);
+        }
         for (_, reason, totals) in self.rejections.discarded() {
             push.note_discard(
                 context,

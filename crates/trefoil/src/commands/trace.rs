@@ -1,5 +1,6 @@
 //! `trefoil trace`: draws a trace as a waterfall.
 
+mod related;
 mod tree;
 mod waterfall;
 
@@ -44,6 +45,11 @@ pub async fn run(options: TraceOptions) -> Result<()> {
                 colors: Colors::stdout(),
             };
             waterfall::draw(&response.scopes, &layout).iter().for_each(|line| println!("{line}"));
+            let related =
+                if options.verbose { related::lines(&client, &response.scopes).await } else { Vec::new() };
+            if !related.is_empty() {
+                println!("\n{}", related.join("\n"));
+            }
         }
     }
     Ok(())

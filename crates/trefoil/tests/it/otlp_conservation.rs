@@ -1,6 +1,6 @@
 //! Each generated log record and span of OTLP is found again apart from the others, or is counted as dropped.
 
-use crate::harness::{Agent, Random, Server, free_ports, http_client, now_ns, wait_for_value};
+use crate::harness::{Agent, Random, Server, free_ports, http_client, now_ns, run_on, wait_for_value};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -262,6 +262,51 @@ async fn a_mask_covers_escaped_names_and_examples() {
     assert!(stored.contains("kept") && !stored.contains("secret"), "{stored}");
     let listed = discards(&server).await;
     assert_eq!((&listed[0]["reason"], &listed[0]["example"]), (&json!("invalid_record"), &Value::Null));
+}
+
+#[tokio::test]
+async fn names_that_change_on_the_way_are_explained() {
+    let mut server = Server::with_defaults();
+    server.start().await;
+    let record = |pairs: [(&str, &str); 2]| json!({"body": {"stringValue": "a"}, "attributes": pairs.map(|(name, value)| attribute(name, value))});
+    let records = [
+        record([("größe", "1"), ("grüße", "2")]),
+        record([("user.id", "a"), ("user_id", "a")]),
+        record([("team", "red"), ("other", "b")]),
+        record([("team", "blue"), ("other", "c")]),
+    ];
+    let resource = json!({"attributes": [attribute("service.name", "service0"), attribute("team", "blue")]});
+    let body = json!({"resourceLogs": [{"resource": resource, "scopeLogs": [{"logRecords": records}]}]});
+    assert_eq!(send(&format!("{}/v1/logs", server.url()), &body).await, 0);
+    let listed = discards(&server).await;
+    assert_eq!((&listed[0]["reason"], &listed[0]["count"]), (&json!("duplicate_attribute_name"), &json!(2)));
+    assert!(listed[0]["example"].as_str().unwrap().contains("gr_e"), "{listed:?}");
+    let path = "/loki/api/v1/query_range?query=%7Bservice_name=%22service0%22%7D%7Cgr%C3%B6%C3%9Fe=%221%22";
+    let answer = server.get_as("fake", path).await.unwrap();
+    assert!(answer["warnings"][0].as_str().unwrap().contains("größe is stored as gr_e"), "{answer}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_command_line_shows_the_logged_exception_and_the_consumer_of_a_trace() {
+    let mut server = Server::with_defaults();
+    server.start().await;
+    let (producer, consumer, span, time) =
+        ("a".repeat(32), "b".repeat(32), "1".repeat(16), now_ns().to_string());
+    let resource = json!({"attributes": [attribute("service.name", "shop")]});
+    let spans = json!([
+        {"traceId": producer, "spanId": span, "name": "send", "kind": 4, "startTimeUnixNano": time, "endTimeUnixNano": time},
+        {"traceId": consumer, "spanId": "2".repeat(16), "name": "receive", "kind": 5, "startTimeUnixNano": time,
+         "endTimeUnixNano": time, "links": [{"traceId": producer, "spanId": span}]},
+    ]);
+    let exception = [attribute("exception.type", "KeyError"), attribute("exception.message", "card")];
+    let records = json!([{"traceId": producer, "timeUnixNano": time, "attributes": exception, "body": {"stringValue": "failed"}}]);
+    let traces = json!({"resourceSpans": [{"resource": resource, "scopeSpans": [{"spans": spans}]}]});
+    let logs = json!({"resourceLogs": [{"resource": resource, "scopeLogs": [{"logRecords": records}]}]});
+    send(&format!("{}/v1/traces", server.url()), &traces).await;
+    send(&format!("{}/v1/logs", server.url()), &logs).await;
+    let shown = run_on(&server, &["trace", &producer, "--verbose"]);
+    assert!(shown.contains("shop logged KeyError: card"), "{shown}");
+    assert!(shown.contains(&format!("linked from trace {consumer}: shop receive")), "{shown}");
 }
 
 #[tokio::test]

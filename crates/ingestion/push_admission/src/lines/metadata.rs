@@ -52,6 +52,8 @@ pub fn shortened_pairs<'p>(pairs: &'p [MetadataPair<'_>], bytes_max: usize) -> V
 pub struct MetadataSet {
     bytes: Vec<u8>,
     slots: Vec<Slot>,
+    /// A name of which a different value has been dropped.
+    ambiguous: Option<Range<usize>>,
 }
 
 #[derive(Clone, Debug)]
@@ -65,6 +67,7 @@ impl MetadataSet {
     pub fn fill(&mut self, pairs: &[MetadataPair<'_>]) {
         self.bytes.clear();
         self.slots.clear();
+        self.ambiguous = None;
         if pairs.is_empty() {
             return;
         }
@@ -75,13 +78,19 @@ impl MetadataSet {
             put_clean(&mut self.bytes, value);
             self.slots.push(Slot { name: start..middle, value: middle..self.bytes.len() });
         }
-        let Self { bytes, slots } = self;
+        let Self { bytes, slots, ambiguous } = self;
         let name = |slot: &Slot| &bytes[slot.name.clone()];
         if !slots.is_sorted_by(|a, b| name(a) < name(b)) {
             // A stable sort keeps values of one name in their order, so that the last of them can be kept.
             slots.sort_by(|a, b| name(a).cmp(name(b)));
             slots.reverse();
-            slots.dedup_by(|earlier, last| name(earlier) == name(last));
+            slots.dedup_by(|earlier, last| {
+                let is_same = name(earlier) == name(last);
+                if is_same && is_lost(&bytes[earlier.value.clone()], &bytes[last.value.clone()]) {
+                    *ambiguous = Some(last.name.clone());
+                }
+                is_same
+            });
             slots.reverse();
         }
     }
@@ -108,6 +117,11 @@ impl MetadataSet {
     }
 }
 
+/// Whether something is lost if `kept` replaces `value`.
+fn is_lost(value: &[u8], kept: &[u8]) -> bool {
+    !value.is_empty() && value != kept
+}
+
 /// Appends `value` with a space in place of each U+FFFD and each byte that is not UTF-8.
 fn put_clean(out: &mut Vec<u8>, value: &[u8]) {
     let is_clean =
@@ -130,8 +144,13 @@ fn put_clean(out: &mut Vec<u8>, value: &[u8]) {
     }
 }
 
-/// Pairs of `own` and `shared`, ascending by name; of equal names the one in `shared`.
-fn union<'s>(own: &'s MetadataSet, shared: &'s MetadataSet) -> impl Iterator<Item = (&'s [u8], &'s [u8])> {
+/// Pairs of `own` and `shared`, ascending by name; of equal names the one in `shared`. Notes in `ambiguous` a name that so loses a
+/// value.
+fn union<'s>(
+    own: &'s MetadataSet,
+    shared: &'s MetadataSet,
+    ambiguous: &mut Option<&'s [u8]>,
+) -> impl Iterator<Item = (&'s [u8], &'s [u8])> {
     let (mut own, mut shared) = (own.iter().peekable(), shared.iter().peekable());
     std::iter::from_fn(move || {
         let (Some(a), Some(b)) = (own.peek(), shared.peek()) else {
@@ -140,6 +159,9 @@ fn union<'s>(own: &'s MetadataSet, shared: &'s MetadataSet) -> impl Iterator<Ite
         match a.0.cmp(b.0) {
             Ordering::Less => own.next(),
             Ordering::Equal => {
+                if is_lost(a.1, b.1) {
+                    *ambiguous = Some(a.0);
+                }
                 own.next();
                 shared.next()
             }
@@ -149,16 +171,22 @@ fn union<'s>(own: &'s MetadataSet, shared: &'s MetadataSet) -> impl Iterator<Ite
 }
 
 /// Appends the union of `own` and `shared` in the encoding of [`model::Labels`], with `level` as the detected level.
-/// For equal names the one in `shared` counts. Pairs with an empty value are left out.
-pub fn write_canonical(out: &mut Vec<u8>, own: &MetadataSet, shared: &MetadataSet, level: Option<&[u8]>) {
+/// For equal names the one in `shared` counts. Pairs with an empty value are left out. Returns a name that had different values.
+pub fn write_canonical<'s>(
+    out: &mut Vec<u8>,
+    own: &'s MetadataSet,
+    shared: &'s MetadataSet,
+    level: Option<&[u8]>,
+) -> Option<&'s [u8]> {
     let level_name = DETECTED_LEVEL.as_bytes();
     if own.is_empty() && shared.is_empty() {
         // Most lines have no metadata but their level.
         level.into_iter().for_each(|level| put_pair(out, level_name, level));
-        return;
+        return None;
     }
+    let mut ambiguous = [own, shared].into_iter().find_map(|set| set.bytes.get(set.ambiguous.clone()?));
     let mut pending = level;
-    for (name, value) in union(own, shared) {
+    for (name, value) in union(own, shared, &mut ambiguous) {
         if level_name <= name
             && let Some(level) = pending.take()
         {
@@ -171,6 +199,7 @@ pub fn write_canonical(out: &mut Vec<u8>, own: &MetadataSet, shared: &MetadataSe
     if let Some(level) = pending {
         put_pair(out, level_name, level);
     }
+    ambiguous
 }
 
 /// Constant encoding of metadata with nothing but `level`; `None` for levels that are not in this list.

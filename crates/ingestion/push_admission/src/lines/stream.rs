@@ -40,6 +40,7 @@ pub struct StreamAdmission<'a> {
     bytes: u64,
     truncated: LineTotals,
     truncated_metadata: LineTotals,
+    ambiguous_metadata: Option<(u64, String)>,
     /// Whether long lines are shortened even without `max_line_size_truncate`.
     pub shortens_lines: bool,
     pub repeats: Repeats,
@@ -104,6 +105,7 @@ impl<'a> StreamAdmission<'a> {
             bytes: 0,
             truncated: LineTotals::default(),
             truncated_metadata: LineTotals::default(),
+            ambiguous_metadata: None,
             shortens_lines: false,
             repeats: Repeats::default(),
             rejections: LineRejections::default(),
@@ -330,7 +332,10 @@ impl<'a> StreamAdmission<'a> {
             Some(constant) => constant,
             None => {
                 self.canonical.clear();
-                write_canonical(&mut self.canonical, &self.own, &self.shared, level);
+                if let Some(name) = write_canonical(&mut self.canonical, &self.own, &self.shared, level) {
+                    let first = || (0, String::from_utf8_lossy(name).into_owned());
+                    self.ambiguous_metadata.get_or_insert_with(first).0 += 1;
+                }
                 &self.canonical
             }
         };
@@ -413,6 +418,7 @@ impl<'a> StreamAdmission<'a> {
             rejections: self.rejections,
             truncated: self.truncated,
             truncated_metadata: self.truncated_metadata,
+            ambiguous_metadata: self.ambiguous_metadata,
             repeats: self.repeats,
         }
     }

@@ -34,6 +34,9 @@ static MUTATED_BYTES: Metric = Metric::counter(
     &["reason", "tenant"],
 );
 
+/// The reason for lines that are stored with only one of the values that they had for a name.
+pub const AMBIGUOUS_METADATA: &str = "duplicate_attribute_name";
+
 /// Counts a push after its admission.
 pub fn count(registry: &Registry, tenant: &Tenant, admitted: &AdmittedLines) {
     for (policy, received) in &admitted.received_by_policy {
@@ -54,5 +57,8 @@ pub fn count(registry: &Registry, tenant: &Tenant, admitted: &AdmittedLines) {
         let labels = [reason.as_str(), tenant.as_str()];
         registry.counter(&MUTATED_SAMPLES, &labels).add(totals.lines as f64);
         registry.counter(&MUTATED_BYTES, &labels).add(totals.bytes as f64);
+    }
+    if let Some((lines, _)) = admitted.ambiguous_metadata {
+        registry.counter(&MUTATED_SAMPLES, &[AMBIGUOUS_METADATA, tenant.as_str()]).add(lines as f64);
     }
 }

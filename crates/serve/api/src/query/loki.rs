@@ -2,6 +2,7 @@
 
 pub mod detected;
 pub mod drilldown_limits;
+mod escaped_names;
 pub mod explain;
 pub mod format_query;
 pub mod index_shards;

@@ -187,7 +187,7 @@ fn text(value: &Value) -> String {
 }
 
 /// `text` without characters that control the terminal.
-fn plain(text: &str) -> String {
+pub fn plain(text: &str) -> String {
     text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect()
 }
 

@@ -1,11 +1,11 @@
 //! `/loki/api/v1/query_range` and `/loki/api/v1/query`.
 
 use crate::error::HttpResult;
-use crate::query::loki::pagination;
 use crate::query::loki::query_log::{LoggedQuery, QueryLogRecord, response_stats};
+use crate::query::loki::{escaped_names, pagination};
 use crate::query::trefoil::detail;
 use crate::query::{QueryRequest, json_response};
-use model::TimeRange;
+use model::{QueryResult, TimeRange};
 use query::logql::run::{InstantQuery, LogEngine, QueryOutcome, RangeQuery};
 use wire::response::result::ResponseMetadata;
 
@@ -131,7 +131,16 @@ pub fn engine(request: &QueryRequest) -> LogEngine {
 }
 
 /// Response with the result of a query and its statistics.
-pub async fn response(request: &QueryRequest, outcome: QueryOutcome, categorize: bool) -> HttpResult {
+pub async fn response(request: &QueryRequest, mut outcome: QueryOutcome, categorize: bool) -> HttpResult {
+    let is_empty = match &outcome.answer {
+        QueryResult::Streams(streams) => streams.is_empty(),
+        QueryResult::Matrix(series) => series.is_empty(),
+        QueryResult::Vector(points) => points.is_empty(),
+        QueryResult::Scalar { .. } => false,
+    };
+    if is_empty {
+        outcome.warnings.extend(escaped_names::warnings(request.params.get("query")));
+    }
     let stats = response_stats(&outcome.stats, request.resources.queue_time);
     let metadata = ResponseMetadata {
         is_categorized: categorize,
