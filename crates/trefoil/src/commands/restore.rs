@@ -10,6 +10,7 @@ use backup::restore::{Options, Outcome, Progress, ReopenedRequest, Report};
 use base::Clock;
 use base::metrics::Registry;
 use bucket::Bucket;
+use cluster::identity::presence::Presence;
 use model::{Signal, Tenant};
 use owner::Handover;
 use server::{Installation, RuntimeLimits};
@@ -46,6 +47,9 @@ pub async fn restore(arguments: RestoreOptions) -> Result<()> {
     let storage = Bucket::open(&config, &Registry::default())?;
     // After an interruption, the new directories would pass for those of a server that runs as root.
     handovers.iter().try_for_each(Handover::apply)?;
+    if storage.is_single_writer() && !arguments.dry_run {
+        become_single_writer(&storage).await?;
+    }
     // The limits only add notes, and a new host may still lack the file with the overrides.
     let limits = RuntimeLimits::open(&config).ok().map(|limits| limits.by_tenant());
     let (overwrite, dry_run) = (arguments.overwrite, arguments.dry_run);
@@ -65,6 +69,20 @@ pub async fn restore(arguments: RestoreOptions) -> Result<()> {
     }
     print_requests(&report.reopened, dry_run, &config.compactor.delete_request_cancel_period.to_string());
     check_complete(&report, dry_run).and(handed_over)
+}
+
+/// Takes the place of the server in a storage to which only one process may write.
+async fn become_single_writer(storage: &Bucket) -> Result<()> {
+    // Presence records have random names, so asking for a new one is safe beside the server.
+    storage.become_writer();
+    if let Some(owner) = Presence::running_owner(storage).await? {
+        bail!(
+            "{owner} is running on {}, and with trefoil.single_writer only one process may write there; stop the server, and start it \
+             again when the restore has ended",
+            storage.address()
+        );
+    }
+    Ok(())
 }
 
 /// Returns a warning if `directory` belongs to another user than `user`, who cannot give files away as root does.

@@ -2,6 +2,9 @@
 
 use crate::harness::{Server, run, trefoil, wait_for, wait_for_text};
 use crate::idle_cost::object_store::ObjectStore;
+use base::metrics::Registry;
+use bucket::Bucket;
+use cluster::installation::InstallationRecord;
 use std::process::Command;
 
 const TENANT: &str = "fake";
@@ -10,6 +13,15 @@ const REFUSAL: &str = "If-None-Match: * is ignored";
 
 fn server_on(store: &ObjectStore) -> Server {
     Server::new(&format!("storage: {{s3: {}}}", store.settings("data")))
+}
+
+fn config_of(server: &Server) -> config::Config {
+    let source = server::ConfigSource { config_file: Some(server.config()), ..Default::default() };
+    source.load().unwrap().config
+}
+
+fn config_flag(server: &Server) -> String {
+    format!("-config.file={}", server.config().display())
 }
 
 /// Standard output and error of a command that must fail.
@@ -71,4 +83,41 @@ async fn the_command_names_the_setting_that_a_store_needs() {
     server.add_config("memberlist: {join_members: [bucket]}\n");
     assert!(failure(&mut check()).contains("this server is a node of a cluster"));
     assert!(!server.data().exists());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_other_process_writes_beside_a_single_writer() {
+    let store = ObjectStore::start().await;
+    store.ignore_conditions();
+    let [mut server, mut second] = [(); 2].map(|()| server_on(&store));
+    [&server, &second].iter().for_each(|one| one.add_config(SINGLE_WRITER));
+    server.start().await;
+    server.push_as(TENANT, "a line").await;
+    server.flush().await;
+
+    let folder = server.dir().join("backup");
+    run(trefoil(&["backup"]).arg(&folder).arg(config_flag(&server)));
+    let restore = |to: &Server| {
+        let mut command = trefoil(&["restore"]);
+        command.arg(&folder).arg(config_flag(to));
+        command
+    };
+    run(restore(&server).arg("--dry-run"));
+    assert!(failure(&mut restore(&server)).contains("stop the server"));
+    assert!(second.refusal().await.contains("is running on"));
+    server.terminate().await;
+    run(&mut restore(&server));
+
+    let other_store = ObjectStore::start().await;
+    other_store.ignore_conditions();
+    let mut copy = server_on(&other_store);
+    assert!(failure(&mut restore(&copy)).contains(REFUSAL));
+    copy.add_config(SINGLE_WRITER);
+    run(&mut restore(&copy));
+    copy.start().await;
+    let storage = Bucket::open(&config_of(&copy), &Registry::default()).unwrap();
+    let record = InstallationRecord::open(&storage).await.refresh().await.unwrap();
+    let verdict = record.description.store_check.clone().unwrap();
+    assert_eq!(verdict, format!("{} is safe for a single writer", storage.address()));
+    assert_eq!(copy.lines_of(TENANT).await, ["a line"]);
 }

@@ -3,7 +3,7 @@
 use crate::noted_disk::NotedDisk;
 use base::Result;
 use bucket::Bucket;
-use cluster::installation::{IdSource, InstallationRecord};
+use cluster::installation::{Description, IdSource, InstallationRecord};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,6 +25,9 @@ impl RecordUpkeep {
     /// Stores the record if the bucket answers, and keeps it from then on. Call it before anything else is written to the bucket.
     pub async fn start(self) {
         self.record.require_id(self.id.clone());
+        if let Some(verdict) = &self.record.current().description.store_check {
+            self.bucket.adopt_passed_check(verdict);
+        }
         let is_stored = self.store().await.unwrap_or(false);
         if !is_stored {
             self.disk.change(|_| {});
@@ -47,7 +50,7 @@ impl RecordUpkeep {
         }
     }
 
-    /// Makes sure that the bucket has the record with its id. Returns false while the id is unknown.
+    /// Makes sure that the bucket has the record with its id and the verdict about the store. Returns false if it must be called again.
     async fn store(&self) -> Result<bool> {
         let Some(id) = (self.id)() else { return Ok(false) };
         let known = self.record.current();
@@ -55,13 +58,20 @@ impl RecordUpkeep {
             Some(is_new) => is_new,
             None => self.is_new().await?,
         };
-        let revision =
-            self.record.change(&|description| _ = description.is_new.get_or_insert(is_new)).await?;
+        let verdict = self.bucket.passed_check();
+        let edit = |description: &mut Description| {
+            description.is_new.get_or_insert(is_new);
+            if verdict.is_some() {
+                description.store_check.clone_from(&verdict);
+            }
+        };
+        let revision = self.record.change(&edit).await?;
         self.disk.change(|note| {
             note.add(&id);
             note.is_new = revision.description.is_new == Some(true);
         });
-        Ok(true)
+        // A late store passes its check with this very write.
+        Ok(verdict.is_some() || self.bucket.passed_check().is_none())
     }
 
     /// Whether an installation without a record begins now. A disk that moves to an empty bucket brings its answer along.
