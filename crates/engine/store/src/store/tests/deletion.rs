@@ -69,13 +69,9 @@ async fn chosen_rows_leave_heads_and_blocks() {
     let before: Vec<String> =
         store.engine.catalogue.state().all_blocks().map(|meta| meta.name.clone()).collect();
 
-    let planned = store.plan_deletion(deletion("secret")).await.unwrap();
-    assert_eq!(
-        (planned.rows, texts(&store).await.len()),
-        (2, 7),
-        "the rows are counted before any is removed"
-    );
-    assert_eq!(planned.run.await.unwrap(), 2);
+    let model::PlannedDeletion { rows, run } = store.plan_deletion(deletion("secret")).await.unwrap();
+    assert_eq!((rows, texts(&store).await.len()), (2, 7), "the rows are counted before any is removed");
+    assert_eq!(run.await.unwrap(), 2);
     let left = ["kept 1", "kept 2", "secret later", "secret of b", "secret of c"];
     assert_eq!(texts(&store).await, left);
     assert_eq!(store.delete(deletion("secret")).await.unwrap(), 0, "there is nothing left to delete");
