@@ -18,8 +18,11 @@ pub async fn run(world: &Rc<World>) {
         watched.flat_map(|fault| known_times(fault).map(move |time| (time, fault))).collect();
     checks.sort_by_key(|(time, _)| *time);
     for (time, fault) in checks {
-        let is_well =
-            |node: &NodeId| history.faults_of(*node).all(|(during, _)| time + NOTICE_S < during.start);
+        // A node with another retention answers like any other.
+        let is_well = |node: &NodeId| {
+            let mut faults = history.faults_of(*node);
+            faults.all(|(during, kind)| kind == NodeFault::ShortRetention || time + NOTICE_S < during.start)
+        };
         let (Some(asked), FaultKind::Node(node, kind)) = (history.node_ids().find(is_well), &fault.kind)
         else {
             continue;
