@@ -29,6 +29,14 @@ class AlternativesError(Exception):
     """Two examples cannot stand in one file."""
 
 
+def is_single_writer_in_cluster(*files: Object) -> bool:
+    """The guide on object stores says that these exclude each other."""
+    is_single_writer = any(file.get("trefoil", {}).get("single_writer") for file in files)
+    return is_single_writer and any(
+        "memberlist" in file or "target" in file or "ring" in file.get("common", {}) for file in files
+    )
+
+
 def merged(first: object, second: object) -> object:
     if first == second:
         return first
@@ -38,7 +46,7 @@ def merged(first: object, second: object) -> object:
         mixes_tenants = (first | second).get("auth_enabled") and "remote_write" in first.get("ruler", {}) | second.get(
             "ruler", {}
         )
-        if CHOICES.isdisjoint(shared) and not mixes_tenants:
+        if CHOICES.isdisjoint(shared) and not mixes_tenants and not is_single_writer_in_cluster(first, second):
             return first | second | {key: merged(first[key], second[key]) for key in shared}
     if isinstance(first, list) and isinstance(second, list):
         items = first + [item for item in second if item not in first]
