@@ -53,6 +53,7 @@ fn origins(target: &str) -> &'static [Origin] {
             Manual,
             Files("deploy/tests/values", ".yaml"),
         ],
+        "stored_objects" => &[Files("crates/app/importer/src/objects", ".bin")],
         "unpaired_spans" => &[Files("crates/ingestion/spanmetrics/src/journal_format", ".journal")],
         "disk_cache_page" => &[Files("crates/engine/bucket/src/disk_cache", ".page")],
         "document" => &[Files("crates/engine/tenant_state/src/documents/golden", "")],

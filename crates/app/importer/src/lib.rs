@@ -24,7 +24,7 @@ mod workers;
 
 pub use halves::halves;
 pub use loki::{DeleteSource, Detection, LokiOptions};
-pub use objects::{StoredObjects, Upload};
+pub use objects::{StoredObjects, Upload, decode_untrusted};
 pub use plan::{Amount, Plan, Problems, TenantPlan};
 pub use progress::{Progress, Totals};
 pub use retention::Retention;

@@ -9,6 +9,8 @@
 
 mod decode;
 
+pub use decode::decode_untrusted;
+
 use crate::location::{self, Location};
 use crate::source::Context;
 use crate::{Options, Product, Progress, Server};

@@ -153,6 +153,11 @@ fn matcher(bytes: &[u8]) -> Result<Value> {
     )
 }
 
+/// Decodes `bytes` as each kind of object, for the fuzz target.
+pub fn decode_untrusted(bytes: &[u8]) {
+    let _ = (rule_group(bytes), configuration(bytes), silences(bytes, 0));
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
