@@ -18,7 +18,7 @@ use model::BoxFuture;
 use parking_lot::{Mutex, MutexGuard};
 use roster::Observations;
 use serde_json::Value;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Notify, watch};
@@ -69,6 +69,8 @@ struct Schedule {
     read_at: Option<Instant>,
     /// The highest revision that peers had announced before the last reading. A record that was reset never reaches it.
     announced_revision: u64,
+    /// The members that were silent at the last comparison. One that dies just after its start has not announced its entry.
+    silent: BTreeSet<Arc<str>>,
     /// Time since which the entries of other members are out of date.
     outdated_since: Option<Instant>,
     /// Time of the last request and the pause after it, if it has failed.
@@ -149,12 +151,18 @@ impl ExpectedMembers {
         let is_behind = announced > self.record.current().number && announced != schedule.announced_revision;
         let is_poll_due =
             |at: Instant| at.elapsed() >= POLL_INTERVAL && view.missing_members().next().is_some();
-        if is_behind || schedule.read_at.is_none_or(is_poll_due) {
+        let silent =
+            view.members().iter().filter(|status| !status.is_healthy).map(|status| &status.member.name);
+        let silent = BTreeSet::from_iter(silent.cloned());
+        let is_unlisted = |name: &Arc<str>| !self.record.current().description.members.contains_key(name);
+        let may_be_listed = silent.difference(&schedule.silent).any(is_unlisted);
+        if is_behind || may_be_listed || schedule.read_at.is_none_or(is_poll_due) {
             within(TIMEOUT, self.record.refresh()).await?;
             (schedule.read_at, schedule.announced_revision) = (Some(Instant::now()), announced);
             self.observations.lock().note_reading(&self.members);
             self.publish(true);
         }
+        schedule.silent = silent;
         let (revision, observations) = (self.record.current(), self.observations.lock().clone());
         let (stored, own_name) = (&revision.description.members, view.own_name());
         let wanted = observations.applied_to(stored, &view);

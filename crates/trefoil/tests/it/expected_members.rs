@@ -14,6 +14,19 @@ async fn status(node: &Server) -> Value {
     node.get_as("a", "/cluster/status").await.unwrap()
 }
 
+/// Kills `node`, which is called `name`, as soon as its entry is stored. A start waits only a second for that.
+async fn kill_member(node: &mut Server, name: &str, bucket: &Path) {
+    wait_for("the entry of the node", async || {
+        let revisions = std::fs::read_dir(bucket.join("cluster/installation")).unwrap().flatten();
+        let mut stored = revisions.filter(|entry| entry.file_name().len() == 20);
+        stored.any(|entry| {
+            std::fs::read_to_string(entry.path()).is_ok_and(|text| text.contains(&format!("\"{name}\":{{")))
+        })
+    })
+    .await;
+    node.kill();
+}
+
 /// Waits until the only problems are the `missing` nodes, and the quorum that they may leave.
 async fn wait_for_missing(node: &Server, missing: &[&str]) {
     wait_for_value(
@@ -38,7 +51,7 @@ async fn the_survivor_of_a_pair_is_not_healthy_and_acknowledges_only_blocks() {
     for tenant in ["a", "b", "c", "d"] {
         a.push_as(tenant, "first").await;
     }
-    b.kill();
+    kill_member(&mut b, "b", bucket.path()).await;
     wait_for_missing(&a, &["b"]).await;
     a.push_as("a", "paid").await;
     assert_eq!(
@@ -73,7 +86,7 @@ async fn pods_that_leave_or_come_back_under_new_names_need_no_command() {
         node.start().await;
     }
     c.terminate().await;
-    b.kill();
+    kill_member(&mut b, "b", bucket.path()).await;
     wait_for_missing(&a, &["b"]).await;
     d.start().await;
     wait_for_missing(&a, &[]).await;

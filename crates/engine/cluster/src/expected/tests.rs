@@ -129,6 +129,15 @@ impl World {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_node_that_dies_before_it_has_announced_its_entry_is_missing() {
+    let mut world = World::of(&["a"]).await;
+    world.start("b", Role::ALL, Some(90)).await;
+    world.kill("b");
+    world.pass(SETTLING_S).await;
+    assert_eq!(world.missing(), ["b"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn successive_deaths_do_not_lower_the_quorum_until_the_nodes_are_forgotten() {
     let mut world = World::of(&["a", "b", "c"]).await;
     assert_eq!(world.expected("a").forget("b").await.unwrap_err().kind(), ErrorKind::Conflict);
