@@ -30,7 +30,6 @@ const WALL_CLOCK: Rule = Rule {
         "collect/kubernetes/src/leases.rs",
         "collect/probe/src/http/cookies.rs",
         "core/connect/src/amazon/role.rs",
-        "core/connect/src/credential_plugin.rs",
         "core/connect/src/google/service_account.rs",
         "core/outbox/src/answer.rs",
         // These ask for the time of the host: the ages and names of files, a metric of its clock, and LogQL's function `now`.

@@ -1,4 +1,4 @@
-//! The only place that decides which other programs the agent may start.
+//! The only place where the agent starts other programs.
 //!
 //! Whoever can change or answer a remote configuration must not get a shell on every host. So the permission comes from the command
 //! line alone, and holds for a configuration as a whole: once any part of it is remote, it does not matter which file names a program.
@@ -72,15 +72,11 @@ impl Programs {
         }
     }
 
-    /// Finds in advance what the sources of `config` would be denied, so that the configuration is rejected as a whole. Sources
-    /// read kubeconfig files later, so these get the same restriction from now on.
+    /// Finds in advance what the sources of `config` would be denied, so that the configuration is rejected as a whole.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] with the job and its program.
     pub fn check(&self, config: &AgentConfig) -> Result<()> {
-        if let Self::Only(allowed) = self {
-            kubernetes::restrict_programs(allowed);
-        }
         for job in &config.scrape_configs {
             let of_job = |error: Error| Error::invalid(format!("job {:?}: {error}", job.job_name));
             if let Some(program) = job.command.as_ref().and_then(|command| command.run.first()) {

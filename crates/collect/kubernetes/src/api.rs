@@ -1,17 +1,18 @@
 //! Address and credentials of the API server.
 
-use crate::exec::{self, relative_to};
 use base::{Backoff, Error, Result};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use config::client::ClientOptions;
 use config::discovery::{KubernetesDiscoveryConfig, KubernetesSelectorConfig};
 use config::{Secret, yaml};
-use connect::{HttpClient, Identity, json_text};
+use connect::HttpClient;
+use connect::json_text;
 use parking_lot::Mutex;
 use reqwest::header::RETRY_AFTER;
 use reqwest::{RequestBuilder, Response, Url};
 use serde_json::Value;
+use std::path::Path;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -140,10 +141,10 @@ impl Api {
     /// [`base::ErrorKind::Invalid`] if there is none, and for credentials that cannot be read.
     pub fn new(config: &KubernetesDiscoveryConfig) -> Result<Self> {
         let mut options = config.client_options();
-        let (url, identity) = match (config.api_server.as_str(), config.kubeconfig_file.as_str()) {
-            ("", "") => (in_cluster(&mut options)?, None),
+        let url = match (config.api_server.as_str(), config.kubeconfig_file.as_str()) {
+            ("", "") => in_cluster(&mut options)?,
             ("", file) => from_kubeconfig(file, &mut options)?,
-            (url, _) => (url.to_owned(), None),
+            (url, _) => url.to_owned(),
         };
         let mut namespaces = config.namespaces.names.clone();
         if config.namespaces.own_namespace {
@@ -153,7 +154,7 @@ impl Api {
         // unread answers fill the window of all others. With HTTP/1.1, each has its own connection.
         options.enable_http2 = false;
         // Watches last for minutes, so requests have no common timeout.
-        let client = HttpClient::new(&options, None)?.with_identity(identity);
+        let client = HttpClient::new(&options, None)?;
         Ok(Self {
             client,
             url: url.trim_end_matches('/').to_owned(),
@@ -247,8 +248,8 @@ fn in_cluster(options: &mut ClientOptions) -> Result<String> {
     Ok(format!("https://{host}:{port}"))
 }
 
-/// Reads a file of `kubectl`. Returns the address of its current context, and the program for its tokens if it has one.
-fn from_kubeconfig(file: &str, options: &mut ClientOptions) -> Result<(String, Option<Identity>)> {
+/// Reads a file of `kubectl`, and returns the address of its current context.
+fn from_kubeconfig(file: &str, options: &mut ClientOptions) -> Result<String> {
     let invalid = |what: &str| Error::invalid(format!("the kubeconfig_file {file} {what}"));
     let config: Value = yaml::parse_inferring_types(&read(file)?)
         .map_err(|error| invalid(&format!("is not valid: {error}")))?;
@@ -262,14 +263,15 @@ fn from_kubeconfig(file: &str, options: &mut ClientOptions) -> Result<(String, O
     let (cluster, user) = (&cluster["cluster"], &user["user"]);
     let server =
         cluster["server"].as_str().ok_or_else(|| invalid("names no server for its current-context"))?;
-    if !user["auth-provider"].is_null() {
-        return Err(invalid("has an auth-provider; use a token, a certificate or a program in exec"));
+    if !user["exec"].is_null() || !user["auth-provider"].is_null() {
+        return Err(invalid("gets credentials from a program; use a token or a certificate"));
     }
-    let exec = Some(&user["exec"]).filter(|exec| !exec.is_null());
-    let identity = exec.map(|exec| exec::identity(file, exec, cluster)).transpose()?;
     let relative = |path: &Value| match path.as_str() {
         None | Some("") => String::new(),
-        Some(path) => relative_to(file, path),
+        Some(path) => {
+            let directory = Path::new(file).parent().unwrap_or(Path::new(""));
+            directory.join(path).to_string_lossy().into_owned()
+        }
     };
     let decoded = |text: &Value| match text.as_str() {
         None => Ok(String::new()),
@@ -292,7 +294,7 @@ fn from_kubeconfig(file: &str, options: &mut ClientOptions) -> Result<(String, O
     options.authorization.credentials_file = relative(&user["tokenFile"]).into();
     options.basic_auth.username = json_text(&user["username"]);
     options.basic_auth.password = Secret::new(json_text(&user["password"]));
-    Ok((server.to_owned(), identity))
+    Ok(server.to_owned())
 }
 
 #[cfg(test)]
@@ -310,10 +312,7 @@ mod tests {
             let cluster = format!("{{server: 'https://127.0.0.1:9', insecure-skip-tls-verify: {written} }}");
             std::fs::write(&file, format!("{context}\nclusters: [{{name: b, cluster: {cluster}}}]")).unwrap();
             let mut options = ClientOptions::default();
-            assert_eq!(
-                from_kubeconfig(file.to_str().unwrap(), &mut options).unwrap().0,
-                "https://127.0.0.1:9"
-            );
+            assert_eq!(from_kubeconfig(file.to_str().unwrap(), &mut options).unwrap(), "https://127.0.0.1:9");
             assert_eq!(options.tls_config.insecure_skip_verify, is_skipped, "{written}");
         }
     }

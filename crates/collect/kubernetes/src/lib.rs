@@ -3,7 +3,6 @@
 
 mod api;
 mod events;
-mod exec;
 mod group;
 mod leases;
 mod list_splitter;
@@ -22,7 +21,6 @@ mod watch;
 
 pub use api::{Resource, SERVICE_ACCOUNT, jittered};
 pub use events::ClusterEvents;
-pub use exec::restrict_programs;
 pub use group::{Group, GroupView};
 pub use leases::{Membership, is_object_name};
 pub use list_splitter::ListSplitter;

@@ -120,13 +120,10 @@ impl HttpClient {
                 identity.authorize(&mut request).await?;
             }
             let response = self.connector.execute(client, request).await?;
-            if response.status() == StatusCode::UNAUTHORIZED {
-                if let Some(tokens) = &self.tokens {
-                    tokens.note_refusal().await;
-                }
-                if let Some(Identity::Plugin(plugin)) = self.identity() {
-                    plugin.note_refusal().await;
-                }
+            if let Some(tokens) = &self.tokens
+                && response.status() == StatusCode::UNAUTHORIZED
+            {
+                tokens.note_refusal().await;
             }
             Ok(response)
         })

@@ -1,7 +1,7 @@
 //! Identities with which requests are sent to clouds. Credentials come from the settings, or from where the clouds' own programs find them: the
 //! environment, files, and at last the metadata service of the host.
 
-use crate::{AmazonIdentity, AzureCloud, AzureCredential, AzureIdentity, CredentialPlugin, GoogleIdentity};
+use crate::{AmazonIdentity, AzureCloud, AzureCredential, AzureIdentity, GoogleIdentity};
 use base::{Error, Result};
 use config::client::{AuthorizationConfig, BasicAuthConfig, ClientOptions};
 use config::cloud::{AmazonIdentityConfig, AzureTokenConfig, GoogleTokenConfig};
@@ -23,8 +23,6 @@ pub enum Identity {
     Azure(Arc<AzureIdentity>),
     /// Requests have a token of Google.
     Google(Arc<GoogleIdentity>),
-    /// Requests have a token that a program prints.
-    Plugin(Arc<CredentialPlugin>),
 }
 
 impl Identity {
@@ -38,7 +36,6 @@ impl Identity {
                 Self::Amazon(identity) => identity.sign(request).await,
                 Self::Azure(identity) => add_token(request, &identity.token().await?),
                 Self::Google(identity) => add_token(request, &identity.token().await?),
-                Self::Plugin(plugin) => add_token(request, &plugin.token().await?),
             }
         })
     }

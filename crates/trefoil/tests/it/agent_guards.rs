@@ -17,50 +17,6 @@ fn spawn_remote_agent(folder: &Path, url: &str, more: &[&str]) -> Agent {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_program_of_a_kubeconfig_gives_the_token_if_it_is_allowed() {
-    let (folder, [nobody]) = (tempfile::tempdir().unwrap(), free_ports());
-    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (url, kubeconfig) =
-        (format!("http://{}", listener.local_addr().unwrap()), folder.path().join("kubeconfig"));
-    let script = r#"touch ran; case $KUBERNETES_EXEC_INFO in *http://127*) echo "{\"status\": {\"token\": \"$WORD\"}}"; esac"#;
-    let exec = json!({
-        "apiVersion": "client.authentication.k8s.io/v1beta1", "command": "sh", "args": ["-c", script],
-        "env": [{"name": "WORD", "value": "printed"}], "provideClusterInfo": true,
-    });
-    let content = json!({
-        "current-context": "a", "contexts": [{"name": "a", "context": {"cluster": "a", "user": "a"}}],
-        "clusters": [{"name": "a", "cluster": {"server": url}}], "users": [{"name": "a", "user": {"exec": exec}}],
-    });
-    std::fs::write(&kubeconfig, content.to_string()).unwrap();
-    let config = json!({
-        "server": {"disable": true}, "clients": [{"url": format!("http://127.0.0.1:{nobody}")}],
-        "scrape_configs": [{"job_name": "pods", "kubernetes_sd_configs": [{"role": "pod", "kubeconfig_file": kubeconfig}]}],
-    })
-    .to_string();
-    std::fs::write(folder.path().join("local.yaml"), &config).unwrap();
-    let credentials = Arc::new(Mutex::new(String::new()));
-    let seen = credentials.clone();
-    let api = move |headers: HeaderMap| async move {
-        headers["authorization"].to_str().unwrap().clone_into(&mut seen.lock().unwrap());
-        axum::http::StatusCode::SERVICE_UNAVAILABLE
-    };
-    let router =
-        axum::Router::new().route("/web", axum::routing::get(move || async move { config })).fallback(api);
-    tokio::spawn(async { axum::serve(listener, router).await });
-
-    let remote = format!("{url}/web");
-    let agent = spawn_remote_agent(folder.path(), &remote, &[]);
-    wait_for_text("start the agent with --allow-program", async || agent.log()).await;
-    assert!(!folder.path().join("ran").exists());
-    drop(agent);
-    for (source, flags) in [(remote.as_str(), &["--allow-program", "sh"][..]), ("local.yaml", &[])] {
-        credentials.lock().unwrap().clear();
-        let _agent = spawn_remote_agent(folder.path(), source, flags);
-        wait_for_text("Bearer printed", async || credentials.lock().unwrap().clone()).await;
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn a_remote_configuration_runs_only_allowed_programs() {
     let (folder, [nobody]) = (tempfile::tempdir().unwrap(), free_ports());
     let config = |run: [&str; 2]| {
