@@ -213,15 +213,13 @@ async fn a_node_rejoins_by_its_disk_while_the_bucket_is_away() {
         assert_eq!(a.gossip.members.view().member("b").unwrap().member.address, address(3));
         assert!(restarted.gossip.identity().has_id());
         let notices = a.gossip.notices().await;
-        assert!(
-            notices.notes(Clock::System.now_ns())[0].starts_with("the bucket cannot be reached from b,"),
-            "{notices:?}"
-        );
+        assert!(notices.outage().unwrap().starts_with("the bucket cannot be reached from b,"), "{notices:?}");
         assert_eq!(notices.problems(), [""; 0]);
         b.bucket.set_connection(Connection::Works);
         sleep(Duration::from_secs(35)).await;
         assert!(restarted.gossip.identity().is_complete());
-        assert_eq!(a.gossip.notices().await.notes(Clock::System.now_ns()), [""; 0]);
+        let notices = a.gossip.notices().await;
+        assert_eq!((notices.outage(), notices.notes(Clock::System.now_ns())), (None, Vec::new()));
     }
 }
 
