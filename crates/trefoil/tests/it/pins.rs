@@ -217,6 +217,9 @@ async fn only_pinned_data_outlives_retention_in_a_cluster_with_a_killed_node() {
     nodes[0].kill();
     std::fs::write(folder.path().join("overrides.yaml"), RETENTION).unwrap();
     let [operator, bank] = clients(&nodes[1]);
+    // A missing node keeps its retention in force.
+    let forget = async || operator.send(Method::POST, "/cluster/forget?node=a", String::new()).await.0 < 300;
+    wait_for("the dead node is forgotten", forget).await;
     wait_for_data(&operator, &["of-the-alert", "of-the-team"]).await;
     // Only the trace that the alert cites keeps its span of the database.
     wait_for_stored_rows(folder.path(), [2, 2, 3]).await;

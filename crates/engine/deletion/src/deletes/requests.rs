@@ -337,8 +337,11 @@ impl DeleteRequests {
         Box::pin(async move {
             removal::check_no_removal(queries)?;
             let now_ns = self.clock.now_ns();
-            let (id, known) = (retries::new_id(now_ns), self.of_tenant(tenant)?.requests);
-            if retries::earlier_attempt(&known, &new_requests(&id, queries, range, now_ns)).is_none() {
+            let id = retries::new_id(now_ns);
+            let new = new_requests(&id, queries, range, now_ns);
+            // The known requests are not held any longer, because expired ones must give back their memory to make room.
+            let is_retry = retries::earlier_attempt(&self.of_tenant(tenant)?.requests, &new).is_some();
+            if !is_retry {
                 self.ensure_room(tenant, queries).await?;
             }
             self.put(tenant, id, queries, range).await

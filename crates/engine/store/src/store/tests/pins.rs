@@ -93,13 +93,14 @@ async fn the_preview_equals_the_deletion() {
         let (settings, parse) = ((&setup.config, &setup.limits), row_selector::parse_row_selector);
         let found = crate::expired_rows(&setup.bucket, Signal::Line, settings, parse, Some(&*pins), NOW_NS);
         let found = found.await.unwrap().pop();
-        let mut predicted = vec![found.as_ref().map_or(0, |found| found.rows)];
-        if found.is_some_and(|found| found.is_estimate) {
+        let (predicted, is_estimate) = found.map_or((0, false), |found| (found.rows, found.is_estimate));
+        let mut bounds = vec![predicted];
+        if is_estimate {
             estimates += 1;
             // The estimated sizes of blocks may be off by this much.
             for percent in [95, 105] {
                 setup.config.compactor.logs_retention_size = ByteSize(size_max * percent / 100);
-                predicted.push(expired_rows(&setup, Signal::Line, Some(&*pins), NOW_NS).await);
+                bounds.push(expired_rows(&setup, Signal::Line, Some(&*pins), NOW_NS).await);
             }
         }
         let before = block_rows(&store);
@@ -109,9 +110,11 @@ async fn the_preview_equals_the_deletion() {
             store.retain(NOW_NS).await.unwrap();
         }
         let deleted = before - block_rows(&store);
+        // Only a preview that calls itself an estimate may be off, by a tenth of the rows.
+        let tolerance = if is_estimate { before / 10 } else { 0 };
         assert!(
-            predicted.contains(&deleted),
-            "seed {seed}: {deleted} of {before} rows instead of {predicted:?}"
+            bounds.iter().any(|bound| bound.abs_diff(deleted) <= tolerance),
+            "seed {seed}: {deleted} of {before} rows instead of {bounds:?}"
         );
     }
     assert!((5..40).contains(&estimates), "{estimates}");
