@@ -34,7 +34,7 @@ pub struct ExpiredRows {
     pub min_ns: i64,
     /// Time of the newest row.
     pub max_ns: i64,
-    /// Whether the numbers depend on the estimated sizes of blocks that a size limit cuts.
+    /// Whether the numbers depend on the estimated sizes of rewritten blocks, which a size limit counts.
     pub is_estimate: bool,
 }
 
@@ -89,7 +89,7 @@ pub fn expired_rows<'a>(
     })
 }
 
-/// Applies passes to `blocks`, by their names, until one removes nothing. Returns whether the size limit has cut a block.
+/// Applies passes to `blocks`, by their names, until one removes nothing. Returns whether the size limit has met a rewritten block.
 async fn run_passes(
     bucket: &Bucket,
     blocks: &mut HashMap<String, BlockPreview>,
@@ -97,14 +97,13 @@ async fn run_passes(
     size_max: u64,
     now_ns: i64,
 ) -> Result<bool> {
-    let (mut is_first, mut has_cut) = (true, false);
+    let mut is_first = true;
     loop {
         let remaining = blocks.values().filter_map(BlockPreview::remaining).collect();
         let ExpiredBlocks { whole, mut cut } =
             super::expired_blocks(remaining, rules_by_tenant, size_max, now_ns);
         // Blocks are cut only after they have lost their expired streams.
         cut.retain(|_| !is_first);
-        has_cut |= !cut.is_empty();
         let limits = whole
             .iter()
             .map(|meta| (meta, i64::MAX))
@@ -121,7 +120,8 @@ async fn run_passes(
             }
         }
         if !has_changed || size_max == 0 {
-            return Ok(has_cut);
+            let is_rewritten = |block: &BlockPreview| block.removed.0.rows > 0 && block.kept.0.rows > 0;
+            return Ok(size_max > 0 && blocks.values().any(is_rewritten));
         }
         is_first = false;
     }
