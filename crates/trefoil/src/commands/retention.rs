@@ -44,8 +44,8 @@ pub async fn run(options: RetentionOptions) -> Result<()> {
     }
     if has_estimates {
         eprintln!(
-            "the numbers are estimates: a size limit removes the older half of the time of a block until it fits, and may need \
-             one step more or fewer"
+            "the numbers are estimates: what a size limit removes depends on the sizes of rewritten blocks, which are known \
+             only afterwards"
         );
     }
     if config.compactor.retention_free_space.0 > 0 {
