@@ -23,7 +23,7 @@ pub enum Problem {
     Failure(Arc<str>, String),
     /// The disk of this ingester holds less than it has confirmed, or is the clone of another one.
     LostWrites(Arc<str>),
-    /// So many ingesters are missing that the others form no quorum.
+    /// The running ingesters form no quorum, because too many are missing.
     TooFewIngesters,
     /// The member is down, and has not left gracefully.
     Missing(Arc<str>),

@@ -35,9 +35,9 @@ pub enum Conditions {
     Atomic,
     /// It creates objects some time after it has looked whether they exist.
     NotAtomic,
-    /// As Garage does.
+    /// The server overwrites the object, as Garage does.
     Ignored,
-    /// As Backblaze B2 does.
+    /// The server rejects the put, as Backblaze B2 does.
     Rejected,
 }
 

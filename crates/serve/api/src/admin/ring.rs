@@ -63,7 +63,7 @@ pub async fn forget(_: Administrator, State(context): State<Context>, params: Pa
     match params.get("forget") {
         "" => HttpError::bad_request("the parameter forget is missing").into_response(),
         name => match context.cluster().forget(name).await {
-            // As in Loki, forgetting a member that runs is no error: it is back at once.
+            // Forgetting a running member is no error, as in Loki, because it is back at once.
             Err(error) if error.kind() != base::ErrorKind::Conflict => HttpError::from(error).into_response(),
             _ => (StatusCode::FOUND, [(header::LOCATION, "#")]).into_response(),
         },
