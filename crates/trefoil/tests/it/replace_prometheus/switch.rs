@@ -250,7 +250,8 @@ async fn a_switch_with_a_long_import_a_kill_and_a_rollback_notifies_nobody() {
     let alerts = http_client().get(format!("http://127.0.0.1:{port}/api/v2/alerts")).send().await.unwrap();
     assert!(alerts.text().await.unwrap().contains("on a"));
     let healths = async || {
-        let rules = get(&url, "/api/v1/rules", &[]).await.unwrap_or_default()["groups"][0]["rules"].take();
+        let data = get(&url, "/api/v1/rules", &[]).await.unwrap_or_default();
+        let rules = &data["groups"][0]["rules"];
         let all = rules.as_array().into_iter().flatten().filter_map(|rule| rule["health"].as_str());
         Vec::from_iter(all).join(" ")
     };
