@@ -35,8 +35,9 @@ bucket:
   prefix: ""
   # Secret whose keys become environment variables, for example AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
   existingSecret: ""
-  # Previous location of the blocks, such as "s3 logs". Confirms that they were copied when another bucket is named.
-  copiedFrom: ""
+  # The previous values of `bucket`, such as {type: s3, name: logs, endpoint: "http://minio:9000", existingSecret: minio}. The pods
+  # copy that bucket while they run, and then switch to this one. A text such as "s3 logs" confirms that the objects are already here.
+  copiedFrom: null
 
 # Replicas of data that is not in the object store yet; at most the number of ingesters.
 replicationFactor: 3

@@ -93,6 +93,8 @@ def schema(path: str, value: object, described: dict[str, str]) -> Object:
 
 def text() -> str:
     defaults, described = yaml.safe_load((CHART / "values.yaml").read_text()), descriptions()
+    # Its default is null, because Helm warns of a map in place of a text, and of the reverse.
+    defaults["bucket"]["copiedFrom"] = ""
     defaults["boards"], described["boards"] = [], "Alias of `dashboards`."
     for name, entry in aliases().items():
         described[f"agent.{entry['alias']}"] = f"Alias of `agent.{name}`."
@@ -103,6 +105,10 @@ def text() -> str:
     properties = values["properties"]
     for role in properties["roles"]["properties"].values():
         role["properties"] |= {name: properties[name] for name in values_of_roles()}
+    bucket = properties["bucket"]["properties"]
+    previous = {name: value for name, value in bucket.items() if name != "copiedFrom"}
+    bucket["copiedFrom"] |= {"properties": previous, "required": ["type", "name"], "additionalProperties": False}
+    bucket["copiedFrom"]["type"].append("object")
     # Helm passes it to every chart.
     properties["global"] = {"description": "Values for all charts of an installation.", "type": "object"}
     return json.dumps({"$schema": "http://json-schema.org/draft-07/schema#", **values}, indent=1) + "\n"

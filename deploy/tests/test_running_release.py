@@ -18,6 +18,8 @@ from lib.chart import CHART, Object, of_kind, render
 NAMESPACE = "observability"
 S3: Object = {"bucket": {"type": "s3", "name": "logs", "region": "eu-central-1"}}
 OTHER: Object = {"bucket": S3["bucket"] | {"name": "other"}}
+MINIO: Object = S3["bucket"] | {"endpoint": "http://minio:9000", "existingSecret": "minio"}
+MOVING: Object = {"bucket": MINIO | {"endpoint": "seaweedfs:8333", "existingSecret": "keys", "copiedFrom": MINIO}}
 KINDS = [{"name": f"{kind.lower()}s", "kind": kind, "namespaced": True, "verbs": ["get"]} for kind in ("ConfigMap", "Secret")]
 
 
@@ -94,6 +96,8 @@ def refusal(api: ApiServer, running: Object, values: Object) -> str | None:
         (S3, OTHER, 'set bucket.copiedFrom to "s3 logs"'),
         (S3, {"bucket": S3["bucket"] | {"prefix": "eu"}}, 'set bucket.copiedFrom to "s3 logs"'),
         (OTHER, {"bucket": S3["bucket"] | {"copiedFrom": "s3 logs"}}, 'set bucket.copiedFrom to "s3 other"'),
+        ({"bucket": MINIO}, {"bucket": MOVING["bucket"] | {"copiedFrom": ""}}, "are in s3 logs at minio:9000, not in"),
+        (S3, MOVING, "the previous values of `bucket`"),
     ],
 )
 def test_rows_would_be_missing(api: ApiServer, running: Object, values: Object, message: str) -> None:
@@ -117,7 +121,13 @@ def test_names_stay(api: ApiServer) -> None:
         (S3, S3 | {"replicas": 3}),
         (S3, S3 | {"mode": "distributed"}),
         (S3 | {"mode": "distributed"}, S3),
-        (S3, {"bucket": S3["bucket"] | {"endpoint": "minio:9000", "region": "other", "existingSecret": "keys"}}),
+        (S3, {"bucket": S3["bucket"] | {"region": "other", "existingSecret": "keys"}}),
+        (S3, {"bucket": MINIO | {"copiedFrom": "s3 logs"}}),
+        ({"bucket": MINIO}, {"bucket": MINIO | {"endpoint": "https://minio:9000/"}}),
+        ({"bucket": MINIO}, MOVING),
+        (MOVING, MOVING | {"replicas": 3}),
+        (MOVING, {"bucket": MOVING["bucket"] | {"copiedFrom": ""}}),
+        (MOVING, {"bucket": MINIO}),
         (S3, {"bucket": OTHER["bucket"] | {"copiedFrom": "s3 logs"}}),
     ],
 )

@@ -241,7 +241,11 @@ pub const SUITES: &[Suite] = &[
             &["docs/guide/", "docs/reference/", "README.md", "LICENSE"],
         ],
     },
-    Suite { name: "pods", content: Content::Step, paths: &[CHART, &["crates/engine/cluster/src/join"]] },
+    Suite {
+        name: "pods",
+        content: Content::Step,
+        paths: &[CHART, &["crates/engine/cluster/src/join", "crates/engine/bucket/src/moving"]],
+    },
     Suite {
         name: "keycloak",
         content: Content::Step,

@@ -6,16 +6,11 @@
 {{- if and (or (eq .Values.mode "distributed") (gt (int .Values.replicas) 1)) (not .Values.bucket.type) }}
 {{- fail "several pods need an object store that they share: set bucket.type (s3, azure or gcs), bucket.name and bucket.region, or use replicas: 1" }}
 {{- end }}
-{{- if .Values.bucket.type }}
-{{- if not (has .Values.bucket.type (list "s3" "azure" "gcs")) }}
-{{- fail (printf "bucket.type: %q is unknown; use s3, azure or gcs" .Values.bucket.type) }}
-{{- end }}
-{{- if not .Values.bucket.name }}{{ fail "bucket.name is missing: set the name of the bucket" }}{{ end }}
-{{- if and (eq .Values.bucket.type "gcs") .Values.bucket.endpoint }}
-{{- fail "bucket.endpoint: Google Cloud Storage has only one; remove it, or use type: s3 for a service that is compatible with S3" }}
-{{- end }}
-{{- if and (eq .Values.bucket.type "azure") (hasPrefix "http://" (.Values.bucket.endpoint | default "")) }}
-{{- fail "bucket.endpoint: name the host behind the account, such as blob.core.usgovcloudapi.net; a server without TLS needs config.common.storage.azure.connection_string" }}
+{{- if .Values.bucket.type }}{{ include "trefoil.checkBucket" (list "bucket" .Values.bucket) }}{{ end }}
+{{- with include "trefoil.previousBucket" . | fromYaml }}
+{{- include "trefoil.checkBucket" (list "bucket.copiedFrom" .) }}
+{{- if and (eq .type "gcs") .existingSecret }}
+{{- fail "bucket.copiedFrom.existingSecret: give the key of Google Cloud Storage as config.trefoil.previous_storage.gcs.service_account, or remove the value to use the pods' own credentials" }}
 {{- end }}
 {{- end }}
 {{- include "trefoil.checkName" . }}
@@ -23,6 +18,23 @@
 {{- include "trefoil.checkProbes" . }}
 {{- include "trefoil.checkSignIn" . }}
 {{- include "trefoil.checkMove" . }}
+{{- end }}
+
+{{- /* Rejects a bucket that cannot be opened. Expects a list of the name of the value and the value. */}}
+{{- define "trefoil.checkBucket" -}}
+{{- $path := first . }}
+{{- with last . }}
+{{- if not (has .type (list "s3" "azure" "gcs")) }}
+{{- fail (printf "%s.type: %q is unknown; use s3, azure or gcs" $path .type) }}
+{{- end }}
+{{- if not .name }}{{ fail (printf "%s.name is missing: set the name of the bucket" $path) }}{{ end }}
+{{- if and (eq .type "gcs") .endpoint }}
+{{- fail (printf "%s.endpoint: Google Cloud Storage has only one; remove it, or use type: s3 for a service that is compatible with S3" $path) }}
+{{- end }}
+{{- if and (eq .type "azure") (hasPrefix "http://" (.endpoint | default "")) }}
+{{- fail (printf "%s.endpoint: name the host behind the account, such as blob.core.usgovcloudapi.net; a server without TLS needs config.common.storage.azure.connection_string" $path) }}
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{- /* Rejects another name for a release that runs: its pods would not find their volumes, nor the other pods. */}}
@@ -73,13 +85,19 @@
 {{- end }}
 {{- end }}
 
-{{- /* Where a configuration keeps its blocks, such as "s3 logs/eu"; empty for the volume of the pod. */}}
-{{- define "trefoil.place" -}}
-{{- $storage := dig "common" "storage" dict . }}
+{{- /* The bucket of a section such as common.storage, as in "s3 logs/eu"; empty for the volume of the pod. */}}
+{{- define "trefoil.bucketName" -}}
+{{- $storage := . }}
 {{- range $type, $key := dict "s3" "bucketnames" "azure" "container_name" "gcs" "bucket_name" }}
 {{- with dig $type $key "" $storage }}{{ $type }} {{ . }}{{ end }}
 {{- end }}
 {{- with dig "object_store" "storage_prefix" "" $storage }}/{{ . }}{{ end }}
+{{- end }}
+
+{{- /* The same with the store that has it, as in "s3 logs/eu at minio:9000". */}}
+{{- define "trefoil.place" -}}
+{{- $store := dig "s3" "endpoint" "" . | default (dig "azure" "account_name" "" .) | toString }}
+{{- with include "trefoil.bucketName" . }}{{ . }}{{ with regexReplaceAll "^https?://|/$" $store "" }} at {{ . }}{{ end }}{{ end }}
 {{- end }}
 
 {{- /*
@@ -89,16 +107,22 @@ during `helm install` and `helm upgrade`.
 {{- define "trefoil.checkMove" -}}
 {{- $running := lookup "v1" "ConfigMap" .Release.Namespace (include "trefoil.name" .) }}
 {{- with dig "data" "trefoil.yaml" "" ($running | default dict) }}
-{{- $old := include "trefoil.place" (fromYaml .) }}
-{{- $new := include "trefoil.place" (include "trefoil.config" $ | fromYaml) }}
+{{- $before := fromYaml . }}
+{{- $config := include "trefoil.config" $ | fromYaml }}
+{{- $old := include "trefoil.place" (dig "common" "storage" dict $before) }}
+{{- $new := include "trefoil.place" (dig "common" "storage" dict $config) }}
 {{- if and $new (not $old) (or (eq $.Values.mode "distributed") (gt (int $.Values.replicas) 1)) }}
 {{- fail (printf "the blocks of this release are on the volume of its only pod, which has to copy them to %s first: set `bucket` with mode: single and replicas: 1; when queries no longer warn of older data, add pods or roles" $new) }}
 {{- end }}
 {{- if and $old (not $new) }}
 {{- fail (printf "the blocks of this release are in %s, and a volume would not have them: keep `bucket`, or install another release and copy them with `trefoil backup` and `trefoil restore`" $old) }}
 {{- end }}
-{{- if and $old $new (ne $old $new) (ne $old $.Values.bucket.copiedFrom) }}
-{{- fail (printf "the blocks of this release are in %s, not in %s: copy them with `trefoil backup` and `trefoil restore`, then set bucket.copiedFrom to %q" $old $new $old) }}
+{{- $oldName := include "trefoil.bucketName" (dig "common" "storage" dict $before) }}
+{{- $isMove := eq $old (include "trefoil.place" (dig "trefoil" "previous_storage" dict $config)) }}
+{{- /* The pods refuse to go back after they have switched. */}}
+{{- $isReturn := eq $new (include "trefoil.place" (dig "trefoil" "previous_storage" dict $before)) }}
+{{- if and $old $new (ne $old $new) (not $isMove) (not $isReturn) (ne $oldName (toString $.Values.bucket.copiedFrom)) }}
+{{- fail (printf "the blocks of this release are in %s, not in %s: set bucket.copiedFrom to the previous values of `bucket`, and the pods copy them. If the objects are already there, as when only the address of the store changes, set bucket.copiedFrom to %q" $old $new $oldName) }}
 {{- end }}
 {{- end }}
 {{- end }}

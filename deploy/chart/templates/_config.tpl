@@ -1,7 +1,7 @@
-{{- /* The section common.storage. */}}
+{{- /* The section common.storage. Expects the value `bucket`. */}}
 {{- define "trefoil.storage" -}}
 {{- $storage := dict }}
-{{- with .Values.bucket }}
+{{- with . }}
 {{- $name := include "trefoil.text" .name }}
 {{- $region := include "trefoil.text" .region }}
 {{- $keys := dict }}
@@ -23,6 +23,27 @@
 {{- end }}
 {{- end }}
 {{- toYaml $storage }}
+{{- end }}
+
+{{- /* The values of the bucket that the pods copy, as YAML. It is empty if `copiedFrom` is a text. */}}
+{{- define "trefoil.previousBucket" -}}
+{{- if kindIs "map" .Values.bucket.copiedFrom }}{{ toYaml .Values.bucket.copiedFrom }}{{ end }}
+{{- end }}
+
+{{- /* The section trefoil.previous_storage. The variables of its Secret have a prefix, because the new bucket's have the same names. */}}
+{{- define "trefoil.previousStorage" -}}
+{{- with include "trefoil.previousBucket" . | fromYaml }}
+{{- $storage := include "trefoil.storage" . | fromYaml }}
+{{- if .existingSecret }}
+{{- $variables := dict "access_key_id" "AWS_ACCESS_KEY_ID" "secret_access_key" "AWS_SECRET_ACCESS_KEY" "session_token" "AWS_SESSION_TOKEN" }}
+{{- if eq .type "azure" }}
+{{- $variables = dict "account_key" "AZURE_STORAGE_ACCOUNT_KEY" "tenant_id" "AZURE_TENANT_ID" "client_id" "AZURE_CLIENT_ID" "client_secret" "AZURE_CLIENT_SECRET" }}
+{{- end }}
+{{- $keys := get $storage .type }}
+{{- range $key, $variable := $variables }}{{ $_ := set $keys $key (printf "${PREVIOUS_%s}" $variable) }}{{ end }}
+{{- end }}
+{{- toYaml $storage }}
+{{- end }}
 {{- end }}
 
 {{- /* URL of the Ingress or HTTPRoute; empty if neither names one host. A route does not tell whether its gateway has TLS. */}}
@@ -82,7 +103,8 @@ external_labels: {{ mustMergeOverwrite $labels (dig "global" "external_labels" d
 {{- $own := dict "auth_enabled" .Values.multiTenant }}
 {{- $common := dict "path_prefix" "/data" }}
 {{- $trefoil := include "trefoil.accessConfig" . | fromYaml }}
-{{- with include "trefoil.storage" . | fromYaml }}{{ $_ := set $common "storage" . }}{{ end }}
+{{- with include "trefoil.storage" .Values.bucket | fromYaml }}{{ $_ := set $common "storage" . }}{{ end }}
+{{- with include "trefoil.previousStorage" . | fromYaml }}{{ $_ := set $trefoil "previous_storage" . }}{{ end }}
 {{- if $cluster }}
 {{- $_ := set $common "replication_factor" (int .Values.replicationFactor) }}
 {{- /* Copies of a row are in different zones, where Kubernetes tells pods their zone. */}}

@@ -210,8 +210,12 @@ spec:
         {{- with $passwords }}{{ . | nindent 8 }}{{ end }}
         {{- with .extraEnv }}{{ toYaml . | nindent 8 }}{{ end }}
       {{- end }}
-      {{- if or $values.bucket.existingSecret .extraEnvFrom }}
+      {{- $previousSecret := (include "trefoil.previousBucket" $root | fromYaml).existingSecret }}
+      {{- if or $values.bucket.existingSecret $previousSecret .extraEnvFrom }}
       envFrom:
+        {{- with $previousSecret }}
+        - {prefix: PREVIOUS_, secretRef: {name: {{ . }}}}
+        {{- end }}
         {{- with $values.bucket.existingSecret }}
         - secretRef: {name: {{ . }}}
         {{- end }}

@@ -263,6 +263,10 @@ class Node:
 
     def environment_of(self, container: Object, fields: dict[str, str] | None = None) -> dict[str, str]:
         environment = dict(self.environment) | {"PATH": "/usr/bin:/usr/sbin:/bin:/sbin"}
+        secrets = {secret["metadata"]["name"]: secret.get("stringData", {}) for secret in of_kind(self.objects, "Secret")}
+        for source in container.get("envFrom", []):
+            variables = secrets.get(source.get("secretRef", {}).get("name"), {})
+            environment |= {source.get("prefix", "") + name: value for name, value in variables.items()}
         for variable in container.get("env", []):
             source = variable.get("valueFrom", {})
             if "secretKeyRef" in source:

@@ -1,6 +1,7 @@
 //! This process as a member of a cluster: its record, gossip, and the port for requests of other nodes.
 
 mod alerts;
+mod bucket_move;
 mod disk_peers;
 mod disk_traces;
 mod disk_watch;
@@ -116,6 +117,8 @@ pub struct ClusterNode {
     original: Option<Arc<str>>,
     alerting: AlertingSwitch,
     warnings: base::Warnings,
+    /// Set by [`ClusterNode::take_part_in`].
+    bucket_move: Option<Arc<bucket::Move>>,
     /// Folder of the write-ahead logs.
     wal_directory: PathBuf,
     /// Set by [`ClusterNode::connect`].
@@ -234,6 +237,7 @@ impl ClusterNode {
             disks: Arc::new(disks),
             alerting: AlertingSwitch::default(),
             warnings: registry.warnings().clone(),
+            bucket_move: None,
             wal_directory: config.wal_directory(),
             stores: OnceLock::new(),
             handoff: OnceLock::new(),

@@ -70,7 +70,7 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     let (registry, pool) = (Registry::default(), Pool::new(config.trefoil.threads)?);
     task::count_panics_in(&registry);
     let timekeeper = Timekeeper::open(&data, &clock, &registry);
-    let bucket = open_bucket(&config, &registry, &clock).await?;
+    let (bucket, bucket_move) = open_bucket(&config, &registry, &clock).await?;
     installation.confirm_retention(&mut config, &bucket).await?;
     let config = Arc::new(config);
     let runtime_limits = RuntimeLimits::with_tenancy(&config, &shared_limits, tenancy.clone())?;
@@ -78,8 +78,9 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
         (runtime_limits.clone(), config.runtime_config.period.duration(), registry.clone());
     task::spawn_restarting("runtime_config", move || watched.clone().watch(period, metrics.clone()));
     let release = format!("{} (commit {:.12})", build.version, build.revision);
-    let node =
+    let mut node =
         unless_refused(&bucket, Box::pin(ClusterNode::open(&config, &bucket, &registry, release))).await?;
+    node.take_part_in(bucket_move);
     let limits = runtime_limits.by_tenant();
     node.retention().set_own(runtime_limits.watch_retention());
     let pins = Arc::new(pins::PinStore::new(Documents::open(&bucket, StateKind::Pins)));

@@ -5,9 +5,10 @@ use backup::older_blocks;
 use base::metrics::Registry;
 use base::platform::{FileSystemKind, file_system_kind};
 use base::{Backoff, Clock, Warning, Warnings};
-use bucket::{Bucket, Verdict};
+use bucket::{Bucket, Move, Verdict};
 use config::{Config, Role};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// Time that the bucket may take for the check at startup.
@@ -51,14 +52,23 @@ pub fn create_data_directory(config: &Config) -> Result<PathBuf> {
     Ok(data)
 }
 
-/// Opens the bucket with the blocks.
-pub async fn open_bucket(config: &Config, registry: &Registry, clock: &Clock) -> Result<Bucket> {
+/// Opens the bucket with the blocks, and takes part in its move if there is one.
+pub async fn open_bucket(
+    config: &Config,
+    registry: &Registry,
+    clock: &Clock,
+) -> Result<(Bucket, Option<Arc<Move>>)> {
     let bucket = Bucket::open(config, registry)?;
     bucket.set_clock(clock.clone());
+    let bucket_move = bucket.join_move(registry.warnings());
+    if let Some(bucket_move) = bucket_move.clone() {
+        wait_for_check(bucket_move.check()).await?;
+        task::spawn("bucket_move", async move { bucket_move.run().await });
+    }
     bucket.open_local_copy(config)?;
     // The presence record refuses a second server.
     bucket.become_writer();
-    check_bucket(&bucket).await?;
+    wait_for_check(bucket.unless_away(bucket.check())).await?;
     // The credentials of other roles may allow no writes on purpose.
     let stores_blocks = |role: &Role| matches!(role, Role::Ingester | Role::Compactor);
     if Role::of_target(&config.target)?.iter().any(stores_blocks) {
@@ -66,13 +76,13 @@ pub async fn open_bucket(config: &Config, registry: &Registry, clock: &Clock) ->
         task::spawn_restarting("bucket_checks", move || keep_checked(checked.clone(), warnings.clone()));
     }
     older_blocks::refuse_moved(&bucket).await?;
-    Ok(bucket)
+    Ok((bucket, bucket_move))
 }
 
 /// Waits briefly for the check of the bucket. A bucket that does not answer is no reason not to start: rows stay in the write-ahead log
 /// until it has passed.
-async fn check_bucket(bucket: &Bucket) -> Result<()> {
-    match tokio::time::timeout(BUCKET_CHECK_TIMEOUT, bucket.unless_away(bucket.check())).await {
+async fn wait_for_check(check: impl Future<Output = base::Result<()>>) -> Result<()> {
+    match tokio::time::timeout(BUCKET_CHECK_TIMEOUT, check).await {
         Ok(Err(error)) if error.kind() == base::ErrorKind::Invalid => return Err(error.into()),
         Ok(Ok(())) => {}
         Ok(Err(error)) => tracing::warn!(%error, "cannot check the bucket yet; starting without it"),

@@ -6,8 +6,10 @@ pub mod older_blocks;
 pub mod restore;
 pub mod restored_copy;
 mod states;
+mod warning_store;
 
 pub use states::{
     BackupOutcome, PruneOutcome, RestoredBlocks, State, StateSummary, back_up, decode_untrusted, has_states,
     is_busy, list_states, prune, states_directory,
 };
+pub use warning_store::report_missing_in;

@@ -22,7 +22,7 @@ use tokio::time::Instant;
 const MARKER_FOLDER: &str = "moved";
 const MARKER: &str = "target";
 
-/// Time that documents may take at startup. Later ones are copied in the background.
+/// Time that documents, and then blocks, may take at startup. Later ones are copied in the background.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time before the next attempt after an error.
 const RETRY_PAUSE: Duration = Duration::from_secs(30);
@@ -102,7 +102,8 @@ pub async fn start(
                 );
             }
         }
-        task::spawn("older_blocks", older.copy(missing.clone()));
+        // The Alertmanager reads its sent notifications from the newest blocks when it starts, and would repeat them otherwise.
+        let _ = tokio::time::timeout(timeout, task::spawn("older_blocks", older.copy(missing.clone()))).await;
     }
     match tokio::time::timeout(START_TIMEOUT, bucket.unless_away(Box::pin(missing.refresh()))).await {
         Ok(Ok(())) => {}

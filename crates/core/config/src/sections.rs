@@ -11,7 +11,9 @@ use crate::reports::ReportsConfig;
 use crate::ruler::{RulerConfig, RulerStorageConfig};
 use crate::scrape::{GlobalConfig, RemoteWriteConfig, ScrapeConfig};
 use crate::sign_in::SignInConfig;
-use crate::storage::{FaultInjectionConfig, LegacyStorageConfig, Secret, StorageConfig};
+use crate::storage::{
+    FaultInjectionConfig, LegacyStorageConfig, PreviousStorageConfig, Secret, StorageConfig,
+};
 use crate::tls::TlsConfig;
 use crate::tuning::Tuning;
 use base::setting::settings;
@@ -421,6 +423,9 @@ settings! {
         /// Run a single server on a store without conditional puts, such as Garage or Backblaze B2, or in a directory without hard
         /// links. No other process may then write to that storage, so a cluster is refused.
         single_writer: bool = false,
+        /// The bucket that `common.storage` named before. The servers copy its objects while they run, and then switch together.
+        /// Remove it when the status says that the move has ended.
+        previous_storage: PreviousStorageConfig,
         /// Evaluate rules and notify receivers. Set it to `false` on all nodes of a second installation with the data of a running one.
         /// Empty: `true`, unless the storage is a backup or a restored copy.
         alerting_enabled: Option<bool> = None,

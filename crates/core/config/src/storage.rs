@@ -22,6 +22,28 @@ settings! {
 }
 
 settings! {
+    /// The bucket from which an installation moves.
+    pub struct PreviousStorageConfig {
+        /// Amazon S3 or a compatible service.
+        s3: S3Config,
+        /// Azure Blob Storage.
+        azure: AzureConfig,
+        /// Google Cloud Storage.
+        gcs: GcsConfig,
+        /// Settings for every kind of storage.
+        object_store: ObjectStoreConfig,
+    }
+}
+
+impl PreviousStorageConfig {
+    /// The same settings in the form of `common.storage`.
+    pub fn as_storage(&self) -> StorageConfig {
+        let Self { s3, azure, gcs, object_store } = self.clone();
+        StorageConfig { s3, azure, gcs, object_store, ..StorageConfig::default() }
+    }
+}
+
+settings! {
     /// Blocks in a local directory.
     pub struct FilesystemConfig {
         /// Directory of blocks. Empty: `bucket` below `common.path_prefix`. Its file system must support hard

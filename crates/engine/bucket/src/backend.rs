@@ -19,12 +19,17 @@ use checksums::ChecksumUploads;
 use config::Config;
 use config::storage::HttpClientConfig;
 use futures_util::future::BoxFuture;
+use futures_util::stream::BoxStream;
 use listing::Pages;
 use object_store::list::PaginatedListStore;
 use object_store::memory::InMemory;
 use object_store::path::Path;
-use object_store::{Certificate, ClientOptions, ObjectStore, ObjectStoreExt as _, PutMode, RetryConfig};
+use object_store::{
+    Certificate, ClientOptions, GetOptions, GetResult, ObjectMeta, ObjectStore, ObjectStoreExt as _, PutMode,
+    RetryConfig,
+};
 use single_writer::SingleWriter;
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,7 +37,7 @@ use std::time::Duration;
 /// Storage of objects.
 #[derive(Clone, Debug)]
 pub struct Backend {
-    /// Client of the `object_store` crate. Its listings can be incomplete, so use [`Backend::list`] and [`Backend::folders`].
+    /// Client of the `object_store` crate. Its listings can be incomplete and it knows no `route`, so use the methods of [`Backend`].
     pub store: Arc<dyn ObjectStore>,
     /// The same client, for storage that lists as S3 does.
     pub pages: Option<Pages>,
@@ -46,6 +51,29 @@ pub struct Backend {
     pub checksums: Option<Arc<ChecksumUploads>>,
     /// Set if objects are created without conditional puts.
     pub single_writer: Option<Arc<SingleWriter>>,
+    /// Set if the objects move here from another bucket, which gets all requests until the move has ended.
+    pub route: Option<Arc<dyn Router>>,
+}
+
+/// Passes the requests of a backend to others. Its methods are those of [`Backend`].
+pub trait Router: std::fmt::Debug + Send + Sync {
+    /// Names the backends for errors.
+    fn name(&self) -> String;
+    /// The backend that answers reads now, and the name that `path` has there.
+    fn resolve<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, object_store::Result<(&'a Backend, Path)>>;
+    fn put<'a>(
+        &'a self,
+        path: &'a Path,
+        bytes: Bytes,
+        mode: PutMode,
+    ) -> BoxFuture<'a, object_store::Result<()>>;
+    fn delete<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, object_store::Result<()>>;
+    fn list(
+        self: Arc<Self>,
+        directory: Path,
+        after: Option<Path>,
+    ) -> BoxStream<'static, object_store::Result<ObjectMeta>>;
+    fn folders<'a>(&'a self, directory: &'a Path) -> BoxFuture<'a, object_store::Result<BTreeSet<Path>>>;
 }
 
 /// Meaning of status 409 as the answer to a put that must create its object.
@@ -55,6 +83,21 @@ pub enum Conflicts {
     Exists,
     /// Another request for the same name is in progress, and the put should be repeated.
     Repeat,
+}
+
+impl Conflicts {
+    /// Whether the put that has failed with `error` should be repeated.
+    pub fn asks_to_repeat(self, error: &object_store::Error) -> bool {
+        const CONFLICT: u16 = 409;
+        self == Self::Repeat && status_of(error) == Some(CONFLICT)
+    }
+}
+
+/// HTTP status of a rejection. `object_store` has it in its text alone.
+pub fn status_of(e: &object_store::Error) -> Option<u16> {
+    let text = e.to_string();
+    let (_, status) = text.split_once("status code: ")?;
+    status.get(..3)?.parse().ok()
 }
 
 /// Opens a kind of storage if the configuration names a bucket of it.
@@ -99,6 +142,7 @@ impl Backend {
             conflicts: Conflicts::Exists,
             checksums: None,
             single_writer: None,
+            route: None,
         }
     }
 
@@ -115,11 +159,26 @@ impl Backend {
         mode: PutMode,
     ) -> BoxFuture<'a, object_store::Result<()>> {
         Box::pin(async move {
-            match (&self.single_writer, mode) {
-                (Some(writer), PutMode::Create) => writer.create(self, path, bytes).await,
-                (_, mode) => self.upload(path, bytes, mode).await,
+            match (&self.route, &self.single_writer, mode) {
+                (Some(route), _, mode) => route.put(path, bytes, mode).await,
+                (_, Some(writer), PutMode::Create) => writer.create(self, path, bytes).await,
+                (_, _, mode) => self.upload(path, bytes, mode).await,
             }
         })
+    }
+
+    /// Makes one attempt to read an object.
+    pub async fn get(&self, path: &Path, options: GetOptions) -> object_store::Result<GetResult> {
+        let Some(route) = &self.route else { return self.store.get_opts(path, options).await };
+        let (backend, path) = route.resolve(path).await?;
+        backend.store.get_opts(&path, options).await
+    }
+
+    /// Makes one attempt to read the attributes of an object.
+    pub async fn head(&self, path: &Path) -> object_store::Result<ObjectMeta> {
+        let Some(route) = &self.route else { return self.store.head(path).await };
+        let (backend, path) = route.resolve(path).await?;
+        backend.store.head(&path).await
     }
 
     async fn upload(&self, path: &Path, bytes: Bytes, mode: PutMode) -> object_store::Result<()> {
@@ -130,11 +189,14 @@ impl Backend {
     }
 
     /// Makes one attempt to delete an object.
-    pub async fn delete(&self, path: &Path) -> object_store::Result<()> {
+    pub fn delete<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, object_store::Result<()>> {
+        if let Some(route) = &self.route {
+            return route.delete(path);
+        }
         if let Some(writer) = &self.single_writer {
             writer.release(path);
         }
-        self.store.delete(path).await
+        Box::pin(self.store.delete(path))
     }
 }
 

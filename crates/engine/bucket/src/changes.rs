@@ -30,7 +30,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
 /// Name of the mark in the root of the bucket.
-const NAME: &str = "change-mark";
+pub(crate) const NAME: &str = "change-mark";
 /// Time that the bucket has for a request about the mark.
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// Time after which a mark that is not deleted yet is overwritten.

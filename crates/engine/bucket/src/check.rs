@@ -97,6 +97,8 @@ struct State {
     /// Whether an earlier process has vouched for the store, so that it needs no race.
     is_adopted: bool,
     rechecked_at: Option<Instant>,
+    /// Whether this is the connection by which a move fills the bucket.
+    expects_move: bool,
 }
 
 impl Default for StoreCheck {
@@ -113,6 +115,11 @@ impl Bucket {
         check.state.lock().writers = writers;
         check.may_write.store(writers != Writers::SingleWriter, Ordering::Release);
         check.verdict.send_replace(Verdict::Pending);
+    }
+
+    /// Lets the check pass although a move to this bucket has not ended.
+    pub(crate) fn expect_move(&self) {
+        self.inner.check.state.lock().expects_move = true;
     }
 
     /// Follows the state of the check.
@@ -244,6 +251,15 @@ impl Bucket {
     }
 
     async fn find_flaw(&self) -> Result<Option<Flaw>> {
+        let flaw = self.find_flaw_of_store().await?;
+        let knows_of_move = self.previous().is_some() || self.inner.check.state.lock().expects_move;
+        if flaw.is_some() || knows_of_move || self.local_directory().is_some() {
+            return Ok(flaw);
+        }
+        crate::moving::find_flaw(self).await
+    }
+
+    async fn find_flaw_of_store(&self) -> Result<Option<Flaw>> {
         let (writers, is_adopted, is_doubted) = {
             let state = self.inner.check.state.lock();
             (state.writers, state.is_adopted, state.rechecked_at.is_some())

@@ -26,7 +26,7 @@ const RACES: usize = 2;
 /// object is written, so they may get no other answer than that for long.
 const RACE_END: Duration = Duration::from_secs(2);
 
-/// A way in which a store fails to create objects only once.
+/// A reason for which a store must not be written to. Most are ways in which it fails to create objects only once.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Flaw {
     Overwrites,
@@ -35,6 +35,10 @@ pub(crate) enum Flaw {
     NotAtomic,
     /// With the error of the file system.
     NoHardLinks(String),
+    /// With the bucket to which its installation has moved.
+    MovedAway(String),
+    /// With the bucket from which an installation has begun to move there.
+    Incomplete(String),
 }
 
 impl fmt::Display for Flaw {
@@ -50,6 +54,8 @@ impl fmt::Display for Flaw {
                 "lets several writers create one object at the same time (If-None-Match: * is not atomic)",
             ),
             Self::NoHardLinks(cause) => write!(f, "is on a file system without hard links ({cause})"),
+            Self::MovedAway(to) => write!(f, "has been out of use since its data moved to {to}"),
+            Self::Incomplete(from) => write!(f, "has only an unfinished copy of {from}"),
         }
     }
 }
@@ -61,6 +67,12 @@ impl Flaw {
             Self::NoHardLinks(_) => {
                 "use a file system with hard links, such as ext4, XFS or NFS, or set trefoil.single_writer: true to let a single server \
                  store its data there"
+            }
+            Self::MovedAway(_) => {
+                "set common.storage to that bucket, or, to give up all data since the move, delete the objects below cluster/move/ here"
+            }
+            Self::Incomplete(_) => {
+                "name that bucket in trefoil.previous_storage until `trefoil cluster status` says that the move has ended"
             }
             _ if address.starts_with("s3 ") && address.contains("storage.googleapis.com") => {
                 "Google Cloud Storage has conditional puts only in its own API, so configure the bucket in the section gcs instead of s3"

@@ -33,6 +33,7 @@ mod local_file;
 mod lost_blocks;
 mod metrics;
 mod mount_guard;
+mod moving;
 mod outage;
 mod own_time;
 mod peer_caches;
@@ -53,6 +54,7 @@ pub use fault_injection::Connection;
 pub use formats::StoredFormat;
 pub use lost_blocks::LostBlocks;
 pub use metrics::RepairKind;
+pub use moving::{Move, Participants, Process};
 pub use peer_caches::PeerCaches;
 pub use read_only::ReadOnlyBucket;
 pub use repairs::Repairs;
@@ -72,7 +74,7 @@ use futures_util::TryStreamExt as _;
 use futures_util::future::BoxFuture;
 use metrics::{BucketMetrics, Operation};
 use object_store::path::Path;
-use object_store::{GetOptions, ObjectMeta, ObjectStoreExt as _, PutMode, collect_bytes};
+use object_store::{GetOptions, ObjectMeta, PutMode, collect_bytes};
 use peer_caches::Sources;
 use repairs::RepairLog;
 use request::{ATTEMPT_TIMEOUT, Progress, RETRIES_MAX, Request, RequestExecutor};
@@ -103,6 +105,8 @@ struct Inner {
     format_gate: formats::FormatGate,
     folder_probes: folder_outage::FolderProbes,
     local_copy: OnceLock<Bucket>,
+    /// Set during a move from another bucket.
+    route: OnceLock<Arc<moving::Route>>,
     repairs: RepairLog,
     /// Lost blocks by the name of their signal.
     lost_blocks: parking_lot::Mutex<BTreeMap<String, LostBlocks>>,
@@ -126,6 +130,7 @@ impl Inner {
             format_gate: formats::FormatGate::default(),
             folder_probes: folder_outage::FolderProbes::default(),
             local_copy,
+            route: OnceLock::new(),
             repairs,
             lost_blocks: parking_lot::Mutex::default(),
             write_failures,
@@ -156,7 +161,10 @@ impl Bucket {
         let writers = Writers::of(config)?;
         let mut backend = backend::open(config)?;
         backend.single_writer = (writers == Writers::SingleWriter).then(Arc::default);
-        let bucket = Self::open_backend(backend, config, registry)?;
+        let bucket = match moving::Route::open(&backend, config, writers)? {
+            Some(route) => route.into_bucket(config, registry)?,
+            None => Self::open_backend(backend, config, registry)?,
+        };
         bucket.require_check(writers);
         Ok(bucket)
     }
@@ -379,7 +387,7 @@ impl Bucket {
     async fn receive(&self, operation: Operation, path: &Path, options: GetOptions) -> Result<Bytes> {
         let progress = Progress::default();
         let get = || async {
-            let response = self.inner.backend.store.get_opts(path, options.clone()).await?;
+            let response = self.inner.backend.get(path, options.clone()).await?;
             let length = response.range.end - response.range.start;
             let note_part = || {
                 progress.note();
@@ -544,7 +552,7 @@ impl Bucket {
 
     async fn attributes(&self, name: &str) -> Result<ObjectMeta> {
         let path = self.path(name)?;
-        let head = || self.inner.backend.store.head(&path);
+        let head = || self.inner.backend.head(&path);
         self.inner.requests.execute(Request::new(Operation::Attributes, path.as_ref(), 0), head).await
     }
 
@@ -571,6 +579,21 @@ impl Bucket {
         after: Option<&'a Path>,
     ) -> BoxFuture<'a, Result<Vec<Object>>> {
         Box::pin(async move {
+            let entry = |name: &str, meta: &ObjectMeta| Object { name: name.to_owned(), bytes: meta.size };
+            let mut objects = self.list_as(prefix, after, &entry).await?;
+            objects.sort_unstable();
+            Ok(objects)
+        })
+    }
+
+    /// Lists objects in the order of the backend, and makes an `entry` of the name and the attributes of each.
+    fn list_as<'a, T: Send + 'a>(
+        &'a self,
+        prefix: &'a str,
+        after: Option<&'a Path>,
+        entry: &'a (dyn Fn(&str, &ObjectMeta) -> T + Sync),
+    ) -> BoxFuture<'a, Result<Vec<T>>> {
+        Box::pin(async move {
             let directory = if prefix.is_empty() {
                 Path::from(self.prefix.trim_end_matches('/'))
             } else {
@@ -581,9 +604,8 @@ impl Bucket {
                 let mut objects = Vec::new();
                 while let Some(object) = next_object(&mut listing).await? {
                     let name = object.location.as_ref().strip_prefix(&*self.prefix);
-                    objects.extend(name.map(|name| Object { name: name.to_owned(), bytes: object.size }));
+                    objects.extend(name.map(|name| entry(name, &object)));
                 }
-                objects.sort_unstable();
                 Ok(objects)
             };
             let request =

@@ -33,6 +33,9 @@ impl Bucket {
         if self.local_directory().is_some_and(shares_disk) && !folder.is_dir() {
             return Ok(());
         }
+        if let Some(previous) = self.previous().filter(|_| !folder.is_dir()) {
+            self.take_local_copy_of(previous, config);
+        }
         let has_other_copy =
             || std::fs::read_dir(data.join(FOLDER)).is_ok_and(|mut entries| entries.next().is_some());
         if !folder.is_dir() && has_other_copy() {
@@ -54,6 +57,23 @@ impl Bucket {
         let requests = RequestExecutor::new(&backend, 0, &FaultInjectionConfig::default(), metrics);
         self.set_local_copy(Self::new(Inner::new(backend, requests)));
         Ok(())
+    }
+
+    /// Makes the local copy of `previous` that of this bucket, which has the same objects.
+    fn take_local_copy_of(&self, previous: &Self, config: &Config) {
+        let (from, folder) = (previous.local_copy_folder(config), self.local_copy_folder(config));
+        // Names in a copy begin with the prefix of its bucket.
+        let [old_root, new_root] = [from.join(&previous.inner.root), folder.join(&self.inner.root)];
+        let taking = || {
+            new_root.parent().map_or(Ok(()), base::file::create_directory)?;
+            std::fs::rename(&old_root, &new_root)?;
+            if from.is_dir() { std::fs::remove_dir_all(&from) } else { Ok(()) }
+        };
+        if old_root.is_dir()
+            && let Err(error) = taking()
+        {
+            tracing::warn!(%error, "cannot take over the local copy of the previous bucket; a new one is made");
+        }
     }
 
     /// Folder of the local copy in the data directory of `config`.

@@ -3,7 +3,7 @@
 
 use crate::Access;
 use crate::availability::Availability;
-use crate::backend::{Backend, Conflicts};
+use crate::backend::{Backend, Conflicts, status_of};
 use crate::fault_injection::FaultInjector;
 use crate::metrics::{BucketMetrics, Operation, RepairKind};
 use crate::mount_guard::MountGuard;
@@ -125,11 +125,11 @@ impl RequestExecutor {
         faults: &FaultInjectionConfig,
         metrics: BucketMetrics,
     ) -> Self {
-        let (address, conflicts) = (backend.address.clone(), backend.conflicts);
+        let address = backend.route.as_ref().map_or_else(|| backend.address.clone(), |route| route.name());
         let availability = Availability::new(metrics.available.clone());
         Self {
             address,
-            conflicts,
+            conflicts: backend.conflicts,
             retries_max,
             faults: FaultInjector::new(faults),
             availability,
@@ -307,7 +307,7 @@ impl RequestExecutor {
         let kind = match e {
             StoreError::NotFound { .. } => ErrorKind::Missing,
             // Another put of the same name is in progress, so it is not known yet whether the object will exist.
-            StoreError::AlreadyExists { .. } if self.asks_to_repeat(e) => ErrorKind::Unavailable,
+            StoreError::AlreadyExists { .. } if self.conflicts.asks_to_repeat(e) => ErrorKind::Unavailable,
             StoreError::AlreadyExists { .. } | StoreError::Precondition { .. } => ErrorKind::Conflict,
             StoreError::InvalidPath { .. } => ErrorKind::Invalid,
             StoreError::NotSupported { .. } | StoreError::NotImplemented { .. } => ErrorKind::Bug,
@@ -326,7 +326,7 @@ impl RequestExecutor {
 
     fn retry_after(&self, e: &StoreError) -> Retry {
         match e {
-            StoreError::AlreadyExists { .. } if self.asks_to_repeat(e) => Retry::Soon,
+            StoreError::AlreadyExists { .. } if self.conflicts.asks_to_repeat(e) => Retry::Soon,
             StoreError::Generic { .. } | StoreError::JoinError { .. } => match status_of(e) {
                 _ if is_not_implemented(e) => Retry::Never,
                 Some(TOO_MANY_REQUESTS | SERVICE_UNAVAILABLE) => Retry::Later,
@@ -337,24 +337,12 @@ impl RequestExecutor {
             _ => Retry::Never,
         }
     }
-
-    fn asks_to_repeat(&self, e: &StoreError) -> bool {
-        self.conflicts == Conflicts::Repeat && status_of(e) == Some(CONFLICT)
-    }
 }
 
 const NOT_FOUND: u16 = 404;
-const CONFLICT: u16 = 409;
 const TOO_MANY_REQUESTS: u16 = 429;
 const NOT_IMPLEMENTED: u16 = 501;
 const SERVICE_UNAVAILABLE: u16 = 503;
-
-/// HTTP status of a rejection. `object_store` has it in its text alone.
-fn status_of(e: &StoreError) -> Option<u16> {
-    let text = e.to_string();
-    let (_, status) = text.split_once("status code: ")?;
-    status.get(..3)?.parse().ok()
-}
 
 /// Some stores send this code with status 400.
 fn is_not_implemented(e: &StoreError) -> bool {

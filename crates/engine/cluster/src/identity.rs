@@ -35,8 +35,7 @@ const MARK_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time that the bucket has to show the mark of another node, which waits for the answer.
 const LOOK_TIMEOUT: Duration = Duration::from_secs(2);
 /// How a cluster moves, as a part of messages.
-const MOVE: &str =
-    "to move to another place, stop all nodes, copy all objects, and start all nodes with the new place";
+const MOVE: &str = "to move to another bucket, name the present one in trefoil.previous_storage";
 /// How a cluster gets its id back, as a part of messages.
 const RESET: &str = "if the bucket is the same and has got a new id after it lost the old one, stop the nodes that have started since, \
                      and delete their cluster.json and the object cluster/id";

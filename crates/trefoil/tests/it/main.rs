@@ -20,6 +20,7 @@ mod alertmanager_objects;
 mod alerts;
 mod aliases;
 mod amazon;
+mod bucket_moves;
 mod chaos;
 mod clients;
 mod cluster;

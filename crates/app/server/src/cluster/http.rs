@@ -48,6 +48,7 @@ pub struct HttpCluster {
     readiness: watch::Receiver<Option<&'static str>>,
     handoff: Option<Arc<Handoff>>,
     older_blocks: Option<Arc<MissingRows>>,
+    bucket_move: Option<Arc<bucket::Move>>,
     network: Option<(Forwarder, Arc<Gossip>)>,
     presence: Option<Arc<Presence>>,
     time: ClusterTime,
@@ -93,6 +94,7 @@ impl HttpCluster {
             readiness: node.readiness.subscribe(),
             handoff: node.handoff.get().cloned(),
             older_blocks,
+            bucket_move: node.bucket_move.clone(),
             network: node.network.as_ref().map(connect),
             presence: node.claim.as_ref().map(|claim| claim.presence()),
             time,
@@ -320,6 +322,7 @@ impl Cluster for HttpCluster {
             notes.extend(self.format.as_ref().and_then(|format| format.status().note));
             notes.extend(self.alerting.note().map(str::to_owned));
             notes.extend(self.retention.notes());
+            notes.extend(self.bucket_move.as_ref().map(|bucket_move| bucket_move.note()));
             notes.extend(self.older_blocks.iter().flat_map(|missing| missing.texts()));
             let unhealthy_count = problems.iter().filter(|problem| problem.is_unhealthy).count();
             let has_only_lost_blocks =

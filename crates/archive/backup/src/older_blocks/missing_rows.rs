@@ -1,12 +1,10 @@
 //! Rows that are on the disk of a node, but not in the object store. Each node publishes its own as a document
 //! (`docs/internals/format/document.md`), and warns about those of all.
 
+use crate::report_missing_in;
 use base::{Error, Result};
 use bucket::Bucket;
-use model::{
-    BoxFuture, Completeness, Deletions, Estimate, Operate, RunStream, Select, Selection, Signal, StreamQuery,
-    StreamStats, TimeRange,
-};
+use model::{Completeness, Operate, Select, Signal, TimeRange};
 use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -80,7 +78,10 @@ impl MissingRows {
 
     /// Lets `store` warn about missing rows from now on.
     pub fn warn_in(self: &Arc<Self>, store: &mut Arc<dyn Select>) {
-        *store = Arc::new(WarningStore { store: store.clone(), missing: self.clone() });
+        let missing = self.clone();
+        report_missing_in(store, move |_, signal, range, completeness| {
+            missing.warn(signal, range, completeness)
+        });
     }
 
     /// Sets the rows that this node has not copied yet, without telling the others.
@@ -168,67 +169,5 @@ impl MissingRows {
     fn text(&self, node: &str) -> String {
         let address = self.bucket.address();
         format!("older data may be missing: {node} has not copied all of its blocks to {address} yet")
-    }
-}
-
-/// A store whose answers warn about missing rows.
-struct WarningStore {
-    store: Arc<dyn Select>,
-    missing: Arc<MissingRows>,
-}
-
-impl WarningStore {
-    /// Reports the missing rows of `query`, and reads the others with `read`.
-    fn list<'a, T: Send + 'a>(
-        &'a self,
-        query: StreamQuery,
-        read: impl FnOnce(StreamQuery) -> BoxFuture<'a, Result<T>>,
-    ) -> BoxFuture<'a, Result<T>> {
-        match self.missing.warn(query.signal, query.range, &query.completeness) {
-            Ok(()) => read(query),
-            Err(error) => Box::pin(std::future::ready(Err(error))),
-        }
-    }
-
-    /// Reports the missing rows of `selection`, and reads the others with `read`.
-    fn rows(&self, selection: Selection, read: impl FnOnce(Selection) -> RunStream) -> RunStream {
-        match self.missing.warn(selection.signal, selection.range, &selection.completeness) {
-            Ok(()) => read(selection),
-            Err(error) => Box::pin(futures_util::stream::iter([Err(error)])),
-        }
-    }
-}
-
-impl Select for WarningStore {
-    fn select(&self, selection: Selection) -> RunStream {
-        self.rows(selection, |selection| self.store.select(selection))
-    }
-
-    fn streams(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>> {
-        self.list(query, |query| self.store.streams(query))
-    }
-
-    fn select_remaining(&self, selection: Selection, deletions: Deletions) -> RunStream {
-        self.rows(selection, |selection| self.store.select_remaining(selection, deletions))
-    }
-
-    fn remaining_streams(
-        &self,
-        query: StreamQuery,
-        deletions: Deletions,
-    ) -> BoxFuture<'_, Result<Vec<StreamStats>>> {
-        self.list(query, |query| self.store.remaining_streams(query, deletions))
-    }
-
-    fn label_names(&self, query: StreamQuery) -> BoxFuture<'_, Result<Vec<String>>> {
-        self.list(query, |query| self.store.label_names(query))
-    }
-
-    fn label_values(&self, query: StreamQuery, name: &str) -> BoxFuture<'_, Result<Vec<String>>> {
-        self.list(query, |query| self.store.label_values(query, name))
-    }
-
-    fn estimate(&self, selection: Selection) -> BoxFuture<'_, Result<Estimate>> {
-        self.store.estimate(selection)
     }
 }

@@ -31,5 +31,6 @@ pub fn open_existing(path: &Path) -> Result<Backend> {
         conflicts: Conflicts::Exists,
         checksums: None,
         single_writer: None,
+        route: None,
     })
 }

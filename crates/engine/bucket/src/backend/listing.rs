@@ -7,6 +7,7 @@
 use super::Backend;
 use async_trait::async_trait;
 use futures_util::TryStreamExt as _;
+use futures_util::future::BoxFuture;
 use futures_util::stream::{self, BoxStream};
 use object_store::client::{HttpClient, HttpConnector, HttpError, HttpRequest, HttpResponse, HttpService};
 use object_store::list::{PaginatedListOptions, PaginatedListResult, PaginatedListStore};
@@ -19,6 +20,9 @@ use std::sync::Arc;
 impl Backend {
     /// Lists the objects below `directory`. Some backends ignore `after`.
     pub fn list(&self, directory: &Path, after: Option<&Path>) -> BoxStream<'static, Result<ObjectMeta>> {
+        if let Some(route) = &self.route {
+            return route.clone().list(directory.clone(), after.cloned());
+        }
         let Some(pages) = &self.pages else {
             let below = Some(directory).filter(|path| !path.is_root());
             return after
@@ -30,7 +34,14 @@ impl Backend {
     }
 
     /// Lists the folders directly below `directory`.
-    pub async fn folders(&self, directory: &Path) -> Result<BTreeSet<Path>> {
+    pub fn folders<'a>(&'a self, directory: &'a Path) -> BoxFuture<'a, Result<BTreeSet<Path>>> {
+        match &self.route {
+            Some(route) => route.folders(directory),
+            None => Box::pin(self.own_folders(directory)),
+        }
+    }
+
+    async fn own_folders(&self, directory: &Path) -> Result<BTreeSet<Path>> {
         let Some(pages) = &self.pages else {
             let below = Some(directory).filter(|path| !path.is_root());
             return Ok(self.store.list_with_delimiter(below).await?.common_prefixes.into_iter().collect());

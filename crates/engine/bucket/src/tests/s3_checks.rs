@@ -73,7 +73,7 @@ async fn a_trial_tells_what_a_store_is_safe_for_and_leaves_nothing() {
 }
 
 #[tokio::test]
-async fn reads_write_nothing_and_a_later_start_makes_two_requests() {
+async fn reads_write_nothing_and_a_later_start_makes_three_requests() {
     let server = S3Server::start().await;
     let bucket = open_for(&server, Writers::Cluster);
     bucket.list("").await.unwrap();
@@ -85,7 +85,7 @@ async fn reads_write_nothing_and_a_later_start_makes_two_requests() {
     let restarted = open_for(&server, Writers::Cluster);
     let (a, b) = tokio::join!(restarted.put("a", "1".into()), restarted.put("b", "2".into()));
     a.and(b).unwrap();
-    assert_eq!(server.requests().len(), 2 + 2, "the puts share one check");
+    assert_eq!(server.requests().len(), 3 + 2, "the puts share one check");
 }
 
 #[tokio::test]
@@ -105,7 +105,7 @@ async fn only_the_verdict_about_the_same_store_is_adopted() {
     restarted.adopt_passed_check(&passed.passed_check().unwrap());
     first.requests();
     restarted.check().await.unwrap();
-    assert_eq!(first.requests().len(), 1);
+    assert_eq!(first.requests().len(), 2, "one conditional put, and the look for a move");
 }
 
 #[tokio::test]

@@ -11,18 +11,24 @@ pub struct Place {
     /// Earlier programs do not tell the prefix.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub prefix: Option<String>,
+    /// The place from which the node's cluster moves, and which other nodes may still name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    previous: Option<Box<Self>>,
 }
 
 impl Place {
     /// The place of `bucket`.
     pub fn of(bucket: &Bucket) -> Self {
-        Self { bucket: bucket.address().to_owned(), prefix: Some(bucket.prefix().to_owned()) }
+        let previous = bucket.previous().map(|previous| Box::new(Self::of(previous)));
+        Self { bucket: bucket.address().to_owned(), prefix: Some(bucket.prefix().to_owned()), previous }
     }
 
     /// Whether both are the same, as far as they are known.
     pub fn may_be(&self, other: &Self) -> bool {
-        self.bucket == other.bucket
-            && self.prefix.as_ref().zip(other.prefix.as_ref()).is_none_or(|(a, b)| a == b)
+        let is_same = self.bucket == other.bucket
+            && self.prefix.as_ref().zip(other.prefix.as_ref()).is_none_or(|(a, b)| a == b);
+        let moves_from = |a: &Self, b: &Self| a.previous.as_ref().is_some_and(|previous| previous.may_be(b));
+        is_same || moves_from(self, other) || moves_from(other, self)
     }
 }
 

@@ -1,0 +1,402 @@
+//! Moves an installation from `trefoil.previous_storage` to `common.storage` while it runs.
+//!
+//! Exactly one bucket is in use at any time, so no answer lacks rows. All processes use the previous one while one of them copies its
+//! objects. Then all pause their writes, the copier makes both buckets equal, and all switch:
+//!
+//! ```text
+//! running ─▶ paused ─▶ switched
+//!    ▲──────────┘ if a member is slow, goes down or starts
+//! ```
+//!
+//! Each arrow is an object that only one process can create, so all agree on whether a pause has ended with the switch.
+//! `docs/internals/design/moves.md` has the reasons.
+
+mod route;
+mod steps;
+mod synchronize;
+mod target;
+
+pub(crate) use route::Route;
+pub(crate) use steps::find_flaw;
+
+use crate::Bucket;
+use base::{Backoff, Error, ErrorKind, Result, Warning, Warnings};
+use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
+use route::Side;
+use std::collections::BTreeSet;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+use steps::{Position, Step};
+use synchronize::Synchronizer;
+use tokio::time::{Instant, sleep, timeout};
+
+/// Folder of the objects that describe a move, in both buckets. It is not copied.
+const FOLDER: &str = "cluster/move";
+
+/// Time between two looks for the next step.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Time in which a process that is no member yet notices a pause.
+const NOTICE_TIME: Duration = Duration::from_secs(2);
+/// Time that the members have to finish their writes and confirm a pause.
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(20);
+/// Longest pause. Both buckets must be listed in this time.
+const PAUSE_MAX: Duration = Duration::from_secs(300);
+/// Number of passes after which writes are paused even if the last pass had much to do.
+const PASSES_MAX: usize = 10;
+/// Shortest and longest time before the next attempt after a failure.
+const RETRY_PAUSE: Duration = Duration::from_secs(2);
+const RETRY_PAUSE_MAX: Duration = Duration::from_secs(60);
+/// Times for which a move may fail, or wait for members, before that is a lasting warning.
+const FAILURE_PATIENCE: Duration = Duration::from_secs(120);
+const WAIT_PATIENCE: Duration = Duration::from_secs(3600);
+/// Time without a failure that ends a series of them. A long copy has no other success that could end it.
+const RECOVERY_TIME: Duration = Duration::from_secs(900);
+
+static FAILING: Warning = Warning {
+    cause: "the move to another bucket fails, so the previous bucket stays in use",
+    fix: "repair the cause in this node's log, or configure the previous bucket as common.storage again",
+};
+
+static WAITING: Warning = Warning {
+    cause: "the move to another bucket has waited for some nodes for an hour",
+    fix: "start all nodes with the same common.storage and trefoil.previous_storage, or end the wait for a lost node with \
+          `trefoil cluster forget NODE`",
+};
+
+/// The processes that may write to the bucket, as one of them knows them.
+#[derive(Clone, Debug, Default)]
+pub struct Participants {
+    /// This process.
+    pub own: Process,
+    /// The running processes, including this one.
+    pub running: BTreeSet<Process>,
+    /// Names of the members that may be running, but cannot take part now.
+    pub absent: Vec<String>,
+}
+
+/// One run of a node.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Process {
+    /// Name of the node.
+    pub node: Arc<str>,
+    /// Number that differs between the runs of the node.
+    pub incarnation: u64,
+}
+
+impl Process {
+    /// A text that can be a part of an object's name, whatever the node is called.
+    fn key(&self) -> String {
+        format!("{:016x}-{}", xxhash_rust::xxh3::xxh3_64(self.node.as_bytes()), self.incarnation)
+    }
+}
+
+/// Returns the participants at the moment.
+pub type ParticipantSource = Box<dyn Fn() -> Participants + Send + Sync>;
+
+/// A server's part in the move of its bucket.
+pub struct Move {
+    route: Arc<Route>,
+    participants: OnceLock<ParticipantSource>,
+    warnings: Warnings,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// The present work of the move, or the cause of its wait, as a part of a sentence.
+    activity: String,
+    /// Times of the first and the last failure in a series.
+    failures: Option<(Instant, Instant)>,
+    waiting_since: Option<Instant>,
+}
+
+impl Bucket {
+    /// Makes this process a server that takes part in the move. `None` without `trefoil.previous_storage`. Call it before the first
+    /// request.
+    pub fn join_move(&self, warnings: &Warnings) -> Option<Arc<Move>> {
+        let route = self.inner.route.get()?.clone();
+        route.become_server();
+        let state = Mutex::new(State { activity: "starting".to_owned(), ..State::default() });
+        Some(Arc::new(Move { route, participants: OnceLock::new(), warnings: warnings.clone(), state }))
+    }
+
+    /// The bucket of `trefoil.previous_storage`.
+    pub fn previous(&self) -> Option<&Self> {
+        self.inner.route.get().map(|route| &route.previous)
+    }
+
+    /// Address and prefix, for messages.
+    fn place(&self) -> String {
+        match self.inner.root.as_str() {
+            "" => self.address().to_owned(),
+            root => format!("{} with the prefix {root}", self.address()),
+        }
+    }
+}
+
+impl Move {
+    /// Checks both buckets.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Invalid`] if the move is impossible with these settings; errors of the buckets.
+    pub fn check(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            if self.route.side().await? == Side::Previous {
+                target::claim(&self.route).await?;
+            }
+            Ok(())
+        })
+    }
+
+    /// Lets this process confirm pauses and copy objects. Until then it only obeys pauses.
+    pub fn set_participants(&self, participants: ParticipantSource) {
+        let _ = self.participants.set(participants);
+    }
+
+    /// A sentence about the state of the move.
+    pub fn note(&self) -> String {
+        let (from, to) = (self.route.previous.place(), self.route.new.place());
+        match self.route.known_side() {
+            Some(Side::New) => {
+                format!(
+                    "the move has ended, and all data is in {to}; remove trefoil.previous_storage, which is not used any more"
+                )
+            }
+            _ => format!("moving to {to}, while {from} stays in use: {}", self.state.lock().activity),
+        }
+    }
+
+    /// Takes part in the move. Returns when this process uses the new bucket.
+    pub fn run(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let mut copier = Synchronizer::new(&self.route.previous, &self.route.new);
+            let mut backoff = Backoff::new(RETRY_PAUSE, RETRY_PAUSE_MAX);
+            // The first look at the bucket ends a pause that is under way, because this process has not confirmed it.
+            self.repeat(|| self.route.side()).await;
+            let (mut position, mut pause_guard) = (Position::default(), None);
+            while self.route.known_side() == Some(Side::Previous) {
+                // Each branch drops its work with the next step. So no copy is under way when this process confirms a pause.
+                position = match &position.step {
+                    Step::Run => {
+                        pause_guard = None;
+                        tokio::select! {
+                            next = self.next_position(&position) => next,
+                            () = self.prepare_pause(&position, &mut copier, &mut backoff) => continue,
+                        }
+                    }
+                    Step::Pause { copier: key } => {
+                        let pausing = async {
+                            if pause_guard.is_none() {
+                                pause_guard = Some(self.route.pause_writes().await);
+                            }
+                            self.serve_pause(&position, key, &mut copier).await;
+                            std::future::pending().await
+                        };
+                        tokio::select! {
+                            next = self.next_position(&position) => next,
+                            () = self.watch_pause(&position, key) => continue,
+                            () = pausing => continue,
+                        }
+                    }
+                    Step::Switch { .. } => {
+                        if pause_guard.is_none() {
+                            pause_guard = Some(self.route.pause_writes().await);
+                        }
+                        self.repeat(|| self.route.switch(&position.step)).await;
+                        continue;
+                    }
+                };
+            }
+            drop(pause_guard);
+            self.note_failure(None);
+            self.note_waiting(false);
+            tracing::info!("{}", self.note());
+        })
+    }
+
+    /// Waits for a step after `known`.
+    async fn next_position(&self, known: &Position) -> Position {
+        loop {
+            match self.route.read_position().await {
+                // A previous bucket that has been emptied must not end a pause.
+                Ok(position) if position.number > known.number => return position,
+                Ok(_) => {}
+                // The requests of the server report an outage.
+                Err(error) => tracing::debug!(%error, "cannot read the state of the move"),
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Registers this process in the new bucket. The copier goes on to copy the objects, and asks for a pause. Never returns.
+    async fn prepare_pause(&self, position: &Position, copier: &mut Synchronizer<'_>, backoff: &mut Backoff) {
+        loop {
+            if self.state.lock().failures.is_some() {
+                sleep(backoff.pause()).await;
+            }
+            match self.try_to_prepare_pause(position, copier).await {
+                Ok(()) if self.route.known_side() == Some(Side::New) => return,
+                Ok(()) => std::future::pending().await,
+                Err(error) => self.note_failure(Some(&error)),
+            }
+        }
+    }
+
+    async fn try_to_prepare_pause(&self, position: &Position, copier: &mut Synchronizer<'_>) -> Result<()> {
+        if target::claim(&self.route).await?.is_none() {
+            return Ok(());
+        }
+        let own = self.wait_for_turn().await?;
+        for _ in 0..PASSES_MAX {
+            let work = copier.pass(&|progress| self.set_activity(progress.to_string())).await?;
+            if work.is_small() {
+                break;
+            }
+        }
+        // Members may have changed during a long copy.
+        self.wait_for_turn().await?;
+        position.append(&self.route.previous, &Step::Pause { copier: own.key() }).await
+    }
+
+    /// Waits until all members can use the new bucket, and this process is the one that copies. Returns this process.
+    async fn wait_for_turn(&self) -> Result<Process> {
+        loop {
+            if let Some(get) = self.participants.get() {
+                let registered = target::register(&self.route.new, &get().own).await?;
+                let Participants { own, running, absent } = get();
+                let unregistered = running.iter().filter(|process| !registered.contains(&process.key()));
+                let awaited: Vec<&str> = unregistered
+                    .map(|process| &*process.node)
+                    .chain(absent.iter().map(String::as_str))
+                    .collect();
+                self.note_waiting(!awaited.is_empty());
+                match running.first().filter(|_| awaited.is_empty()) {
+                    Some(copier) if *copier == own => return Ok(own),
+                    Some(copier) => self.set_activity(format!("{} copies the objects", copier.node)),
+                    None => self.set_activity(format!("waiting until {} can use both", awaited.join(", "))),
+                }
+                self.note_failure(None);
+            }
+            sleep(2 * POLL_INTERVAL).await;
+        }
+    }
+
+    /// Confirms the pause at `position`. The process with `copier_key` then ends it.
+    async fn serve_pause(&self, position: &Position, copier_key: &str, copier: &mut Synchronizer<'_>) {
+        self.set_activity("writes wait while the last objects are copied".to_owned());
+        let Some(participants) = self.participants.get() else { return };
+        let (previous, own_key) = (&self.route.previous, participants().own.key());
+        self.repeat(|| position.confirm(previous, &own_key)).await;
+        if own_key != copier_key {
+            return;
+        }
+        let step = self.finish_copy(position, participants, copier).await.unwrap_or_else(|error| {
+            self.note_failure(Some(&error));
+            Step::Run
+        });
+        self.repeat(|| position.append(previous, &step)).await;
+    }
+
+    /// Makes the buckets equal while nobody writes, and returns the step that switches.
+    async fn finish_copy(
+        &self,
+        position: &Position,
+        participants: &ParticipantSource,
+        copier: &mut Synchronizer<'_>,
+    ) -> Result<Step> {
+        let unconfirmed = async || {
+            let confirmed = position.confirmations(&self.route.previous).await?;
+            let Participants { running, mut absent, .. } = participants();
+            let running = running.into_iter().filter(|process| !confirmed.contains(&process.key()));
+            absent.extend(running.map(|process| process.node.to_string()));
+            Ok::<_, Error>((!absent.is_empty()).then(|| absent.join(", ")))
+        };
+        let late =
+            |names| Error::unavailable(format!("{names} did not pause writes within {CONFIRM_TIMEOUT:?}"));
+        let deadline = Instant::now() + CONFIRM_TIMEOUT;
+        sleep(NOTICE_TIME).await;
+        while let Some(names) = unconfirmed().await? {
+            if Instant::now() >= deadline {
+                return Err(late(names));
+            }
+            sleep(POLL_INTERVAL / 4).await;
+        }
+        let changed = || Error::new(ErrorKind::Conflict, "the new bucket has changed during the move");
+        let claim = target::claim(&self.route).await?.ok_or_else(changed)?;
+        copier.pass(&|_| {}).await?;
+        match unconfirmed().await? {
+            Some(names) => Err(late(names)),
+            None => Ok(Step::Switch { claim: claim.id, to: self.route.new.place() }),
+        }
+    }
+
+    /// Ends the pause at `position` if it lasts too long, or if its copier has gone. Never returns.
+    async fn watch_pause(&self, position: &Position, copier_key: &str) {
+        let copier_has_gone = async {
+            let is_running =
+                |get: &ParticipantSource| get().running.iter().any(|one| one.key() == copier_key);
+            while self.participants.get().is_none_or(is_running) {
+                sleep(POLL_INTERVAL).await;
+            }
+        };
+        if timeout(PAUSE_MAX, copier_has_gone).await.is_err() {
+            let text = format!("the last objects were not copied within {PAUSE_MAX:?}");
+            self.note_failure(Some(&Error::unavailable(text)));
+        }
+        self.repeat(|| position.append(&self.route.previous, &Step::Run)).await;
+        std::future::pending().await
+    }
+
+    /// Calls `attempt` until it succeeds.
+    async fn repeat<T, F: Future<Output = Result<T>>>(&self, attempt: impl Fn() -> F) {
+        while let Err(error) = attempt().await {
+            self.note_failure(Some(&error));
+            sleep(RETRY_PAUSE).await;
+        }
+    }
+
+    fn set_activity(&self, activity: String) {
+        let state = &mut *self.state.lock();
+        state.activity = activity;
+        if state.failures.take_if(|(_, last)| last.elapsed() >= RECOVERY_TIME).is_some() {
+            self.warnings.set(&FAILING, "", false);
+        }
+    }
+
+    fn note_failure(&self, error: Option<&Error>) {
+        let mut state = self.state.lock();
+        let now = Instant::now();
+        state.failures = error.map(|_| (state.failures.map_or(now, |(first, _)| first), now));
+        if let Some(error) = error {
+            tracing::warn!(%error, "cannot move to the new bucket yet; will try again");
+            let cause = crate::write_failures::public_cause(error);
+            state.activity = cause.unwrap_or_else(|| "the last attempt has failed; see the log".to_owned());
+        }
+        let lasts = state.failures.is_some_and(|(first, last)| last - first >= FAILURE_PATIENCE);
+        self.warnings.set(&FAILING, "", lasts);
+    }
+
+    fn note_waiting(&self, is_waiting: bool) {
+        let since = &mut self.state.lock().waiting_since;
+        *since = is_waiting.then(|| since.unwrap_or_else(Instant::now));
+        self.warnings.set(&WAITING, "", since.is_some_and(|since| since.elapsed() >= WAIT_PATIENCE));
+    }
+}
+
+/// The content of the object `name`; `None` if it does not exist.
+async fn read_text(bucket: &Bucket, name: &str) -> Result<Option<String>> {
+    match bucket.get(name).await {
+        Err(error) if error.kind() == ErrorKind::Missing => Ok(None),
+        bytes => Ok(Some(String::from_utf8_lossy(&bytes?).into_owned())),
+    }
+}
+
+/// The last parts of the names in `folder`.
+async fn names_in(bucket: &Bucket, folder: &str) -> Result<BTreeSet<String>> {
+    let objects = bucket.list(folder).await?;
+    Ok(objects.iter().filter_map(|object| Some(object.name.rsplit_once('/')?.1.to_owned())).collect())
+}
+
+#[cfg(test)]
+mod tests;

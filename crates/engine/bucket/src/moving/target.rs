@@ -1,0 +1,99 @@
+//! The objects by which the new bucket belongs to a move. The copier deletes objects there, so it needs a claim, which only an empty
+//! bucket gets.
+
+use super::synchronize::is_copied;
+use super::{FOLDER, Process, Route, names_in, read_text};
+use crate::Bucket;
+use base::{Error, Result};
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+/// Name of the claim.
+pub const CLAIM: &str = "cluster/move/claim";
+/// Name of the object that exists from the switch on, so that nobody needs the previous bucket any more.
+const ARRIVED: &str = "cluster/move/arrived";
+
+/// Content of the claim.
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Claim {
+    /// Random digits, which tell this bucket from one that was emptied or has only the same name.
+    pub id: String,
+    /// Address and prefix of the previous bucket.
+    pub from: String,
+}
+
+pub async fn read_claim(new: &Bucket) -> Result<Option<Claim>> {
+    let Some(text) = read_text(new, CLAIM).await? else { return Ok(None) };
+    let damaged = |error| Error::corrupt(format!("{}: {CLAIM} is damaged", new.place())).with_source(error);
+    serde_json::from_str(&text).map(Some).map_err(damaged)
+}
+
+pub async fn has_arrived(new: &Bucket) -> Result<bool> {
+    Ok(read_text(new, ARRIVED).await?.is_some())
+}
+
+pub async fn mark_arrival(new: &Bucket) -> Result<()> {
+    new.put(ARRIVED, Bytes::from_static(b"arrived")).await
+}
+
+/// Checks the new bucket and claims it. If both settings turn out to name the same objects, it ends the move and returns `None`.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] if the bucket is refused, or has other data.
+pub async fn claim(route: &Route) -> Result<Option<Claim>> {
+    let (previous, new) = (&route.previous, &route.new);
+    new.check().await?;
+    let (from, to) = (previous.place(), new.place());
+    let (claim, is_in_use) = (read_claim(new).await?, has_arrived(new).await?);
+    match claim {
+        Some(claim) if claim.from == from && !is_in_use => return Ok(Some(claim)),
+        Some(claim) if !is_in_use => {
+            return Err(Error::invalid(format!(
+                "{to} has an unfinished copy of {}, but trefoil.previous_storage is {from}; name that bucket in the same way on all \
+                 nodes, or delete all objects in the new one",
+                claim.from
+            )));
+        }
+        _ => {}
+    }
+    if let Some(object) = new.list("").await?.into_iter().find(|object| is_copied(&object.name)) {
+        if !are_one_bucket(previous, new).await? {
+            return Err(Error::invalid(format!(
+                "cannot move to {to}, because it has other objects, such as {}; name an empty bucket or another \
+                 common.storage.object_store.storage_prefix, or remove trefoil.previous_storage if the data is already there",
+                object.name
+            )));
+        }
+        route.arrive().await?;
+        return Ok(None);
+    }
+    let claim = Claim { id: format!("{:032x}", rand::random::<u128>()), from };
+    let bytes = serde_json::to_vec(&claim)
+        .map_err(|e| Error::bug("cannot write the claim of a bucket").with_source(e))?;
+    if new.create(CLAIM, bytes.into()).await? {
+        return Ok(Some(claim));
+    }
+    let other = read_claim(new).await?.filter(|other| other.from == claim.from);
+    other.map(Some).ok_or_else(|| Error::unavailable(format!("another move has claimed {to}")))
+}
+
+/// Whether an object that is written to `previous` appears in `new`, as after a change of the endpoint's name.
+async fn are_one_bucket(previous: &Bucket, new: &Bucket) -> Result<bool> {
+    let name = format!("{FOLDER}/probe-{:016x}", rand::random::<u64>());
+    previous.put(&name, Bytes::from_static(b"probe")).await?;
+    let found = read_text(new, &name).await;
+    // A failed deletion does no harm: the object is small, and nobody reads it.
+    let _ = previous.delete(&name).await;
+    Ok(found?.is_some())
+}
+
+/// Shows the other processes that `own` can write to this very bucket. Returns the keys of all processes that have done so.
+pub async fn register(new: &Bucket, own: &Process) -> Result<BTreeSet<String>> {
+    let (folder, key) = (format!("{FOLDER}/processes"), own.key());
+    let mut keys = names_in(new, &folder).await?;
+    if keys.insert(key.clone()) {
+        new.put(&format!("{folder}/{key}"), Bytes::copy_from_slice(own.node.as_bytes())).await?;
+    }
+    Ok(keys)
+}

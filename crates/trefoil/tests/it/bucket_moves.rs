@@ -1,0 +1,68 @@
+//! The move of a single server to another bucket. `deploy/tests/scenarios/move.py` moves a cluster between real stores.
+
+use crate::harness::{Server, run, trefoil, wait_for_text};
+use crate::idle_cost::object_store::ObjectStore;
+use serde_json::{Value, json};
+
+const TENANT: &str = "fake";
+
+async fn status(server: &Server) -> String {
+    server.get_as(TENANT, "/cluster/status").await.unwrap().to_string()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_server_moves_and_refuses_each_bucket_that_would_lack_data() {
+    let (old, new) = (ObjectStore::start().await, ObjectStore::start().await);
+    let old_storage = json!({"s3": old.settings("data"), "object_store": {"storage_prefix": "blue"}});
+    let new_storage = json!({"s3": new.settings("data")});
+    let mut server = Server::new("storage: STORAGE");
+    let template = std::fs::read_to_string(server.config()).unwrap();
+    let configure = |server: &Server, storage: &Value, previous: &Value| {
+        server.write_config(&template.replace("STORAGE", &storage.to_string()));
+        server.add_config(&format!("trefoil: {{previous_storage: {previous}}}\n"));
+    };
+    let none = json!({});
+    configure(&server, &old_storage, &none);
+    server.start().await;
+    server.push_as(TENANT, "before").await;
+    server.flush().await;
+    server.terminate().await;
+
+    configure(
+        &server,
+        &new_storage,
+        &json!({"s3": old.settings("data"), "object_store": {"storage_prefix": "bleu"}}),
+    );
+    assert!(server.refusal().await.contains("with the prefix bleu is empty"));
+
+    configure(&server, &new_storage, &old_storage);
+    new.set_down(true);
+    server.start().await;
+    server.push_as(TENANT, "while the new bucket is down").await;
+    server.flush().await;
+    assert!(status(&server).await.contains("moving to"));
+    run(trefoil(&["backup"])
+        .arg(server.dir().join("backup"))
+        .arg(format!("-config.file={}", server.config().display())));
+    new.set_down(false);
+    wait_for_text("the move has ended", async || status(&server).await).await;
+    server.push_as(TENANT, "after").await;
+    server.flush().await;
+    server.terminate().await;
+    let all = ["before", "while the new bucket is down", "after"];
+
+    configure(&server, &old_storage, &none);
+    assert!(server.refusal().await.contains("has been out of use since its data moved to"));
+
+    old.set_down(true);
+    for previous in [&old_storage, &none] {
+        configure(&server, &new_storage, previous);
+        server.start().await;
+        assert_eq!(server.lines_of(TENANT).await, all);
+        run(&mut trefoil(&["cluster", "status", "--addr", &server.url()]));
+        server.terminate().await;
+    }
+    std::fs::remove_dir_all(server.data()).unwrap();
+    server.start().await;
+    assert_eq!(server.lines_of(TENANT).await, all);
+}
