@@ -230,6 +230,8 @@ async fn start_core(
     if let Some(import) = &foundation.import {
         import.warn_in(&mut stores.metrics.select);
     }
+    let admission = ha_tracker::start(config, bucket, node).await?;
+    node.share_rates(&admission, clock);
     Ok(Core {
         config: config.clone(),
         stores,
@@ -241,7 +243,7 @@ async fn start_core(
         query_memory,
         quotas,
         pseudonym_key: pseudonym_key(config)?,
-        admission: ha_tracker::start(config, bucket, node).await?,
+        admission,
     })
 }
 

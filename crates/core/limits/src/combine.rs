@@ -1,9 +1,6 @@
 //! Rules by which limits are combined for several tenants, and divided among nodes.
 
-use crate::Limits;
-use base::unit::ByteSize;
-
-/// Declares [`Limits`] like [`settings`](base::setting::settings). `=>` follows the default of each limit, and then a word
+/// Declares [`Limits`](crate::Limits) like [`settings`](base::setting::settings). `=>` follows the default of each limit, and then a word
 /// that says which value holds for a query of several tenants:
 ///
 /// | word | value |
@@ -16,12 +13,7 @@ use base::unit::ByteSize;
 /// | `joined` | the entries of all tenants |
 /// | `first` | that of the first tenant, for limits that no query of several tenants uses |
 ///
-/// Another word may follow, for a limit that the distributors of a cluster keep together. Each gets an equal part:
-///
-/// | word | when |
-/// |---|---|
-/// | `shared` | always |
-/// | `shared_rate` | if `ingestion_rate_strategy` is `global` |
+/// The word `shared` may follow, for a limit of which each distributor of a cluster gets an equal part.
 macro_rules! limits {
     (
         $(#[$meta:meta])*
@@ -46,12 +38,11 @@ macro_rules! limits {
                 Self { $( $field: combine::$combined(&self.$field, &other.$field), )* }
             }
 
-            /// The part that one of `count` distributors keeps. Bursts stay whole, because a single push must fit into
-            /// them.
+            /// The part that one of `count` distributors keeps.
             #[must_use]
             pub fn part(&self, count: usize) -> Self {
                 let mut part = self.clone();
-                $( $( part.$field = combine::$shared(self, &self.$field, count); )? )*
+                $( $( part.$field = combine::$shared(self.$field, count); )? )*
                 part
             }
         }
@@ -90,34 +81,7 @@ pub fn first<T: Clone>(first: &T, _: &T) -> T {
     first.clone()
 }
 
-pub fn shared<T: Divide>(_: &Limits, whole: &T, count: usize) -> T {
-    whole.divide(count)
-}
-
-pub fn shared_rate<T: Divide + Clone>(limits: &Limits, whole: &T, count: usize) -> T {
-    if limits.ingestion_rate_strategy == "global" { whole.divide(count) } else { whole.clone() }
-}
-
-/// A limit that can be divided. A part is never 0, which would mean no limit.
-pub trait Divide {
-    /// One of `count` equal parts.
-    fn divide(&self, count: usize) -> Self;
-}
-
-impl Divide for f64 {
-    fn divide(&self, count: usize) -> Self {
-        self / count as Self
-    }
-}
-
-impl Divide for usize {
-    fn divide(&self, count: usize) -> Self {
-        self.div_ceil(count)
-    }
-}
-
-impl Divide for ByteSize {
-    fn divide(&self, count: usize) -> Self {
-        Self(self.0.div_ceil(count as u64))
-    }
+/// A part is never 0, which would mean no limit.
+pub fn shared(whole: usize, count: usize) -> usize {
+    whole.div_ceil(count)
 }

@@ -33,11 +33,11 @@ fn field_names(field: log_fields::Field) -> Vec<String> {
 limits! {
     /// Limits of one tenant.
     pub struct Limits {
-        /// `global`: rate limits are divided equally among the distributors of a cluster. `local`: each distributor allows the whole rate.
+        /// `global`: a rate limit holds for all distributors of a cluster together. `local`: each distributor allows the whole rate.
         ingestion_rate_strategy: String = "global".to_owned() => first,
         /// Maximum log data that a tenant can push per second, in MB. Beyond it pushes are rejected with status 429.
         /// The default grows with `trefoil.head_memory`.
-        ingestion_rate_mb: f64 = 4.0 => first shared_rate,
+        ingestion_rate_mb: f64 = 4.0 => first,
         /// Maximum log data that a tenant can push in a burst, in MB. The default grows with `trefoil.head_memory`.
         ingestion_burst_size_mb: f64 = 6.0 => first,
         /// Maximum data that one log stream can receive per second.
@@ -57,7 +57,7 @@ limits! {
         max_global_series_per_metric: u64 = 0 => first,
         /// Maximum number of samples, native histograms and exemplars that a tenant can push per second; 0 disables the limit. Beyond it
         /// remote write gets status 503 and OTLP 429; senders retry both.
-        ingestion_rate: f64 = 0.0 => first shared_rate,
+        ingestion_rate: f64 = 0.0 => first,
         /// Maximum number of samples, native histograms and exemplars that a tenant can push in a burst.
         ingestion_burst_size: u64 = 200_000 => first,
         /// Deduplicate high-availability (HA) Prometheus replicas: store the samples of one replica, without its replica label. Another
@@ -178,9 +178,9 @@ limits! {
         block_ingestion_policy_until: BTreeMap<String, String> = BTreeMap::new() => first,
         /// Limits of each ingestion policy, in place of the tenant's: `ingestion_rate_mb`, `ingestion_burst_size_mb`,
         /// `max_global_streams_per_user`, `max_streams_per_user`, `per_stream_rate_limit` and `per_stream_rate_limit_burst`.
-        policy_override_limits: BTreeMap<String, PolicyLimits> = BTreeMap::new() => first shared_rate,
+        policy_override_limits: BTreeMap<String, PolicyLimits> = BTreeMap::new() => first,
         /// Maximum span data that a tenant can push per second; 0 disables the limit. The default grows with `trefoil.head_memory`.
-        ingestion_rate_limit_bytes: ByteSize = ByteSize(30_000_000) => first shared_rate,
+        ingestion_rate_limit_bytes: ByteSize = ByteSize(30_000_000) => first,
         /// Maximum span data that a tenant can push in a burst. The default grows with `trefoil.head_memory`.
         ingestion_burst_size_bytes: ByteSize = ByteSize(30_000_000) => first,
         /// Maximum length of names and values of span attributes; longer ones are truncated. 0 disables the

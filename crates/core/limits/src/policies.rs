@@ -1,11 +1,9 @@
 //! Parts of Loki's ingestion policies and of Tempo's filter policies.
 
-use crate::combine::Divide;
 use base::setting::settings;
 use base::unit::ByteSize;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
 
 settings! {
     /// Log streams that belong to an ingestion policy.
@@ -49,16 +47,6 @@ impl PolicyLimits {
         self.counts_streams()
             || self.per_stream_rate_limit.is_some()
             || self.per_stream_rate_limit_burst.is_some()
-    }
-}
-
-impl Divide for BTreeMap<String, PolicyLimits> {
-    fn divide(&self, count: usize) -> Self {
-        let mut part = self.clone();
-        for limits in part.values_mut() {
-            limits.ingestion_rate_mb = limits.ingestion_rate_mb.map(|rate| rate.divide(count));
-        }
-        part
     }
 }
 

@@ -11,6 +11,7 @@ pub mod lines;
 pub mod otlp_senders;
 mod rate_limiter;
 mod rate_reserve;
+mod rate_shares;
 pub mod samples;
 mod sender_clock;
 pub mod spans;
@@ -20,6 +21,7 @@ mod usage;
 pub use discards::{Discard, Discards};
 pub use rate_limiter::{RateLimit, RateLimiter};
 pub use rate_reserve::RateReserve;
+pub use rate_shares::{RateDemands, RateKey, RateShares};
 pub use sender_clock::SenderClock;
 pub use usage::SampleUsage;
 
@@ -34,6 +36,8 @@ pub struct AdmissionState {
     pub rates: PerSignal<RateLimiter>,
     /// Limits the bytes of lines of ingestion policies that have a rate of their own.
     pub policy_rates: lines::PolicyRates,
+    /// The part of these rates that this process may use in a cluster.
+    pub rate_shares: RateShares,
     /// Room for others while a service uses up the rate limit.
     pub rate_reserve: PerSignal<RateReserve>,
     /// Samples that tenants have sent.

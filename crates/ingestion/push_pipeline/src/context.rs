@@ -38,8 +38,6 @@ pub struct PushParts {
     pub memory: ByteBudget,
     /// Memory limit of the whole process.
     pub process_bytes_max: u64,
-    /// Returns the number of nodes among which the rates in `limits` are divided.
-    pub distributors: Box<dyn Fn() -> usize + Send + Sync>,
     /// Caches and rate limiters of admission.
     pub admission: Arc<AdmissionState>,
     /// The ingest rules in force.

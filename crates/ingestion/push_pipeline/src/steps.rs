@@ -10,7 +10,7 @@ use base::unit::Period;
 use http::StatusCode;
 use ingest_rules::{AdmittedBatch, RuleOutcome};
 use model::Batch;
-use push_admission::{Discard, RateLimit};
+use push_admission::{Discard, RateKey, RateLimit};
 use std::sync::Arc;
 use wire::port::{PushError, PushOutcome};
 
@@ -163,10 +163,8 @@ async fn append_within_rate<R: AdmittedRows>(
         && !push.is_backfill
         && let Some((limit, size)) = rows.rate(&push.limits)
     {
-        let refused = streams_above_rate(context, push, batch, limit, size).map_err(|error| {
-            crate::lines::count_rate_limited(context, push, batch, &error);
-            with_share_note(context, push, error.into())
-        })?;
+        let refused = streams_above_rate(context, push, batch, limit, size)
+            .inspect_err(|error| crate::lines::count_rate_limited(context, push, batch, error))?;
         if !refused.is_empty() {
             // Store the streams that fit now, so that they are kept even if the sender gives up retrying the whole push. Lines
             // that get their times from the server are excepted: they would be stored twice if another node took the retry.
@@ -174,24 +172,11 @@ async fn append_within_rate<R: AdmittedRows>(
                 let others = admitted.clone().narrowed(|batch| batch.without_streams(&refused));
                 store.append(&others).await?;
             }
-            return Err(with_share_note(context, push, rows.above_rate(context, push)));
+            return Err(rows.above_rate(context, push));
         }
     }
     let ack = store.append(admitted).await?;
     rows.finish(context, push, &ack).await
-}
-
-/// Says in the rejection of a push by a rate limit that the number in it is only the share of this node, if it is.
-fn with_share_note(context: &PushContext, push: &Push, mut error: PushError) -> PushError {
-    let count = (context.parts().distributors)();
-    if count > 1 && push.limits.ingestion_rate_strategy == "global" {
-        let note = format!(
-            "; this rate is 1/{count} of the tenant's limit, which is divided equally among {count} nodes: spread the pushes over \
-             all nodes, or set ingestion_rate_strategy: local to allow the whole limit on each"
-        );
-        error.text.extend(note.as_bytes());
-    }
-    error
 }
 
 /// Ascending positions of the streams for which the tenant's `limit` has no room. `size` is that of the whole batch.
@@ -206,8 +191,11 @@ fn streams_above_rate(
     size: u64,
 ) -> base::Result<Vec<usize>> {
     let (admission, signal, now_ns) = (context.admission(), batch.signal(), context.clock().now_ns());
-    let counted = admission.policy_rates.take(batch, &push.policies, &push.limits, now_ns)?;
+    let shares = &admission.rate_shares;
+    let counted = admission.policy_rates.take(batch, &push.policies, &push.limits, shares, now_ns)?;
     let tokens = limit.tokens_of(counted.as_ref().map_or(size, |counted| counted.bytes));
+    let key = RateKey { tenant: push.tenant.clone(), signal, policy: None };
+    let limit = shares.share(key, &push.limits, limit, tokens, now_ns);
     if admission.rates[signal].try_take(&push.tenant, limit, tokens, now_ns) {
         return Ok(Vec::new());
     }

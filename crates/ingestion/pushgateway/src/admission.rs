@@ -159,8 +159,12 @@ impl Admission {
     fn take_rate(&self, samples: u64) -> Result<()> {
         let Self { environment, tenant, limits, .. } = self;
         let Some(limit) = RateLimit::of_samples(limits) else { return Ok(()) };
-        let rates = &environment.admission.rates[Signal::Sample];
-        if rates.try_take(tenant, limit, limit.tokens_of(samples), environment.clock.now_ns()) {
+        let (admission, tokens, now_ns) =
+            (&environment.admission, limit.tokens_of(samples), environment.clock.now_ns());
+        let key =
+            push_admission::RateKey { tenant: Tenant::clone(tenant), signal: Signal::Sample, policy: None };
+        let share = admission.rate_shares.share(key, limits, limit, tokens, now_ns);
+        if admission.rates[Signal::Sample].try_take(tenant, share, tokens, now_ns) {
             return Ok(());
         }
         count_discarded(&environment.registry, tenant, SampleRejectReason::RateLimited, samples);

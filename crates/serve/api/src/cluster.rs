@@ -92,11 +92,6 @@ pub trait Cluster: Send + Sync {
         (0, 1)
     }
 
-    /// Number of nodes that share the rate limits of tenants.
-    fn distributors(&self) -> usize {
-        1
-    }
-
     /// All members, ordered by name, this node included.
     fn members(&self) -> Vec<MemberInfo>;
 

@@ -176,7 +176,7 @@ struct Inner {
 
 fn push_context(parts: &ContextParts, metrics: &GuardedStore) -> PushContext {
     let ContextParts { core, access, services, .. } = parts;
-    let (own_changes, cluster) = (services.own_changes.clone(), parts.cluster.clone());
+    let own_changes = services.own_changes.clone();
     PushContext::new(PushParts {
         config: core.config.clone(),
         limits: core.limits.clone(),
@@ -186,7 +186,6 @@ fn push_context(parts: &ContextParts, metrics: &GuardedStore) -> PushContext {
         pool: core.pool.clone(),
         memory: ByteBudget::new("push", core.config.memory_plan().push_bytes),
         process_bytes_max: core.config.memory_limit().bytes,
-        distributors: Box::new(move || cluster.distributors()),
         admission: core.admission.clone(),
         tenant_rules: services.tenant_rules.clone(),
         stores: core.stores.clone().map(|store| AdmittedAppend::new(store.append)),

@@ -1,41 +1,49 @@
-//! Rate limits that the nodes of a cluster divide among them.
+//! Rate limits that the nodes of a cluster keep together.
 
-use crate::harness::{Server, free_ports, http_client, now_ns, wait_for};
+use crate::harness::{Server, TestClock, free_ports, http_client, now_ns};
 use serde_json::json;
+use std::time::Duration;
 
-/// Pushes until one is rejected, and returns the reason.
-async fn rejection(node: &Server) -> String {
-    wait_for("a rejected push", async || {
-        let stream = json!({"stream": {"app": "shop"}, "values": [[now_ns().to_string(), "x".repeat(2000)]]});
-        let request = http_client().post(format!("{}/loki/api/v1/push", node.url()));
-        let request = request.header("x-scope-orgid", "t").header("content-type", "application/json");
-        let response = request.body(json!({"streams": [stream]}).to_string()).send().await.unwrap();
-        if response.status() == 429 { response.text().await.ok() } else { None }
-    })
-    .await
+/// Pushes a line of 1,000 bytes, and returns whether it was accepted.
+async fn push(node: &Server) -> bool {
+    let stream = json!({"stream": {"app": "shop"}, "values": [[now_ns().to_string(), "x".repeat(1000)]]});
+    let request = http_client().post(format!("{}/loki/api/v1/push", node.url()));
+    let request = request.header("x-scope-orgid", "t").header("content-type", "application/json");
+    let status = request.body(json!({"streams": [stream]}).to_string()).send().await.unwrap().status();
+    assert!(status == 204 || status == 429, "{status}");
+    status == 204
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_rejection_says_that_it_names_the_share_of_one_node() {
-    let (bucket, ports) = (tempfile::tempdir().unwrap(), free_ports::<2>());
+#[tokio::test]
+async fn one_node_can_use_the_whole_limit_and_all_together_get_no_more() {
+    let clock = TestClock::start();
+    let (bucket, ports) = (tempfile::tempdir().unwrap(), free_ports::<3>());
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
-    let [mut a, mut b] = [("a", ports[0], "global"), ("b", ports[1], "local")].map(|(name, port, strategy)| {
-        let node = Server::node(name, "all", bucket.path(), port, &join);
+    let mut nodes = [("a", ports[0]), ("b", ports[1]), ("c", ports[2])]
+        .map(|(name, port)| Server::node(name, "all", bucket.path(), port, &join));
+    for node in &mut nodes {
+        // A little more than one line a second.
         node.change_config(|config| {
-            config["limits_config"] = json!({
-                "ingestion_rate_mb": 0.0001, "ingestion_burst_size_mb": 0.001, "ingestion_rate_strategy": strategy,
-            });
+            config["limits_config"] = json!({"ingestion_rate_mb": 0.001, "ingestion_burst_size_mb": 0.004});
         });
-        node
-    });
-    tokio::join!(a.start(), b.start());
-    for node in [&a, &b] {
-        node.wait_for_ring(&[("a", "ACTIVE"), ("b", "ACTIVE")]).await;
+        node.start().await;
     }
-    let (divided, whole) = (rejection(&a).await, rejection(&b).await);
-    assert!(
-        divided.contains("limit: 52 bytes") && divided.contains("1/2 of the tenant's limit"),
-        "{divided}"
-    );
-    assert!(whole.contains("limit: 104 bytes") && !whole.contains("divided"), "{whole}");
+    for node in &nodes {
+        node.wait_for_ring(&[("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")]).await;
+    }
+    let accepted_in = async |seconds: u32, nodes: &[Server]| {
+        let mut accepted = 0;
+        for _ in 0..seconds {
+            clock.advance(Duration::from_secs(1)).await;
+            for node in nodes {
+                accepted += u32::from(push(node).await);
+            }
+        }
+        accepted
+    };
+    assert_eq!(accepted_in(30, &nodes[..1]).await, 30);
+    // This uses up the bursts.
+    accepted_in(15, &nodes).await;
+    let accepted = accepted_in(30, &nodes).await;
+    assert!((27..=36).contains(&accepted), "{accepted}");
 }

@@ -423,7 +423,7 @@ fn a_tenant_inherits_the_ingestion_policies_that_it_does_not_name() {
         parse_overrides("overrides: {t: {block_ingestion_policy_until: {c: 0}}}", &defaults).unwrap();
     let until = &tenants["t"].block_ingestion_policy_until;
     assert_eq!((until["a.b"].as_str(), until["c"].as_str()), ("2099-01-01T00:00:00Z", ""));
-    assert_eq!(tenants["t"].part(3).policy_override_limits["c"].ingestion_rate_mb, Some(2.0));
+    assert_eq!(tenants["t"].policy_override_limits["c"].ingestion_rate_mb, Some(6.0));
 }
 
 #[test]

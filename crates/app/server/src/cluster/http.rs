@@ -239,10 +239,6 @@ impl Cluster for HttpCluster {
         Box::pin(self.forward_to(owners, role, request))
     }
 
-    fn distributors(&self) -> usize {
-        super::shared_limits::distributors(&self.members.view())
-    }
-
     fn position(&self, role: Role) -> (usize, usize) {
         let (view, own) = (self.members.view(), self.members.own().name.clone());
         // Positions stay the same while a member is unfit.

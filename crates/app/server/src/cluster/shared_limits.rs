@@ -1,12 +1,27 @@
 //! Limits that all distributors keep together.
 
+use super::ClusterNode;
+use super::peer_reports::PeerReports;
+use base::Clock;
 use cluster::Members;
 use cluster::member::{Role, State};
 use cluster::view::View;
 use model::{Limits, Tenant, TenantLimits};
 use parking_lot::Mutex;
+use push_admission::{AdmissionState, RateDemands};
+use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::time::Duration;
+
+/// Time between two questions about the demands on rate limits, while this node needs the answers.
+const DEMANDS_INTERVAL: Duration = Duration::from_secs(1);
+
+#[derive(Serialize, Deserialize)]
+struct DemandReport {
+    node: Arc<str>,
+    demands: RateDemands,
+}
 
 /// Limits of a tenant with the part that belongs to one distributor.
 struct Part {
@@ -21,7 +36,7 @@ pub fn divide(limits: TenantLimits, members: Members) -> TenantLimits {
     let parts: Mutex<HashMap<Tenant, Part>> = Mutex::default();
     Arc::new(move |tenant| {
         let whole = limits(tenant);
-        let distributors = distributors(&members.view());
+        let distributors = distributors(&members.view()).count();
         if distributors < 2 {
             return whole;
         }
@@ -38,18 +53,55 @@ pub fn divide(limits: TenantLimits, members: Members) -> TenantLimits {
     })
 }
 
-/// Number of nodes that share the limits.
-pub fn distributors(view: &View) -> usize {
+/// Names of the nodes that share the limits.
+fn distributors(view: &View) -> impl Iterator<Item = &Arc<str>> {
     let healthy = view.members().iter().filter(|status| status.is_healthy).map(|status| &status.member);
     healthy
         .filter(|member| member.state == State::Active && member.roles.contains(&Role::Distributor))
-        .count()
+        .map(|member| &member.name)
+}
+
+impl ClusterNode {
+    /// Lets `admission` use the part of each rate limit that the other distributors leave.
+    pub fn share_rates(&self, admission: &Arc<AdmissionState>, clock: &Clock) {
+        if self.network.is_none() {
+            return;
+        }
+        let (node, own, own_clock) = (self.name(), admission.clone(), clock.clone());
+        let report = move || {
+            vec![DemandReport { node: node.clone(), demands: own.rate_shares.demands(own_clock.now_ns()) }]
+        };
+        let reports = Arc::new(PeerReports::new(self, "rate_demands", report));
+        let (admission, members, clock) = (admission.clone(), self.members.clone(), clock.clone());
+        task::spawn_restarting("rate_demands", move || {
+            follow_demands(admission.clone(), reports.clone(), members.clone(), clock.clone())
+        });
+    }
+}
+
+async fn follow_demands(
+    admission: Arc<AdmissionState>,
+    reports: Arc<PeerReports<DemandReport>>,
+    members: Members,
+    clock: Clock,
+) {
+    loop {
+        let view = members.view();
+        let peers: Vec<&Arc<str>> = distributors(&view).filter(|name| !view.is_own(name)).collect();
+        if admission.rate_shares.update(peers.len(), clock.now_ns()) {
+            let (answers, _) = reports.collect().await;
+            let of_peers = answers.into_iter().filter(|answer| peers.contains(&&answer.node));
+            admission
+                .rate_shares
+                .set_answers(of_peers.map(|answer| answer.demands).collect(), clock.now_ns());
+        }
+        tokio::time::sleep(DEMANDS_INTERVAL).await;
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use base::Clock;
     use cluster::member::Member;
 
     fn member(name: &str) -> Member {
@@ -57,19 +109,14 @@ mod tests {
     }
 
     #[test]
-    fn distributors_share_the_rates() {
+    fn distributors_share_the_series_of_span_metrics() {
         let members = Members::new(member("a"), Clock::manual(0));
         let limits = divide(Limits::default().fixed(), members.clone());
         let tenant = Tenant::single();
         let whole = limits(&tenant);
-        assert_eq!(whole.ingestion_rate_mb, 4.0);
         let other = Members::new(member("b"), Clock::manual(0));
         members.merge(other.read(|membership, now_ns| membership.news_of(&["b".into()], now_ns))).unwrap();
         let part = limits(&tenant);
-        assert_eq!(
-            (part.ingestion_rate_mb, part.ingestion_burst_size_mb),
-            (2.0, whole.ingestion_burst_size_mb)
-        );
         assert_eq!(part.metrics_generator_max_active_series * 2, whole.metrics_generator_max_active_series);
         assert!(Arc::ptr_eq(&part, &limits(&tenant)));
     }

@@ -2,10 +2,11 @@
 
 use super::{LineTotals, rate_error, rate_of_megabytes};
 use crate::rate_limiter::{BUCKETS_MAX, IDLE_NS};
+use crate::{RateKey, RateShares};
 use base::{Result, TokenBucket};
 use hashbrown::HashMap;
 use model::batch::BatchStream;
-use model::{Batch, DETECTED_LEVEL, IngestionPolicies, Limits, Tenant};
+use model::{Batch, DETECTED_LEVEL, IngestionPolicies, Limits, Signal, Tenant};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 
@@ -38,6 +39,7 @@ impl PolicyRates {
         batch: &Batch,
         policies: &IngestionPolicies,
         limits: &Limits,
+        shares: &RateShares,
         now_ns: i64,
     ) -> Result<Option<TenantStreams>> {
         if !policies.any(|own| own.ingestion_rate_mb.is_some()) {
@@ -64,8 +66,10 @@ impl PolicyRates {
                 buckets.retain(|_, bucket| now_ns.saturating_sub(bucket.filled_ns) < IDLE_NS);
             }
             let mut bucket = buckets.get(&key).copied().unwrap_or(TokenBucket::full(limit.burst, now_ns));
-            bucket.fill(limit.per_second, limit.burst, now_ns);
-            if !bucket.try_take(limit.tokens_of(totals.bytes) as f64) {
+            let tokens = limit.tokens_of(totals.bytes);
+            let rate = RateKey { tenant: key.0.clone(), signal: Signal::Line, policy: Some(key.1.clone()) };
+            bucket.fill(shares.share(rate, limits, limit, tokens, now_ns).per_second, limit.burst, now_ns);
+            if !bucket.try_take(tokens as f64) {
                 return Err(rate_error(&format!("{}, policy {name}", batch.tenant()), limit, totals));
             }
             changed.push((key, bucket));
