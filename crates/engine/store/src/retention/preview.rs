@@ -65,8 +65,17 @@ pub fn expired_rows<'a>(
             for meta in state.blocks(tenant, TimeRange::ALL) {
                 let (rules, pinned) = (rules.clone(), pinned.overlapping(meta.min_ns, meta.max_ns));
                 let (removed, kept) = (Tally::NONE, Tally::of(&meta));
-                let block =
-                    BlockPreview { meta, rules, pinned, now_ns, kept_from_ns: i64::MIN, removed, kept };
+                let block = BlockPreview {
+                    meta,
+                    rules,
+                    pinned,
+                    now_ns,
+                    kept_from_ns: i64::MIN,
+                    has_rules_applied: false,
+                    is_trimmed: false,
+                    removed,
+                    kept,
+                };
                 blocks.insert(block.meta.name.clone(), block);
             }
         }
@@ -89,6 +98,19 @@ pub fn expired_rows<'a>(
     })
 }
 
+/// A step of a pass. Each sees the sizes that the one before has left, so their order decides what a size limit removes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Step {
+    /// Removes whole blocks without pins, which a server does while it still rewrites others.
+    Remove,
+    /// Applies the rules for streams and for single rows.
+    Rules,
+    /// Trims the blocks with pins.
+    Trim,
+    /// Cuts the blocks of several days that are beyond the size limit.
+    Cut,
+}
+
 /// Applies passes to `blocks`, by their names, until one removes nothing. Returns whether the size limit has met a rewritten block.
 async fn run_passes(
     bucket: &Bucket,
@@ -97,33 +119,28 @@ async fn run_passes(
     size_max: u64,
     now_ns: i64,
 ) -> Result<bool> {
-    let mut is_first = true;
     loop {
-        let remaining = blocks.values().filter_map(BlockPreview::remaining).collect();
-        let ExpiredBlocks { whole, mut cut } =
-            super::expired_blocks(remaining, rules_by_tenant, size_max, now_ns);
-        // Blocks are cut only after they have lost their expired streams.
-        cut.retain(|_| !is_first);
-        let limits = whole
-            .iter()
-            .map(|meta| (meta, i64::MAX))
-            .chain(cut.iter().map(|(meta, time_ns)| (meta, *time_ns)));
-        let limits: HashMap<&str, i64> =
-            limits.map(|(meta, time_ns)| (meta.name.as_str(), time_ns)).collect();
-        let mut has_changed = is_first;
-        for (name, block) in &mut *blocks {
-            let kept_from_ns = limits.get(name.as_str()).copied().unwrap_or(i64::MIN);
-            if is_first || kept_from_ns > block.kept_from_ns {
-                block.kept_from_ns = kept_from_ns;
-                block.apply(bucket).await?;
-                has_changed = true;
+        let mut has_changed = false;
+        for step in [Step::Remove, Step::Rules, Step::Trim, Step::Cut] {
+            let remaining = blocks.values().filter_map(BlockPreview::remaining).collect();
+            let ExpiredBlocks { whole, cut } =
+                super::expired_blocks(remaining, rules_by_tenant, size_max, now_ns);
+            let limits: HashMap<&str, i64> = match step {
+                Step::Remove | Step::Trim => whole.iter().map(|meta| (&*meta.name, i64::MAX)).collect(),
+                Step::Rules => HashMap::new(),
+                Step::Cut => cut.iter().map(|(meta, time_ns)| (&*meta.name, *time_ns)).collect(),
+            };
+            for (name, block) in &mut *blocks {
+                if block.take(step, limits.get(name.as_str()).copied().unwrap_or(i64::MIN)) {
+                    block.apply(bucket).await?;
+                    has_changed = true;
+                }
             }
         }
         if !has_changed || size_max == 0 {
             let is_rewritten = |block: &BlockPreview| block.removed.0.rows > 0 && block.kept.0.rows > 0;
             return Ok(size_max > 0 && blocks.values().any(is_rewritten));
         }
-        is_first = false;
     }
 }
 
@@ -159,11 +176,30 @@ struct BlockPreview {
     now_ns: i64,
     /// Older rows are removed unless they are pinned; `i64::MAX` if the whole block has expired.
     kept_from_ns: i64,
+    /// Whether it has been through [`Step::Rules`].
+    has_rules_applied: bool,
+    /// Whether it has pins, and has been through [`Step::Trim`].
+    is_trimmed: bool,
     removed: Tally,
     kept: Tally,
 }
 
 impl BlockPreview {
+    /// Notes `step`, which keeps the rows from `kept_from_ns`. Returns whether it may remove more rows than the steps before.
+    fn take(&mut self, step: Step, kept_from_ns: i64) -> bool {
+        let is_first = match step {
+            _ if self.kept.0.rows == 0 => return false,
+            Step::Remove if !self.pinned.is_empty() => return false,
+            Step::Trim if self.pinned.is_empty() => return false,
+            Step::Rules => !std::mem::replace(&mut self.has_rules_applied, true),
+            Step::Trim => !std::mem::replace(&mut self.is_trimmed, true),
+            Step::Remove | Step::Cut => false,
+        };
+        let keeps_less = kept_from_ns > self.kept_from_ns;
+        self.kept_from_ns = self.kept_from_ns.max(kept_from_ns);
+        is_first || keeps_less
+    }
+
     /// The block that the kept rows would make, with an estimate of its size.
     fn remaining(&self) -> Option<Arc<BlockMeta>> {
         let (Tally(kept), Tally(removed), meta) = (self.kept, self.removed, &self.meta);
@@ -225,7 +261,7 @@ impl BlockPreview {
     fn row_deletions(&self) -> Vec<Arc<dyn Deletion>> {
         let (meta, rules, now_ns) = (&*self.meta, self.rules.as_ref(), self.now_ns);
         let cut = (self.kept_from_ns > i64::MIN).then(|| RowRetention::before(meta, self.kept_from_ns));
-        let trimmed = expired_beside_pins(meta, rules, false, now_ns).filter(|_| !self.pinned.is_empty());
+        let trimmed = expired_beside_pins(meta, rules, false, now_ns).filter(|_| self.is_trimmed);
         let is_due = |rows: &RowRetention| {
             rows.due_hash(meta).is_some_and(|hash| missing_mark(meta, hash, &self.pinned).is_some())
         };
