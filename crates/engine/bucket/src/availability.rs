@@ -9,6 +9,9 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+/// Time for which a bucket counts as full. A put that succeeds does not end it, because a small object may fit where no block does.
+const FULL_FOR: Duration = Duration::from_secs(180);
+
 /// Whether the bucket answers.
 #[derive(Debug)]
 pub struct Availability {
@@ -19,6 +22,8 @@ pub struct Availability {
     failed: [AtomicBool; 2],
     /// Whether a listing has got status 404, and no request has succeeded since.
     is_bucket_missing: AtomicBool,
+    /// Time of the last put that the store has rejected for its quota.
+    full_at: Mutex<Option<Instant>>,
     /// The last probe, which all readers share.
     pub probe: Mutex<Option<Probe>>,
     gauge: Gauge,
@@ -50,6 +55,7 @@ impl Availability {
             answers: AtomicU64::new(0),
             failed: Default::default(),
             is_bucket_missing: AtomicBool::new(false),
+            full_at: Mutex::default(),
             probe: Mutex::default(),
             gauge,
         }
@@ -73,6 +79,16 @@ impl Availability {
     /// Whether the bucket itself is not found, so that status 404 says nothing about an object.
     pub fn is_bucket_missing(&self) -> bool {
         self.is_bucket_missing.load(Ordering::Relaxed)
+    }
+
+    /// Notes that the store has rejected a put for its quota.
+    pub fn note_full(&self) {
+        *self.full_at.lock() = Some(Instant::now());
+    }
+
+    /// Whether that has happened lately.
+    pub fn is_full(&self) -> bool {
+        self.full_at.lock().is_some_and(|at| at.elapsed() < FULL_FOR)
     }
 
     /// Number that grows with each answer.

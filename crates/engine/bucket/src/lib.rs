@@ -59,7 +59,7 @@ pub use peer_caches::PeerCaches;
 pub use read_only::ReadOnlyBucket;
 pub use repairs::Repairs;
 pub use trial::Trial;
-pub use write_failures::{WriteFailure, copy_error};
+pub use write_failures::{WriteFailure, copy_error, is_full_bucket};
 
 use backend::Backend;
 use base::metrics::Registry;

@@ -317,6 +317,10 @@ impl RequestExecutor {
         };
         // Only the text of `e` is kept: the error itself may hold a response with its connection.
         let error = Error::new(kind, format!("{}: {} {name}: {e}", self.address, operation.name()));
+        if crate::is_full_bucket(&error) {
+            self.availability.note_full();
+            return error;
+        }
         match WrongSetting::of(e) {
             Some(advice) => error.with_source(advice),
             None if is_disk_full(e) => error.with_reason(ErrorReason::DiskFull),

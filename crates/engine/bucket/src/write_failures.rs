@@ -12,8 +12,8 @@ use tokio::time::Instant;
 /// Parts of the answers with which Ceph, MinIO, Garage and Backblaze B2 reject a put to a full bucket.
 const FULL_BUCKET: [&str; 4] =
     ["quotaexceeded</code>", "storagefull</code>", " quota is reached", "storage cap exceeded"];
-const FULL_BUCKET_CAUSE: &str = "the bucket is full, and retention cannot free it, because it must write first; raise the bucket's \
-                                 quota or add space, and then shorten the retention period";
+const FULL_BUCKET_CAUSE: &str =
+    "the bucket is full; raise the bucket's quota, add space, or shorten the retention period";
 
 /// The failing writes of a process.
 pub(crate) type WriteFailures = Mutex<Vec<Weak<WriteFailure>>>;
@@ -44,6 +44,13 @@ impl WriteFailure {
     }
 }
 
+/// Whether `error` is the answer of an object store that is at its quota, or has no space.
+pub fn is_full_bucket(error: &Error) -> bool {
+    let text = error.to_string().to_ascii_lowercase();
+    let answer = text.split_once("status code: ").map_or("", |(_, answer)| answer);
+    FULL_BUCKET.iter().any(|sign| answer.contains(sign))
+}
+
 /// The part of `error` that anybody may see, if it is of a known kind.
 pub(crate) fn public_cause(error: &Error) -> Option<String> {
     let has_timed_out =
@@ -52,9 +59,7 @@ pub(crate) fn public_cause(error: &Error) -> Option<String> {
     let text = error.to_string();
     let word_after = |mark: &str| text.split_once(mark)?.1.split(|c: char| !c.is_ascii_alphanumeric()).next();
     let system_error = word_after("(os error ").and_then(|number| number.parse::<i32>().ok());
-    let lower_case = text.to_ascii_lowercase();
-    let answer = lower_case.split_once("status code: ").map_or("", |(_, answer)| answer);
-    if FULL_BUCKET.iter().any(|sign| answer.contains(sign)) {
+    if is_full_bucket(error) {
         return Some(FULL_BUCKET_CAUSE.to_owned());
     }
     Some(match (word_after("status code: "), word_after("<Code>"), system_error) {
@@ -90,6 +95,11 @@ impl Bucket {
         all.retain(|known| known.strong_count() > 0);
         all.push(Arc::downgrade(&failure));
         failure
+    }
+
+    /// Whether the store has rejected a put for its quota in the last minutes.
+    pub fn is_full(&self) -> bool {
+        self.inner.requests.availability.is_full()
     }
 
     /// The writes that are failing, the oldest first.

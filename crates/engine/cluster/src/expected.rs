@@ -221,13 +221,20 @@ impl ExpectedMembers {
         }
     }
 
-    /// A compactor whose gossip record is ahead of its entry counts with both settings.
+    /// A compactor whose gossip record is ahead of its entry counts with both settings. While the bucket is full, the entry cannot
+    /// follow, and its settings would forbid the shorter retention that frees the bucket.
     fn peer_retention_in(&self, roster: &Roster, revision: &Revision, view: &View) -> Vec<PeerRetention> {
         let stored = roster.iter().filter(|(_, member)| member.has_role(Role::Compactor));
         let mut peers: BTreeMap<_, _> =
             stored.map(|(name, member)| ((name, &member.retention), member.has_left)).collect();
         for member in view.members().iter().filter(|status| status.is_healthy).map(|status| &status.member) {
             if member.state != State::Leaving && member.configured_roles().contains(&Role::Compactor) {
+                if let Some(entry) = roster.get(&member.name)
+                    && entry.incarnation <= member.incarnation
+                    && self.record.is_bucket_full()
+                {
+                    peers.remove(&(&member.name, &entry.retention));
+                }
                 peers.insert((&member.name, &member.retention), false);
             }
         }

@@ -69,6 +69,11 @@ impl InstallationRecord {
         self.known.subscribe()
     }
 
+    /// Whether the bucket's quota may keep the record from being changed.
+    pub(crate) fn is_bucket_full(&self) -> bool {
+        self.bucket.is_full()
+    }
+
     /// Reads the newest revision, which costs one listing, and puts the record back if the bucket has lost it.
     ///
     /// # Errors

@@ -28,8 +28,8 @@ const COPIES_INTERVAL: Period = Period::seconds(10);
 const LOST_BLOCKS_INTERVAL: Period = Period::seconds(10);
 /// Maximum interval between searches for rows beyond their retention period.
 const RETENTION_INTERVAL: Period = Period(10 * MINUTE_NS);
-/// Replaces [`RETENTION_INTERVAL`] while the disk is full, for blocks that have to be rewritten. Whole blocks are removed by
-/// [`crate::disk_space`].
+/// Replaces [`RETENTION_INTERVAL`] while the bucket or the disk is full. On a disk it concerns blocks that have to be rewritten,
+/// because whole blocks are removed by [`crate::disk_space`].
 const URGENT_RETENTION_INTERVAL: Period = Period(MINUTE_NS);
 
 /// Longest time from the start of a failed round to the next one. It is shorter than the wait of the alert about the failure, so that
@@ -253,9 +253,11 @@ async fn wait_for_confirmed_time(engine: &Engine) -> i64 {
 async fn run_retention_loop(engine: &Engine) {
     let now_ns = wait_for_confirmed_time(engine).await;
     let mut retention = Schedule::new(retention_interval(engine), now_ns);
+    let mut urgent = Schedule::new(retention_interval(engine).min(URGENT_RETENTION_INTERVAL), now_ns);
     loop {
         let now_ns = engine.clock.confirmed_ns();
-        if retention.is_due(now_ns) {
+        let is_urgent = urgent.is_due(now_ns) && engine.bucket.is_full();
+        if retention.is_due(now_ns) || is_urgent {
             let round = engine.retain(now_ns);
             retention.retry_if(engine.run_round("remove blocks beyond their retention period", round).await);
         }

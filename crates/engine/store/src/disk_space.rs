@@ -12,15 +12,13 @@ use crate::block::BlockMeta;
 use crate::catalogue::{Change, Tombstone};
 use crate::compact::CompactionMode;
 use crate::engine::{Engine, Phase};
+use crate::retention::DELETE_DELAY;
 use crate::retention::pinned::PinReader;
 use crate::retention_rules::RowRetention;
-use base::unit::{DAY_NS, Period};
+use base::unit::DAY_NS;
 use base::{ErrorReason, Result};
 use model::{BoxFuture, PerSignal, PinnedRows};
 use std::sync::Arc;
-
-/// Time for which removed blocks stay if space is short. Queries that read them have ended then, as a rule.
-const DELETE_DELAY: Period = Period::seconds(60);
 
 /// Age of the newest rows that can be removed. Another program may have filled the disk, and nothing that is deleted here would help.
 const KEPT_NS: i64 = DAY_NS;
@@ -168,8 +166,8 @@ impl Engine {
         deleted.map(drop)
     }
 
-    /// Removes blocks from the catalogue whose rows retention has given up. If the disk has no space for that entry, some of their
-    /// objects are deleted first. Until the entry is written, a query that needs one fails as with a lost block.
+    /// Removes blocks from the catalogue whose rows retention has given up. If the disk or the bucket has no space for that
+    /// entry, some of their objects are deleted first. Readers excuse those by [`Engine::has_expired`].
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`].
@@ -179,7 +177,8 @@ impl Engine {
         }
         let (change, mut deleted) = (Change { removed, ..Change::default() }, 0);
         while let Err(error) = self.catalogue.commit(&change).await {
-            if error.reason() != Some(ErrorReason::DiskFull) || deleted == change.removed.len() {
+            let is_full = error.reason() == Some(ErrorReason::DiskFull) || bucket::is_full_bucket(&error);
+            if !is_full || deleted == change.removed.len() {
                 return Err(error);
             }
             // Twice as many each time, because every attempt takes a while.

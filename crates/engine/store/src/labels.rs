@@ -48,9 +48,8 @@ pub async fn label_texts(engine: &Arc<Engine>, query: StreamQuery, part: LabelPa
         let (query, part, texts) = (query.clone(), part.clone(), texts.clone());
         async move {
             let completeness = query.completeness.clone();
-            add_block_texts(engine, &meta, query, part, texts)
-                .await
-                .or_else(|error| engine.skip_unreadable(&meta, error, &completeness))
+            let Err(error) = add_block_texts(engine, &meta, query, part, texts).await else { return Ok(()) };
+            engine.skip_unreadable(&meta, error, &completeness).await
         }
     });
     blocks.buffer_unordered(PARALLEL_BLOCKS).try_collect::<()>().await?;

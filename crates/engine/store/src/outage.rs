@@ -153,16 +153,22 @@ impl Engine {
         self.pool.run(move || state.encode_for_peer(signal, now_ns)).await?
     }
 
-    /// Handles an error of reading a block. The caller continues without a block that is damaged or out of reach.
+    /// Handles an error of reading a block. The caller continues without a block that is damaged, out of reach or expired.
     ///
     /// # Errors
     /// Errors of [`skip_damaged`].
-    pub fn skip_unreadable(&self, meta: &BlockMeta, error: Error, completeness: &Completeness) -> Result<()> {
+    pub async fn skip_unreadable(
+        &self,
+        meta: &BlockMeta,
+        error: Error,
+        completeness: &Completeness,
+    ) -> Result<()> {
         match error.kind() {
             base::ErrorKind::Unavailable if !self.bucket.is_outage(&error) => Err(error),
             base::ErrorKind::Unavailable => {
                 self.report_outage(error, "some blocks of this time range", completeness)
             }
+            base::ErrorKind::Corrupt if self.has_expired(meta).await => Ok(()),
             _ => skip_damaged(meta, DamagedPart::Block, error, &self.lost_blocks, completeness),
         }
     }

@@ -27,6 +27,9 @@ use tenant_rules::RulesByTenant;
 /// `compactor.retention_delete_delay` would keep a compactor that often restarts from deleting anything.
 const LAST_READ_NS: i64 = 20 * MINUTE_NS;
 
+/// Time for which removed blocks stay if space is short. Queries that read them have ended then, as a rule.
+pub(crate) const DELETE_DELAY: Period = Period::seconds(60);
+
 /// Result of applying retention.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RetentionStats {
@@ -135,6 +138,27 @@ impl Engine {
         Ok(expired_blocks(self.own_blocks(scope).await?, &mut self.retention_rules(), size_max, now_ns))
     }
 
+    /// Whether retention removes this whole block in its next round. Its object may be gone already, which is no loss. Every process
+    /// has to decide that by itself, because a full bucket takes no entry that could tell it.
+    pub(crate) fn has_expired<'a>(&'a self, meta: &'a BlockMeta) -> BoxFuture<'a, bool> {
+        Box::pin(async move {
+            if !self.config.compactor.retention_enabled || !self.clock.has_confirmed_time() {
+                return false;
+            }
+            let (now_ns, state) = (self.clock.confirmed_ns(), self.catalogue.state());
+            let size_max = (self.size_limits)().block_bytes[self.signal];
+            // Blocks that the state lacks could only make more of them expire.
+            let blocks = if size_max > 0 && state.has(&meta.tenant, &meta.name) {
+                state.known_blocks().cloned().collect()
+            } else {
+                vec![Arc::new(meta.clone())]
+            };
+            let whole = expired_blocks(blocks, &mut self.retention_rules(), size_max, now_ns).whole;
+            whole.iter().any(|one| one.name == meta.name)
+                && PinReader::new(self, now_ns).is_unpinned(meta).await
+        })
+    }
+
     /// Removes own blocks that are beyond their retention period at `now_ns`. The leader then deletes the objects that were
     /// removed long enough ago.
     ///
@@ -170,13 +194,14 @@ impl Engine {
     }
 
     /// Deletes the objects of blocks that were removed at least `compactor.retention_delete_delay` before
-    /// `now_ns`, and returns their number.
+    /// `now_ns`, and returns their number. A full bucket shortens that delay.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`]. The next call deletes the remaining objects.
     pub fn delete_removed(&self, now_ns: i64) -> BoxFuture<'_, Result<usize>> {
         Box::pin(async move {
-            self.delete_removed_after(now_ns, self.config.compactor.retention_delete_delay).await
+            let usual = self.config.compactor.retention_delete_delay;
+            self.delete_removed_after(now_ns, if self.bucket.is_full() { DELETE_DELAY } else { usual }).await
         })
     }
 

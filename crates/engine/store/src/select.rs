@@ -178,11 +178,10 @@ pub async fn streams(
             (query.clone(), concerning(&deletions, (meta.received_min_ns, meta.received_max_ns)));
         async move {
             let completeness = query.completeness.clone();
-            let streams = block_streams(engine, &meta, query)
-                .await
-                .map(Some)
-                .or_else(|error| engine.skip_unreadable(&meta, error, &completeness).map(|()| None));
-            streams.map(|found| found.map(|(streams, lease)| (remaining(streams, &deletions), lease)))
+            match block_streams(engine, &meta, query).await {
+                Ok((streams, lease)) => Ok(Some((remaining(streams, &deletions), lease))),
+                Err(error) => engine.skip_unreadable(&meta, error, &completeness).await.map(|()| None),
+            }
         }
     });
     let mut blocks = blocks.buffer_unordered(PARALLEL_BLOCKS);

@@ -145,9 +145,12 @@ async fn find_sums(
             let block = engine.block_cache.get(meta, &selection.stats, &RoundTrips::default()).await?;
             engine.pool.run(move || possible_sums(&block, &matchers, range)).await?
         };
-        found.await.or_else(|error| {
-            engine.skip_unreadable(meta, error, &selection.completeness).map(|()| Vec::new())
-        })
+        match found.await {
+            Err(error) => {
+                engine.skip_unreadable(meta, error, &selection.completeness).await.map(|()| Vec::new())
+            }
+            found => found,
+        }
     };
     let mut found = stream::iter(0..blocks.len()).map(of_block).buffer_unordered(PARALLEL_BLOCKS);
     let (mut sums, mut lease) = (SumDays::new(), selection.budget.lease(0)?);

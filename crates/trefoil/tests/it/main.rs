@@ -41,6 +41,7 @@ mod error_cache;
 mod expected_members;
 mod fitness;
 mod format_version;
+mod full_bucket;
 mod grafana;
 mod harness;
 mod health_alerts;

@@ -4,8 +4,8 @@
 //! a failed read, or a listing without the object ─▶ suspect ─▶ look at the object ─▶ read the catalogue ─▶ lost
 //! ```
 //!
-//! The catalogue is read last. A block leaves it before its object is deleted, so no deletion passes for a loss. Lost blocks are
-//! checked again in the same way, until their objects return or they leave the catalogue.
+//! The catalogue is read last. A block leaves it before its object is deleted, unless it has expired, so no deletion passes for a loss.
+//! Lost blocks are checked again in the same way, until their objects return or they leave the catalogue.
 
 use super::REQUESTS_IN_FLIGHT;
 use crate::block::{BlockMeta, object_name};
@@ -114,7 +114,8 @@ impl Engine {
                 self.block_cache.remove(&meta.name);
             }
             let is_lost = fault.is_some()
-                && self.catalogue.state_of(&meta.tenant, range_of(meta)).await?.has(&meta.tenant, &meta.name);
+                && self.catalogue.state_of(&meta.tenant, range_of(meta)).await?.has(&meta.tenant, &meta.name)
+                && !self.has_expired(meta).await;
             has_returned |= self.lost_blocks.findings.lock().record(meta, fault.filter(|_| is_lost));
         }
         Ok(has_returned)

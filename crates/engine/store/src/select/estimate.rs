@@ -41,7 +41,7 @@ pub async fn estimate(engine: &Arc<Engine>, selection: Selection) -> Result<Esti
             let completeness = plan.completeness.clone();
             match plan::plan_block(engine, &meta, plan, None, None).await {
                 Ok(block) => Ok(Some((block, meta))),
-                Err(error) => engine.skip_unreadable(&meta, error, &completeness).map(|()| None),
+                Err(error) => engine.skip_unreadable(&meta, error, &completeness).await.map(|()| None),
             }
         }
     });

@@ -315,6 +315,7 @@ impl Scan {
                 Ok(block) => Ok(JobOutput::BlockPlanned { source, block }),
                 Err(error) => engine
                     .skip_unreadable(&meta, error, &completeness)
+                    .await
                     .map(|()| JobOutput::BlockSkipped { source }),
             }
         });

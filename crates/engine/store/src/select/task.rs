@@ -213,7 +213,9 @@ impl ScanTask {
         let output = async move {
             let costs = (&*plan.stats, &open.round_trips);
             let (hidden, searched) = deletions.search(&engine, &open.block, pages, costs).await;
-            searched.or_else(|error| engine.skip_unreadable(open.block.meta(), error, &plan.completeness))?;
+            if let Err(error) = searched {
+                engine.skip_unreadable(open.block.meta(), error, &plan.completeness).await?;
+            }
             let started = self.start(&engine, request, &ReadPlan { hidden, ..plan });
             started.output.await
         };
@@ -402,7 +404,7 @@ impl CachedPagesScan {
                 Ok(fetched) => fetched,
                 Err(error) => {
                     self.cache.record_lookups(0, self.pages.len());
-                    engine.skip_unreadable(meta, error, &self.completeness)?;
+                    engine.skip_unreadable(meta, error, &self.completeness).await?;
                     break;
                 }
             };

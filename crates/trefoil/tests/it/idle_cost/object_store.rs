@@ -26,6 +26,9 @@ struct Content {
     requests: Requests,
     refusal: Option<StatusCode>,
     ignores_conditions: bool,
+    quota_bytes: Option<usize>,
+    /// Part of the name of the object whose put begins an outage.
+    last_put: Option<&'static str>,
 }
 
 impl ObjectStore {
@@ -61,6 +64,27 @@ impl ObjectStore {
         self.content.lock().unwrap().ignores_conditions = true;
     }
 
+    /// Stores the next object with `part` in its name, but goes down before it answers.
+    pub fn fail_after_put(&self, part: &'static str) {
+        self.content.lock().unwrap().last_put = Some(part);
+    }
+
+    /// Rejects puts while the objects have more than `bytes`, as Ceph does.
+    pub fn set_quota(&self, bytes: usize) {
+        self.content.lock().unwrap().quota_bytes = Some(bytes);
+    }
+
+    /// The sizes of the objects that are blocks.
+    pub fn block_sizes(&self) -> Vec<usize> {
+        let content = self.content.lock().unwrap();
+        content
+            .objects
+            .iter()
+            .filter(|(name, _)| name.contains(".block"))
+            .map(|(_, bytes)| bytes.len())
+            .collect()
+    }
+
     /// The requests since the last call.
     pub fn take_requests(&self) -> Requests {
         std::mem::take(&mut self.content.lock().unwrap().requests)
@@ -75,7 +99,8 @@ async fn answer(
     headers: HeaderMap,
     body: Bytes,
 ) -> Response {
-    let Content { objects, requests, refusal, ignores_conditions } = &mut *content.lock().unwrap();
+    let Content { objects, requests, refusal, ignores_conditions, quota_bytes, last_put } =
+        &mut *content.lock().unwrap();
     if let Some(status) = refusal {
         return status.into_response();
     }
@@ -92,9 +117,15 @@ async fn answer(
         ("PUT", Some(_)) if headers.contains_key("if-none-match") && !*ignores_conditions => {
             StatusCode::PRECONDITION_FAILED.into_response()
         }
+        ("PUT", _)
+            if quota_bytes.is_some_and(|quota| objects.values().map(Bytes::len).sum::<usize>() > quota) =>
+        {
+            (StatusCode::FORBIDDEN, "<Error><Code>QuotaExceeded</Code></Error>").into_response()
+        }
         ("PUT", _) => {
+            *refusal = last_put.take_if(|part| name.contains(*part)).map(|_| StatusCode::BAD_GATEWAY);
             objects.insert(name, body);
-            OBJECT_HEADERS.into_response()
+            (refusal.unwrap_or_default(), OBJECT_HEADERS).into_response()
         }
         ("DELETE", _) => {
             objects.remove(&name);

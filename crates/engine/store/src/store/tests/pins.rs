@@ -70,7 +70,7 @@ async fn write_random_blocks(store: &Store, random: &mut impl FnMut(u64) -> i64)
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_preview_equals_the_deletion() {
-    let mut estimates = 0;
+    let (mut estimates, mut misses) = (0, 0);
     for seed in 0..48u64 {
         let mut state = seed;
         let mut random = |end: u64| {
@@ -97,8 +97,8 @@ async fn the_preview_equals_the_deletion() {
         let mut bounds = vec![predicted];
         if is_estimate {
             estimates += 1;
-            // The estimated sizes of blocks may be off by this much.
-            for percent in [95, 105] {
+            // The estimated sizes of blocks may be off by this much, because a few rows compress worse than many.
+            for percent in [90, 110] {
                 setup.config.compactor.logs_retention_size = ByteSize(size_max * percent / 100);
                 bounds.push(expired_rows(&setup, Signal::Line, Some(&*pins), NOW_NS).await);
             }
@@ -110,14 +110,10 @@ async fn the_preview_equals_the_deletion() {
             store.retain(NOW_NS).await.unwrap();
         }
         let deleted = before - block_rows(&store);
-        // Only a preview that calls itself an estimate may be off, by a tenth of the rows.
-        let tolerance = if is_estimate { before / 10 } else { 0 };
-        assert!(
-            bounds.iter().any(|bound| bound.abs_diff(deleted) <= tolerance),
-            "seed {seed}: {deleted} of {before} rows instead of {bounds:?}"
-        );
+        misses += u32::from(deleted != predicted);
+        assert!(bounds.contains(&deleted), "seed {seed}: {deleted} of {before} rows instead of {bounds:?}");
     }
-    assert!((5..40).contains(&estimates), "{estimates}");
+    assert!((5..40).contains(&estimates) && misses <= 1, "{estimates}, {misses}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -229,6 +225,39 @@ async fn age_size_and_free_space_leave_only_pinned_rows_and_wait_for_unreadable_
             assert_eq!(store.engine.metrics.blocks_rewritten.get(), 1.0, "{reason}");
         }
         assert_eq!(after_days(100).await, [""; 0], "{reason}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_missing_block_is_lost_unless_it_has_expired_and_has_no_pin() {
+    for (days, size_max, has_pin, is_lost) in [
+        (1, 0, false, false),
+        (0, 1, false, false),
+        (1, 0, true, true),
+        (0, 1, true, true),
+        (9, 1 << 20, false, true),
+    ] {
+        let mut setup = TestSetup::new();
+        setup.limits = Limits { retention_period: Period(days * DAY_NS), ..Limits::default() }.fixed();
+        setup.config.compactor.retention_enabled = true;
+        setup.config.compactor.compaction_interval = Period(0);
+        setup.config.compactor.logs_retention_size = ByteSize(size_max);
+        let old_ns = NOW_NS - 3 * DAY_NS;
+        let pin =
+            TestPin { app: "a", range: TimeRange::new(old_ns, NOW_NS), text: None, expires_ns: i64::MAX };
+        let (store, _) = open(&setup, Vec::from_iter(has_pin.then_some(pin))).await;
+        push(&store, "a", &[(old_ns, "x")]).await;
+        store.flush(None).await.unwrap();
+        let state = store.engine.catalogue.state();
+        let meta = state.all_blocks().next().unwrap();
+        setup.bucket.delete(&meta.name).await.unwrap();
+
+        let (error, completeness) = (base::Error::corrupt("missing"), model::Completeness::REQUIRED);
+        let is_reported = store.engine.skip_unreadable(meta, error, &completeness).await.is_err();
+        store.engine.lost_blocks.note_listing(&state, &[]);
+        store.engine.check_lost_blocks().await.unwrap();
+        let is_listed = store.engine.lost_blocks.findings.lock().summary().is_some();
+        assert_eq!([is_reported, is_listed], [is_lost; 2], "{days} days, {size_max} bytes, {has_pin}");
     }
 }
 
