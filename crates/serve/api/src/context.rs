@@ -167,6 +167,7 @@ struct Inner {
     stores: PerSignal<GuardedStore>,
     pushes: PushContext,
     repeats: RepeatTracker,
+    unanswered: crate::unanswered::UnansweredCalls,
     agents: Arc<AgentRegistry>,
     targets: Arc<TargetRegistry>,
     slow_queries: Arc<SlowQueries>,
@@ -209,6 +210,7 @@ impl Context {
         Self(OpaqueArc::new(Inner {
             pushes: push_context(&parts, &stores.metrics),
             stores,
+            unanswered: crate::unanswered::UnansweredCalls::default(),
             repeats: RepeatTracker::new(parts.core.clock.now_ns(), rand::random()),
             targets: Arc::new(TargetRegistry::new(
                 parts.core.quotas.clone(),
@@ -304,6 +306,11 @@ impl Context {
     /// The parts of the server that store pushes.
     pub fn pushes(&self) -> &PushContext {
         &self.0.pushes
+    }
+
+    /// Lets a retry finish the call that it repeats.
+    pub(crate) fn unanswered(&self) -> &crate::unanswered::UnansweredCalls {
+        &self.0.unanswered
     }
 
     /// Tells repeated documents from retries.

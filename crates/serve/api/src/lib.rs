@@ -42,6 +42,7 @@ mod sign_in;
 pub mod slow_queries;
 pub mod tenant;
 mod token_watch;
+mod unanswered;
 mod web;
 
 pub use admin::usage::update as update_process_metrics;

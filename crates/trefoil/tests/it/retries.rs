@@ -1,7 +1,8 @@
 //! A client cannot know whether a call that has timed out was carried out, so it sends the call again. For each changing route of the
 //! route table, the second call must leave the objects as the first has left them.
 
-use crate::harness::{Server, TestClock, now_ns};
+use crate::harness::{Server, TestClock, now_ns, wait_for};
+use crate::idle_cost::object_store::ObjectStore;
 use crate::marker::caller::{Call, Caller};
 use base::unit::{DAY_NS, HOUR_NS, MS_NS};
 use company::expand;
@@ -156,14 +157,14 @@ fn id_in(answer: &[u8]) -> Option<String> {
     ids.find_map(|pointer| answer.pointer(pointer)?.as_str()).map(str::to_owned)
 }
 
-async fn start() -> Server {
+async fn start(storage: Value) -> Server {
     let mut server = Server::unconfigured();
     let mut config = json!({
         "server": {
             "http_listen_address": "127.0.0.1", "http_listen_port": server.http_port,
             "grpc_listen_port": 0, "otlp_http_port": 0, "otlp_grpc_port": 0,
         },
-        "common": {"path_prefix": server.data()},
+        "common": {"path_prefix": server.data(), "storage": storage},
         "alertmanager": {"enable_api": true},
         "limits_config": {"max_pinned_size_bytes": "1GB"},
     });
@@ -176,7 +177,7 @@ async fn start() -> Server {
 #[tokio::test]
 async fn a_second_call_changes_nothing() {
     let clock = TestClock::start();
-    let server = start().await;
+    let server = start(json!({})).await;
     let caller = Caller::administrator(&server, "shop");
     let errors = ["ERROR the disk is full", "ERROR cannot connect to the bank"]
         .map(|line| json!([now_ns().to_string(), line]));
@@ -212,4 +213,43 @@ async fn a_second_call_changes_nothing() {
         before = twice;
     }
     assert!(problems.is_empty(), "{}", problems.join("\n"));
+}
+
+/// Sends `call` until the server has noticed that its bucket is back.
+async fn repeat(caller: &Caller, call: &Call) {
+    wait_for("the retry succeeds", async || caller.send(call).await.0 < 300).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_retry_of_a_failed_call_keeps_the_name_that_the_server_has_chosen() {
+    const OBJECTS: &str = "/apis/dashboard.grafana.app/v1beta1/namespaces/default/dashboards";
+    const TOKENS: &str = "/trefoil/api/v1/tokens";
+    let store = ObjectStore::start().await;
+    let server = start(json!({"s3": store.settings("data")})).await;
+    let caller = Caller::administrator(&server, "shop");
+    for (path, body, object, list) in [
+        ("/api/dashboards/db", json!({"dashboard": {"title": "First"}}), "first-", "/api/search"),
+        ("/api/folders", json!({"title": "Second"}), "second-", "/api/search"),
+        (OBJECTS, json!({"kind": "Dashboard", "spec": {"title": "Third"}}), "third-", "/api/search"),
+        (TOKENS, json!({"tenants": ["shop"], "permissions": ["read"]}), "token", TOKENS),
+    ] {
+        let count = async || {
+            let list = caller.json(&Call::get(list)).await;
+            list.get("tokens").unwrap_or(&list).as_array().unwrap().len()
+        };
+        let (before, call) = (count().await, Call::post(path, &body));
+        store.fail_after_put(object);
+        assert!(caller.send(&call).await.0 >= 500, "{path}");
+        store.set_down(false);
+        repeat(&caller, &call).await;
+        repeat(&caller, &call).await;
+        assert_eq!(count().await, before + 2, "{path}: only the call after a success is a new one");
+    }
+
+    let call = Call::post("/api/v1/admin/tsdb/snapshot", &Value::Null).with("skip_head", "true");
+    store.set_down(true);
+    assert!(caller.send(&call).await.0 >= 500);
+    store.set_down(false);
+    repeat(&caller, &call).await;
+    assert_eq!(std::fs::read_dir(server.data().join("snapshots")).unwrap().count(), 1);
 }

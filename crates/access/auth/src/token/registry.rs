@@ -415,7 +415,18 @@ impl TokenRegistry {
     pub fn create(&self, request: TokenRequest) -> BoxFuture<'_, Result<(String, Token)>> {
         Box::pin(async move {
             let (secret, token) = Token::create(request, self.clock.now_ns())?;
-            self.shared()?.check_format(&token)?;
+            self.add(&token).await?;
+            Ok((secret, token))
+        })
+    }
+
+    /// Makes all nodes accept a new token. Repeating that is harmless.
+    ///
+    /// # Errors
+    /// A name that another token has, and a bucket that does not answer.
+    pub fn add<'a>(&'a self, token: &'a Token) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            self.shared()?.check_format(token)?;
             let entry = SharedToken { token: token.clone(), files: Vec::new(), revoked: false };
             let add = |known: &KnownTokens| {
                 if known.shared().with_hash(&token.sha256).next().is_some() {
@@ -433,7 +444,7 @@ impl TokenRegistry {
                 Ok(vec![Edit::Set(entry.clone())])
             };
             self.change(&add).await?;
-            Ok((secret, token))
+            Ok(())
         })
     }
 

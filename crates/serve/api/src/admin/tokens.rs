@@ -5,8 +5,9 @@ use crate::context::Context;
 use crate::error::{HttpError, HttpResult};
 use crate::list_reply::ListReply;
 use crate::tenant::Administrator;
+use crate::unanswered::Delivery;
 use auth::audit::Change;
-use auth::token::{ListedToken, Permission, Restriction, TokenRequest, tenants_text};
+use auth::token::{ListedToken, Permission, Restriction, Token, TokenRequest, tenants_text};
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::response::IntoResponse as _;
@@ -47,6 +48,7 @@ pub async fn create(
     _: Administrator,
     State(context): State<Context>,
     caller: Option<Extension<Caller>>,
+    Extension(delivery): Extension<Delivery>,
     body: Bytes,
 ) -> HttpResult {
     // Other applications hold such tokens, and only for minutes.
@@ -70,7 +72,11 @@ pub async fn create(
         expires_ns,
     };
     let warning = context.access().tenancy.check_new_token(context.config(), &request)?;
-    let (secret, token) = context.access().tokens.create(request).await?;
+    let now_ns = context.clock().now_ns();
+    let choice =
+        context.unanswered().tokens.choose(&delivery, &body, Token::create(request, now_ns)?, now_ns).await;
+    let (secret, token) = &*choice;
+    context.access().tokens.add(token).await?;
     let mut created = json!({ "name": token.name, "token": secret });
     if let Some(warning) = warning {
         created["warning"] = warning.into();

@@ -10,6 +10,7 @@ use crate::context::Context;
 use crate::guard::{Dialect, Guard, Public};
 use crate::missing_data;
 use crate::tenant::{Audience, RequiredPermission};
+use crate::unanswered::DeliveryGuard;
 use axum::extract::Request;
 use axum::handler::Handler;
 use axum::response::{IntoResponse as _, Response};
@@ -67,7 +68,8 @@ impl Handler<(), Context> for Endpoint {
                 },
                 None => request,
             };
-            let (parts, body) = request.into_parts();
+            let ((mut parts, body), guard) = (request.into_parts(), DeliveryGuard::default());
+            parts.extensions.insert(guard.delivery());
             let entry = effect
                 .audit_kind()
                 .map(|kind| audit_middleware::entry(&parts, &context, kind, effect.permission()));
@@ -86,7 +88,9 @@ impl Handler<(), Context> for Endpoint {
                 let _turn = turn;
                 response.await
             });
-            audit_middleware::finish(response, entry, &context).await
+            let response = audit_middleware::finish(response, entry, &context).await;
+            guard.answer(response.status());
+            response
         })
     }
 }

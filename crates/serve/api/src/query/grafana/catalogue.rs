@@ -1,10 +1,15 @@
 //! Dashboards and folders by their uids.
 
+use crate::context::Context;
+use crate::dashboard_access::author_of;
 use crate::error::{HttpError, HttpResult};
+use crate::tenant::Tenants;
+use crate::unanswered::Delivery;
 use bytes::Bytes;
 use dashboards::{Entry, Json, Kind, TenantDashboards, number_of};
 use http::StatusCode;
 use std::sync::Arc;
+use tokio::sync::OwnedMutexGuard;
 
 /// Longest uid, as in Grafana.
 const UID_CHARS_MAX: usize = 40;
@@ -44,10 +49,30 @@ pub async fn get(documents: &TenantDashboards, kind: Kind, uid: &str) -> HttpRes
 
 /// Draws a uid for a document whose client has chosen none. The random part keeps concurrent requests apart, also on different nodes.
 /// The hyphen keeps Terraform from taking the uid for a numeric id.
-pub fn new_uid(kind: Kind, title: &str) -> String {
+fn new_uid(kind: Kind, title: &str) -> String {
     let slug = slug(&title.chars().take(UID_CHARS_MAX - RANDOM_DIGITS - 1).collect::<String>());
     let prefix = if slug.is_empty() { kind.name() } else { &slug };
     format!("{prefix}-{:0RANDOM_DIGITS$x}", rand::random::<u64>() >> (64 - 4 * RANDOM_DIGITS))
+}
+
+/// Chooses the uid for the document in `body`, which has none. If a document has that uid, an earlier attempt has created it.
+/// Hold the result until the document is written.
+///
+/// # Errors
+/// Errors of [`Tenants::single`].
+pub async fn choose_uid(
+    context: &Context,
+    (tenants, delivery): (&Tenants, &Delivery),
+    (kind, title): (Kind, &str),
+    body: &[u8],
+) -> HttpResult<OwnedMutexGuard<String>> {
+    let author = author_of(tenants, "");
+    let request = (kind.name(), tenants.single()?, author.by, author.subject, body);
+    Ok(context
+        .unanswered()
+        .names
+        .choose(delivery, request, new_uid(kind, title), context.clock().now_ns())
+        .await)
 }
 
 /// Finds a dashboard or folder by the numeric id that older clients use.

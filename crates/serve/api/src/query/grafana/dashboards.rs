@@ -1,6 +1,6 @@
 //! `/api/dashboards`: dashboards, as Terraform and scripts write them.
 
-use super::catalogue::{self, dashboard_of, is_object, new_uid, slug, valid_uid};
+use super::catalogue::{self, choose_uid, dashboard_of, is_object, slug, valid_uid};
 use super::{json, parse, rewrite};
 use crate::context::Context;
 use crate::dashboard_access::author_of;
@@ -9,6 +9,8 @@ use crate::params::Params;
 use crate::query::json_response;
 use crate::query::trefoil::documents::list_reply;
 use crate::tenant::Tenants;
+use crate::unanswered::Delivery;
+use axum::Extension;
 use axum::extract::{Path, State};
 use base::ErrorKind;
 use bytes::Bytes;
@@ -123,7 +125,12 @@ async fn label_metadata(documents: &TenantDashboards, name: &str) -> HttpResult<
 }
 
 /// Creates or replaces a dashboard.
-pub async fn save(State(context): State<Context>, tenants: Tenants, body: Bytes) -> HttpResult {
+pub async fn save(
+    State(context): State<Context>,
+    tenants: Tenants,
+    Extension(delivery): Extension<Delivery>,
+    body: Bytes,
+) -> HttpResult {
     let documents = context.dashboards_of(&tenants)?;
     let request = parse(&body, SaveRequest::of).await?;
     let summary = &request.summary;
@@ -137,18 +144,38 @@ pub async fn save(State(context): State<Context>, tenants: Tenants, body: Bytes)
     };
     let (uid, present) = match (summary.uid.as_str(), numbered) {
         (_, Some(entry)) => (entry.uid().to_owned(), Some(Entry::clone(&entry))),
-        ("", None) => (new_uid(Kind::Dashboard, &summary.title), None),
+        ("", None) => {
+            let uid =
+                choose_uid(&context, (&tenants, &delivery), (Kind::Dashboard, &summary.title), &body).await?;
+            return match catalogue::find(&documents, Kind::Dashboard, &uid).await? {
+                Some(created) => {
+                    saved(&uid, &created.summary.title, created.version, &created.summary.folder)
+                }
+                None => store(&documents, &tenants, (uid.clone(), None), &request, body).await,
+            };
+        }
         (uid, None) => (valid_uid(uid)?.to_owned(), catalogue::find(&documents, Kind::Dashboard, uid).await?),
     };
-    let folder = request.folder_uid(&documents).await?;
+    store(&documents, &tenants, (uid, present), &request, body).await
+}
+
+/// Writes the dashboard in `body` as `uid`, over `present`.
+async fn store(
+    documents: &TenantDashboards,
+    tenants: &Tenants,
+    (uid, present): (String, Option<Entry>),
+    request: &SaveRequest,
+    body: Bytes,
+) -> HttpResult {
+    let folder = request.folder_uid(documents).await?;
     if let Some(present) = present.as_ref().filter(|_| !request.overwrite) {
         request.check_seen(present)?;
     }
     let (name, expected) =
         present.map_or_else(|| (name_of(&uid), 0), |present| (present.name, present.version));
-    let metadata = if expected > 0 { label_metadata(&documents, &name).await? } else { None };
-    let (author, own_uid, own_folder) = (author_of(&tenants, &request.message), uid.clone(), folder.clone());
-    let content = rewrite(&documents, body, move |body| {
+    let metadata = if expected > 0 { label_metadata(documents, &name).await? } else { None };
+    let (author, own_uid, own_folder) = (author_of(tenants, &request.message), uid.clone(), folder.clone());
+    let content = rewrite(documents, body, move |body| {
         stored(body.get("dashboard"), &own_uid, &own_folder, metadata.as_deref())
     })
     .await?;
@@ -156,16 +183,21 @@ pub async fn save(State(context): State<Context>, tenants: Tenants, body: Bytes)
         match documents.write(Kind::Dashboard, &name, Some(expected), &content, author.clone()).await {
             // Somebody else has just saved it. The name is looked up again, because it may belong to another uid.
             Err(outdated @ WriteError::Outdated(_)) if request.overwrite => {
-                let present = catalogue::find(&documents, Kind::Dashboard, &uid).await?.ok_or(outdated)?;
+                let present = catalogue::find(documents, Kind::Dashboard, &uid).await?.ok_or(outdated)?;
                 documents.write(Kind::Dashboard, &present.name, None, &content, author).await?
             }
             written => written?,
         };
+    saved(&uid, &request.summary.title, version, &folder)
+}
+
+/// The answer to a save.
+fn saved(uid: &str, title: &str, version: u64, folder: &str) -> HttpResult {
     json(&json!({
-        "id": number_of(&uid),
+        "id": number_of(uid),
         "uid": uid,
-        "url": address(&uid, &summary.title),
-        "slug": slug(&summary.title),
+        "url": address(uid, title),
+        "slug": slug(title),
         "status": "success",
         "version": version,
         "folderUid": folder,

@@ -1,6 +1,6 @@
 //! `/api/folders`: folders of dashboards.
 
-use super::catalogue::{self, new_uid, slug, valid_uid};
+use super::catalogue::{self, choose_uid, slug, valid_uid};
 use super::{json, parse, rewrite};
 use crate::context::Context;
 use crate::dashboard_access::author_of;
@@ -8,6 +8,8 @@ use crate::error::{HttpError, HttpResult};
 use crate::params::Params;
 use crate::query::trefoil::documents::list_reply;
 use crate::tenant::Tenants;
+use crate::unanswered::Delivery;
+use axum::Extension;
 use axum::extract::{Path, RawQuery, State};
 use bytes::Bytes;
 use dashboards::{Author, Entry, Json, Kind, TenantDashboards, name_of, number_of};
@@ -147,19 +149,30 @@ async fn store(
 }
 
 /// Creates a folder.
-pub async fn create(State(context): State<Context>, tenants: Tenants, body: Bytes) -> HttpResult {
+pub async fn create(
+    State(context): State<Context>,
+    tenants: Tenants,
+    Extension(delivery): Extension<Delivery>,
+    body: Bytes,
+) -> HttpResult {
     let documents = context.dashboards_of(&tenants)?;
     let request = parse(&body, FolderRequest::of).await?;
-    let uid = match request.uid.as_str() {
-        "" => new_uid(Kind::Folder, &request.title),
-        uid => valid_uid(uid)?.to_owned(),
+    let chosen = match request.uid.as_str() {
+        "" => Some(choose_uid(&context, (&tenants, &delivery), (Kind::Folder, &request.title), &body).await?),
+        _ => None,
     };
-    if catalogue::find(&documents, Kind::Folder, &uid).await?.is_some() {
-        let text = format!("a folder with the uid {uid:?} exists already");
-        return Err(HttpError::new(StatusCode::CONFLICT, text));
+    let uid = valid_uid(chosen.as_deref().unwrap_or(&request.uid))?;
+    match catalogue::find(&documents, Kind::Folder, uid).await? {
+        Some(created) if chosen.is_some() => json(&described(&created)),
+        Some(_) => {
+            let text = format!("a folder with the uid {uid:?} exists already");
+            Err(HttpError::new(StatusCode::CONFLICT, text))
+        }
+        None => {
+            request.check_title()?;
+            store(&documents, uid, None, (body, &request.parent), author_of(&tenants, "")).await
+        }
     }
-    request.check_title()?;
-    store(&documents, &uid, None, (body, &request.parent), author_of(&tenants, "")).await
 }
 
 /// Gives a folder another title.

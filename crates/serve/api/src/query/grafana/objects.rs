@@ -1,7 +1,7 @@
 //! `/apis`: dashboards and folders as objects with metadata, like those of Kubernetes. `gcx` and newer resources of Terraform use
 //! them. An object keeps the version of the schema in which it was written.
 
-use super::catalogue::{self, new_uid, valid_uid};
+use super::catalogue::{self, choose_uid, valid_uid};
 use super::resource::{RESOURCES, Resource, SubmittedObject, with_authorship};
 use super::selector::Selector;
 use super::{folders, json, parse, rewrite};
@@ -13,6 +13,7 @@ use crate::params::Params;
 use crate::query::trefoil::documents::{JSON, list_reply};
 use crate::query::{envelope, json_response};
 use crate::tenant::Tenants;
+use crate::unanswered::Delivery;
 use axum::Extension;
 use axum::extract::{Path, RawQuery, Request, State};
 use axum::middleware::Next;
@@ -241,6 +242,7 @@ struct AlreadyExists;
 pub async fn create(
     State(context): State<Context>,
     tenants: Tenants,
+    Extension(delivery): Extension<Delivery>,
     Path((group, version, _namespace, plural)): ListPath,
     RawQuery(query): RawQuery,
     body: Bytes,
@@ -248,16 +250,25 @@ pub async fn create(
     let objects = Objects::new(&context, &tenants, &group, version, &plural)?;
     let (documents, resource) = (&objects.documents, objects.resource);
     let submitted = parse(&body, SubmittedObject::of).await?;
-    let uid = match submitted.name.as_str() {
-        "" => new_uid(resource.kind, &submitted.title),
-        uid => valid_uid(uid)?.to_owned(),
-    };
-    if catalogue::find(documents, resource.kind, &uid).await?.is_some() {
-        let text = format!("{} {uid:?} exists already", resource.plural);
-        return Ok((Extension(AlreadyExists), HttpError::new(StatusCode::CONFLICT, text)).into_response());
-    }
     let author = (!is_trial(query)?).then(|| author_of(&tenants, &submitted.message));
-    Ok((StatusCode::CREATED, objects.write(&uid, None, (body, submitted), author).await?).into_response())
+    let chosen = match submitted.name.as_str() {
+        "" => {
+            Some(choose_uid(&context, (&tenants, &delivery), (resource.kind, &submitted.title), &body).await?)
+        }
+        _ => None,
+    };
+    let uid = valid_uid(chosen.as_deref().unwrap_or(&submitted.name))?.to_owned();
+    let object = match documents.find(resource.kind, &uid).await? {
+        Some((created, content)) if chosen.is_some() => {
+            json_response(objects.render(content, &uid, created.version).await?)
+        }
+        Some(_) => {
+            let text = format!("{} {uid:?} exists already", resource.plural);
+            return Ok((Extension(AlreadyExists), HttpError::new(StatusCode::CONFLICT, text)).into_response());
+        }
+        None => objects.write(&uid, None, (body, submitted), author).await?,
+    };
+    Ok((StatusCode::CREATED, object).into_response())
 }
 
 /// Replaces an object. Its `resourceVersion` must be the present one, if it names any.

@@ -358,3 +358,21 @@ async fn saves_keep_labels_and_their_versions_are_read_in_pages() {
     assert_eq!(client.get(&format!("{versions}/4")).await.0, 404);
     assert_eq!(client.get(&format!("{versions}?limit=x")).await.0, 400);
 }
+
+#[tokio::test]
+async fn the_retry_of_an_abandoned_call_creates_nothing_more() {
+    use futures_util::FutureExt as _;
+    let client = Client::new();
+    let create = || client.call("POST", "/api/dashboards/db", json!({"dashboard": {"title": "Slow"}}));
+    let count = async || client.get("/api/search").await.1.as_array().unwrap().len();
+    assert!(create().now_or_never().is_none());
+    let created = async {
+        while count().await == 0 {
+            tokio::task::yield_now().await;
+        }
+    };
+    tokio::time::timeout(std::time::Duration::from_secs(60), created).await.unwrap();
+    for expected in [1, 2] {
+        assert_eq!((create().await.0, count().await), (200, expected));
+    }
+}

@@ -5,6 +5,8 @@ use crate::error::HttpResult;
 use crate::params::Params;
 use crate::query::prometheus::success;
 use crate::tenant::{Administrator, Tenants};
+use crate::unanswered::Delivery;
+use axum::Extension;
 use axum::extract::State;
 use serde_json::json;
 use std::path::Path;
@@ -18,18 +20,21 @@ pub async fn create(
     _: Administrator,
     State(context): State<Context>,
     tenants: Tenants,
+    Extension(delivery): Extension<Delivery>,
     params: Params,
 ) -> HttpResult {
     let (tenant, operate) = (tenants.single()?, &context.stores().metrics.operate);
-    if params.get("skip_head") != "true" {
-        operate.flush(Some(tenant.clone())).await?;
-    }
     let now_ns = context.clock().now_ns();
     let mut time = model::time::rfc3339(now_ns);
     time.truncate("2026-01-01T00:00:00".len());
     time.retain(|c| !"-:".contains(c));
-    let name = format!("{time}Z-{now_ns:016x}");
-    let folder = Path::new(&context.config().common.path_prefix).join(FOLDER).join(&name);
+    // A retry waits for the copy whose client has given up, and then only brings its folder up to date.
+    let new = format!("{time}Z-{now_ns:016x}");
+    let name = context.unanswered().names.choose(&delivery, (FOLDER, tenant), new, now_ns).await;
+    if params.get("skip_head") != "true" {
+        operate.flush(Some(tenant.clone())).await?;
+    }
+    let folder = Path::new(&context.config().common.path_prefix).join(FOLDER).join(&*name);
     operate.snapshot(tenant.clone(), folder).await?;
-    Ok(success(&json!({"name": name})))
+    Ok(success(&json!({"name": *name})))
 }

@@ -1,0 +1,119 @@
+//! Calls that let the server choose the name of a new object, and have ended without a successful answer.
+//!
+//! In the protocols of Grafana and Prometheus, two equal calls create two objects, so equality does not show a retry. But nobody has
+//! learnt the name that a failed or abandoned call has chosen. The next equal call takes it over, and so finishes that call.
+
+use auth::token::Token;
+use http::StatusCode;
+use parking_lot::Mutex;
+use std::collections::VecDeque;
+use std::hash::{BuildHasher as _, Hash, RandomState};
+use std::sync::Arc;
+use tenant_state::RETRY_WINDOW_NS;
+use tokio::sync::OwnedMutexGuard;
+
+/// Number of calls of each kind that are remembered.
+const CALLS_MAX: usize = 256;
+
+/// The unanswered calls of a process.
+#[derive(Default)]
+pub struct UnansweredCalls {
+    /// Uids of dashboards and folders, and names of snapshots.
+    pub names: Choices<String>,
+    /// Tokens with their secrets.
+    pub tokens: Choices<(String, Token)>,
+}
+
+/// Extension of requests that change something. Their handlers run to the end even if the client has gone, so only the router knows
+/// whether the client gets the answer.
+#[derive(Clone, Default)]
+pub struct Delivery(Arc<Mutex<DeliveryState>>);
+
+#[derive(Default)]
+struct DeliveryState {
+    has_failed: bool,
+    on_failure: Option<Box<dyn FnOnce() + Send>>,
+}
+
+/// Fails its [`Delivery`] when it is dropped, unless it has seen a successful answer.
+#[derive(Default)]
+pub struct DeliveryGuard(Delivery);
+
+impl DeliveryGuard {
+    pub fn delivery(&self) -> Delivery {
+        self.0.clone()
+    }
+
+    /// Notes that the client gets an answer with `status`.
+    pub fn answer(self, status: StatusCode) {
+        if status.is_success() {
+            self.0.0.lock().on_failure = None;
+        }
+    }
+}
+
+impl Drop for DeliveryGuard {
+    fn drop(&mut self) {
+        let mut state = self.0.0.lock();
+        state.has_failed = true;
+        state.on_failure.take().into_iter().for_each(|on_failure| on_failure());
+    }
+}
+
+impl Delivery {
+    fn on_failure(&self, action: impl FnOnce() + Send + 'static) {
+        let mut state = self.0.lock();
+        if state.has_failed {
+            action();
+        } else {
+            state.on_failure = Some(Box::new(action));
+        }
+    }
+}
+
+/// The choices of unanswered calls, oldest first.
+pub struct Choices<T> {
+    hasher: RandomState,
+    calls: Arc<Mutex<VecDeque<Call<T>>>>,
+}
+
+struct Call<T> {
+    hash: u64,
+    began_ns: i64,
+    choice: Arc<tokio::sync::Mutex<T>>,
+}
+
+impl<T> Default for Choices<T> {
+    fn default() -> Self {
+        Self { hasher: RandomState::new(), calls: Arc::default() }
+    }
+}
+
+impl<T: Send + 'static> Choices<T> {
+    /// Returns the choice of an unanswered call with an equal `request`, which describes the caller too, or else `new`. It waits until
+    /// the handler of that call has dropped the choice.
+    pub async fn choose(
+        &self,
+        delivery: &Delivery,
+        request: impl Hash,
+        new: T,
+        now_ns: i64,
+    ) -> OwnedMutexGuard<T> {
+        let hash = self.hasher.hash_one(request);
+        let earlier = {
+            let mut calls = self.calls.lock();
+            calls.retain(|call| now_ns.saturating_sub(call.began_ns) < RETRY_WINDOW_NS);
+            calls.iter().position(|call| call.hash == hash).and_then(|at| calls.remove(at))
+        };
+        let choice = earlier.map_or_else(|| Arc::new(new.into()), |call| call.choice);
+        let (calls, call) = (self.calls.clone(), Call { hash, began_ns: now_ns, choice: choice.clone() });
+        delivery.on_failure(move || {
+            let mut calls = calls.lock();
+            if calls.len() >= CALLS_MAX {
+                calls.pop_front();
+            }
+            calls.push_back(call);
+        });
+        choice.lock_owned().await
+    }
+}
