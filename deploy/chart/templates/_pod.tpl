@@ -42,8 +42,9 @@ Probe of the path `path`, with the fields in `fields` and then those of the user
 
 {{- /*
 Hooks of a pod, with those of the user. Deleting a pod bypasses the PodDisruptionBudget. So a pod with data stays until the
-others can do without it, for two minutes at most: then it ends in order all the same. Expects own, isNeeded, isTls, prefix
-and graceSeconds.
+others can do without it, for two minutes at most: then it ends in order all the same. A warning fails the hook after ten
+seconds, which only adds an event. Images of earlier releases lack --allow-warnings, and would not wait at all with it. Expects
+own, isNeeded, isTls, prefix and graceSeconds.
 */}}
 {{- define "trefoil.lifecycle" -}}
 {{- $hooks := deepCopy (.own | default dict) }}

@@ -23,9 +23,12 @@ pub enum ClusterCommand {
 /// Options of `trefoil cluster status`.
 #[derive(Debug, ClapArgs)]
 pub struct ClusterStatusOptions {
-    /// Wait until the cluster can lose one more node, and exit with 0 then even if there are warnings
+    /// Wait until the cluster can lose one more node
     #[arg(long)]
     pub wait: bool,
+    /// Exit with 0 in spite of warnings that put no data at risk, as in a rollout that may fix them
+    #[arg(long)]
+    pub allow_warnings: bool,
     /// Maximum time to wait
     #[arg(long, value_name = "DURATION", default_value = "10m", requires = "wait")]
     pub timeout: String,

@@ -17,6 +17,8 @@ use std::time::{Duration, Instant};
 const WAIT_S: u64 = 10;
 /// Pause after a request that failed: the node may be starting.
 const PAUSE: Duration = Duration::from_secs(1);
+/// Time that `--wait` gives the warnings of a healthy cluster. Those of a node's start end within it, and the others need a person.
+const WARNINGS_WAIT: Duration = Duration::from_secs(10);
 
 const SAFE: &str = "healthy: all acknowledged data survives the loss of one more node";
 
@@ -58,15 +60,22 @@ pub async fn run(command: ClusterCommand) -> Result<()> {
 async fn status(options: ClusterStatusOptions) -> Result<()> {
     let client = Client::new(&options.connection)?;
     let timeout = parse_duration("--timeout", &options.timeout)?.duration();
-    let (started, mut shown) = (Instant::now(), Vec::new());
+    let (started, mut shown, mut healthy_since) = (Instant::now(), Vec::new(), None);
     loop {
         let left = timeout.saturating_sub(started.elapsed());
         let wait_s = if options.wait { WAIT_S.min(left.as_secs()) } else { 0 };
         let answer = client.get_quietly("/cluster/status", &[("wait", wait_s.to_string())]).await;
         let is_last = !options.wait || left.is_zero();
         match answer.and_then(|answer| Ok(serde_json::from_value::<Status>(answer)?)) {
-            Ok(status) if status.healthy || status.only_lost_blocks || is_last => {
-                return print(&status, options.wait);
+            Ok(status) if status.only_lost_blocks || is_last => {
+                return print(&status, options.allow_warnings);
+            }
+            Ok(status) if status.healthy => {
+                let has_waited = healthy_since.get_or_insert_with(Instant::now).elapsed() >= WARNINGS_WAIT;
+                if status.warnings.is_empty() || options.allow_warnings || has_waited {
+                    return print(&status, options.allow_warnings);
+                }
+                tokio::time::sleep(PAUSE).await;
             }
             Ok(status) => {
                 if shown != status.problems {
@@ -82,8 +91,7 @@ async fn status(options: ClusterStatusOptions) -> Result<()> {
     }
 }
 
-/// With `is_gate`, only an unhealthy cluster is an error, because the rollout that waits for it may be the fix for a warning.
-fn print(status: &Status, is_gate: bool) -> Result<()> {
+fn print(status: &Status, allows_warnings: bool) -> Result<()> {
     for Ingester { name, state } in &status.ingesters {
         println!("{name}  {}", state.to_lowercase());
     }
@@ -101,8 +109,8 @@ fn print(status: &Status, is_gate: bool) -> Result<()> {
     status.problems.iter().for_each(|problem| println!("{}", colors.warning(problem)));
     ensure!(status.healthy, "the cluster is not healthy, for the reasons above");
     ensure!(
-        is_gate || status.warnings.is_empty(),
-        "no data is at risk, but the warnings above need attention"
+        allows_warnings || status.warnings.is_empty(),
+        "no data is at risk, but the warnings above need attention; a rollout can go on with --allow-warnings"
     );
     println!("{}", if status.notes.is_empty() { SAFE } else { "healthy" });
     Ok(())
