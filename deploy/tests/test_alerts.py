@@ -27,6 +27,7 @@ from lib.monitoring import IS_ROOT, READING_S, READINGS, RELEASE, Readings, Targ
 
 RULES = Path(__file__).parent.parent / "chart" / "monitoring" / "rules.yaml"
 EARLIER_RULES = Path(__file__).parent / "first_release" / "rules.yaml"
+REPLACED_RULES = Path(__file__).parent / "earlier_rules" / "rules.yaml"
 QUERY = "/loki/api/v1/query_range?query=%7Bapp%3D%22shop%22%7D"
 # Troubles of another product: metrics that count up, and others that stay.
 LOKI = {"cluster": "loki", "namespace": "loki", "pod": "loki-0", "instance": "loki:3100", "job": "loki/loki"}
@@ -72,9 +73,10 @@ def alerts_at_end(rules: Path, readings: Readings, folder: Path) -> list[dict[st
     return evaluate([rules], values, "30s", "29m", folder)
 
 
-def current_firing(readings: Readings, folder: Path) -> set[str]:
+def current_firing(readings: Readings, folder: Path, files: tuple[Path, ...] = (RULES, REPLACED_RULES)) -> set[str]:
     """Alerts that fire at the end of `readings`. Each must name the release, unless nothing was ever there."""
-    alerts = alerts_at_end(RULES, [reading | loki(number) for number, reading in enumerate(readings)], folder)
+    readings_with_loki = [reading | loki(number) for number, reading in enumerate(readings)]
+    alerts = [alert for file in files for alert in alerts_at_end(file, readings_with_loki, folder)]
     for alert in alerts:
         assert not any(readings) or RELEASE.items() <= alert.items(), alert
     return {alert["alertname"] for alert in alerts}
@@ -293,6 +295,24 @@ def test_disk_forecast_needs_a_long_and_present_series(samples: range, fires: bo
     assert [alert["trefoil_node"] for alert in alerts] == ["host-1"] * fires
 
 
+@pytest.mark.parametrize(("alert", "severity"), [("TrefoilNodeMissing", "critical"), ("TrefoilNeedsAttention", "warning")])
+def test_no_fault_pages_beside_its_built_in_alert(alert: str, severity: str, tmp_path: Path) -> None:
+    """Only the nodes that hold the operator's alerts know whether these have a receiver."""
+    holder, other = (RELEASE | {"pod": pod} for pod in ("node-0", "node-1"))
+    faults = {
+        series("trefoil_problems", holder, {"alert": alert, "node": "node-2"}): "1x60",
+        series("trefoil_disk_free_bytes", other): "1x60",
+        series("trefoil_disk_size_bytes", other): "1000x60",
+        series("trefoil_wal_disk_full_failures_total", other): "0+1x60",
+        series("trefoil_health_alerts_notifying", other): "0x60",
+        series("loki_build_info", other, {"goversion": "rustc 1.95"}): "1x60",
+    }
+    stand_ins = {("TrefoilProblem", severity), ("TrefoilDiskFilling", "warning"), ("TrefoilLogDiskFull", "critical")}
+    for is_notifying, expected in [(0, stand_ins), (1, set())]:
+        values = faults | {series("trefoil_health_alerts_notifying", holder): f"{is_notifying}x60"}
+        assert {(one["alertname"], one["severity"]) for one in evaluate([RULES], values, "30s", "29m", tmp_path)} == expected
+
+
 def test_missing_node_is_named(tmp_path: Path) -> None:
     """Each host scrapes only itself, so no `up` is 0."""
     labels = {"job": "trefoil", "instance": "localhost:3100", "trefoil_node": "host-0"}
@@ -304,7 +324,7 @@ def test_missing_node_is_named(tmp_path: Path) -> None:
     inputs = [{"series": series(name, own, labels), "values": "1x10"} for name, own in names.items()]
     # A test that expects silence fails, and prints what fires.
     test = {"input_series": inputs, "alert_rule_test": [{"eval_time": "8m", "alertname": "TrefoilNodeAway"}]}
-    (tmp_path / "test.yaml").write_text(json.dumps({"rule_files": [str(RULES)], "tests": [test]}))
+    (tmp_path / "test.yaml").write_text(json.dumps({"rule_files": [str(REPLACED_RULES)], "tests": [test]}))
     done = subprocess.run([PROGRAM, "rules", "test", str(tmp_path / "test.yaml")], capture_output=True, text=True, check=False)
     assert '"host-2 does not answer."' in done.stdout, done.stdout + done.stderr
 
@@ -407,7 +427,10 @@ def test_node_stays_away(witness: str, tmp_path: Path) -> None:
     # Prometheus cannot scrape it, or Kubernetes finds no node for the pod, which then has no address to scrape.
     labels = nodes[2].labels if witness == "up" else {"condition": "true", "namespace": "observability", "pod": "node-2"}
     away = [reading | {series(witness, labels): "0"} for reading in readings]
-    assert current_firing([before] * 5 + away[5:], tmp_path) == {"TrefoilNodeAway"}
+    for file in RULES, REPLACED_RULES:
+        assert current_firing([before] * 5 + away[5:], tmp_path, (file,)) == {"TrefoilNodeAway"}
+    missed = {series("trefoil_problems", nodes[0].labels, {"alert": "TrefoilNodeMissing", "node": "node-2"}): "1"}
+    assert current_firing([before] * 5 + [reading | missed for reading in away[5:]], tmp_path, (RULES,)) == {"TrefoilProblem"}
     assert firing([before] * 5 + readings[5:], tmp_path) == set(), "removed on purpose"
 
 

@@ -1,5 +1,8 @@
 # Alerts on Trefoil itself, for Prometheus or for Trefoil's own ruler. Each says what happens, what users notice, and what to do.
 #
+# They cover what the built-in alerts cannot: a server that is down, rejected data, request errors and Kafka. The rules on problems
+# and on disk space are silent while the built-in alerts reach a receiver.
+#
 # Loki, Mimir and Tempo have metrics of the same names. Those of Trefoil come from a process with `loki_build_info` that was made by
 # a Rust compiler. Alerts keep the labels that name the process: `cluster`, `namespace`, `pod`, `instance` and `trefoil_node`.
 # What concerns a whole release or a tenant keeps the first two, so that there is one alert, and not one from each pod.
@@ -18,6 +21,29 @@ groups:
           summary: No Trefoil process reports metrics{{ with $labels.namespace }} in {{ . }}{{ end }}.
           impact: Agents keep their data and try again. Queries fail.
           action: Look at the state and the log of the pods or of the service. After a release was deleted on purpose, this ends a day later.
+      - alert: TrefoilProblem
+        # Stands in for the built-in alerts while they are off or have no receiver. The label `alert` names the built-in one.
+        expr: |
+          group by (cluster, namespace, alert, node) (
+            max_over_time(trefoil_problems{alert!~"TrefoilCompactionFailing|TrefoilNeedsAttention"}[5m])
+          ) unless on (cluster, namespace) max_over_time(trefoil_health_alerts_notifying[5m]) == 1
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.alert }}{{ with $labels.node }} on {{ . }}{{ end }} has lasted for minutes.'
+          impact: Data may be at risk, or cannot be stored or read.
+          action: '`trefoil cluster status` has the cause and the fix. With `trefoil.health_alerts` and a receiver, the alert has them.'
+      - alert: TrefoilProblem
+        expr: |
+          group by (cluster, namespace, alert, node) (
+            max_over_time(trefoil_problems{alert=~"TrefoilCompactionFailing|TrefoilNeedsAttention"}[5m])
+          ) unless on (cluster, namespace) max_over_time(trefoil_health_alerts_notifying[5m]) == 1
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.alert }} has lasted for minutes.'
+          impact: No data is at risk, but some work is not done.
+          action: '`trefoil cluster status` has the cause and the fix. With `trefoil.health_alerts` and a receiver, the alert has them.'
       - alert: TrefoilRequestErrors
         expr: |
           sum by (cluster, namespace, pod, instance, trefoil_node, route) (
@@ -93,17 +119,6 @@ groups:
           summary: 'Objects of the kind {{ $labels.kind }} are rejected for tenant {{ $labels.tenant }}, by the limit {{ $labels.limit }}.'
           impact: The tenant's existing objects stay. New objects of this kind are not stored, and a rejected alert reaches nobody.
           action: Look for a rule or a script that makes too many, or raise the limit.
-      - alert: TrefoilLimitsNotLoaded
-        expr: |
-          min by (cluster, namespace, pod, instance, trefoil_node) (
-            loki_runtime_config_last_reload_successful and on (job, instance) loki_build_info{goversion=~"rustc.+"}
-          ) == 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: The file with the limits of single tenants cannot be read, or is not valid.
-          impact: The limits before stay in force, but a process that starts again ends at once.
-          action: The server's log names the mistake. Correct the file in runtime_config.file, in the chart `runtimeConfig`.
       - alert: TrefoilTaskPanic
         # The counter of a task that runs once begins with its first panic. An increase would not show that.
         expr: |
@@ -117,23 +132,6 @@ groups:
           summary: The background task {{ $labels.task }} hit a bug in Trefoil.
           impact: The task has started again, or one piece of its work has failed. If it keeps failing, its work is not done.
           action: The server's log has the place of the bug. Please report it.
-      - alert: TrefoilClockBehind
-        expr: max by (cluster, namespace, pod, instance, trefoil_node) (trefoil_clock_behind_seconds) > 60
-        for: 5m
-        labels: {severity: critical}
-        annotations:
-          summary: The clock of the server is {{ $value | humanizeDuration }} behind those of the senders.
-          impact: Data is stored with the timestamps of its senders. Queries and rules miss the newest data.
-          action: Correct the clock of the node, for example with chrony. If it is right, correct those of the senders.
-      - alert: TrefoilClockUnconfirmed
-        # The time service, the object store or other nodes settle most doubts within minutes.
-        expr: max by (cluster, namespace, pod, instance, trefoil_node) (trefoil_clock_unconfirmed_seconds) > 0
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: The clock of the server is {{ $value | humanizeDuration }} ahead of the confirmed time.
-          impact: Retention and delete requests lag by that much, so storage grows.
-          action: '`trefoil cluster status` shows the time and the cause. If the clock is wrong, correct it. If it is right, run `trefoil cluster confirm-time`.'
       - alert: TrefoilDiskFilling
         # A forecast needs a series that goes on, and has half an hour of samples.
         expr: |
@@ -143,7 +141,7 @@ groups:
                 predict_linear(trefoil_disk_free_bytes[1h], 4 * 3600) < 0
                   and trefoil_disk_free_bytes and trefoil_disk_free_bytes offset 30m
               )
-          )
+          ) unless on (cluster, namespace) max_over_time(trefoil_health_alerts_notifying[5m]) == 1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -151,7 +149,9 @@ groups:
           impact: None yet. With a full disk pushes get status 503, and agents send them again later.
           action: Enlarge the volume, or keep less. With compactor.retention_free_space the oldest blocks on the disk make room.
       - alert: TrefoilLogDiskFull
-        expr: sum by (cluster, namespace, pod, instance, trefoil_node, log) (increase(trefoil_wal_disk_full_failures_total[5m])) > 0
+        expr: |
+          sum by (cluster, namespace, pod, instance, trefoil_node, log) (increase(trefoil_wal_disk_full_failures_total[5m])) > 0
+            unless on (cluster, namespace) max_over_time(trefoil_health_alerts_notifying[5m]) == 1
         for: 0m
         labels: {severity: critical}
         annotations:
@@ -177,34 +177,19 @@ groups:
           summary: The p99 of syncs of the write-ahead log is {{ $value | humanizeDuration }}.
           impact: Pushes wait for the disk.
           action: Use a faster volume, or one that no other program writes to.
-      - alert: TrefoilFlushFailing
-        expr: max by (cluster, namespace, pod, instance, trefoil_node, signal) (trefoil_store_flush_failing_seconds) > 0
-        for: 5m
-        labels: {severity: critical}
-        annotations:
-          summary: Data cannot be flushed to the object store.
-          impact: Nothing is lost, but the write-ahead log grows until the disk is full.
-          action: '`trefoil status` has the cause. Check the address, the credentials and the state of the object store.'
       - alert: TrefoilObjectStoreErrors
         expr: |
           sum by (cluster, namespace, pod, instance, trefoil_node, operation) (
             rate(loki_objstore_bucket_operation_failures_total[5m])
               and on (job, instance) loki_build_info{goversion=~"rustc.+"}
           ) / sum by (cluster, namespace, pod, instance, trefoil_node, operation) (rate(loki_objstore_bucket_operations_total[5m])) > 0.05
+            unless on (cluster, namespace) trefoil_problems{alert=~"TrefoilBucketUnavailable|TrefoilBlocksNotStored"}
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: '{{ $value | humanizePercentage }} of the requests "{{ $labels.operation }}" to the object store fail.'
           impact: Queries over older data are slow or fail.
           action: Check the credentials and the state of the object store.
-      - alert: TrefoilObjectStoreUnavailable
-        expr: min by (cluster, namespace) (trefoil_bucket_available) == 0
-        for: 5m
-        labels: {severity: critical}
-        annotations:
-          summary: The object store does not answer.
-          impact: Pushes, recent data and alerts still work. Older data cannot be queried, and rules, silences and dashboards cannot be changed.
-          action: The server's log has the cause. Check the address, the credentials and the state of the object store.
       - alert: TrefoilObjectsPutBack
         # A process may put objects back as it starts, before its first scrape.
         expr: |
@@ -218,63 +203,25 @@ groups:
           summary: 'The object store had lost objects of the kind {{ $labels.kind }}, and Trefoil has put them back.'
           impact: None from these objects. But whatever deleted them may also delete blocks, which no node can put back.
           action: Remove lifecycle rules that delete objects of the bucket, and set retention_period instead. The server's log names the objects.
-      - alert: TrefoilRulesFrozen
-        expr: sum by (cluster, namespace, user) (trefoil_rule_group_frozen_rules) > 0
-        for: 5m
-        labels: {severity: critical}
-        annotations:
-          summary: 'Rules of tenant {{ $labels.user }} are frozen, because data that they read may be missing.'
-          impact: Their alerts neither fire nor resolve, and they record nothing.
-          action: '`lastError` in /prometheus/api/v1/rules has the reason. Bring back the nodes or the object store. If a disk is lost for good, `trefoil cluster confirm-loss NODE` lets the rules resume.'
       - alert: TrefoilNodeAway
         # A process of the last week that Prometheus still scrapes, or a pod that Kubernetes still wants, as kube-state-metrics tells.
-        # Where neither is known, the other nodes miss it until it is replaced or forgotten; `trefoil_problems` has its name.
+        # The other nodes do not miss one that has left gracefully.
         expr: |
-          group by (cluster, namespace, pod) (
-            last_over_time(loki_build_info{goversion=~"rustc.+", pod!=""}[1w])
-              and on (namespace, pod) (up{pod!=""} == 0 or kube_pod_status_ready{condition="true"} == 0)
-          )
-          or group by (cluster, namespace, instance, trefoil_node) (
-            last_over_time(loki_build_info{goversion=~"rustc.+", pod=""}[1w]) and on (job, instance, trefoil_node) up == 0
-          )
-          or on (cluster, namespace) group by (cluster, namespace) (
-            loki_ring_members{state="UNHEALTHY"} > 0 and on (job, instance) loki_build_info{goversion=~"rustc.+"}
-          )
-        for: 5m
+          (
+            group by (cluster, namespace, pod) (
+              last_over_time(loki_build_info{goversion=~"rustc.+", pod!=""}[1w])
+                and on (namespace, pod) (up{pod!=""} == 0 or kube_pod_status_ready{condition="true"} == 0)
+            )
+            or group by (cluster, namespace, instance, trefoil_node) (
+              last_over_time(loki_build_info{goversion=~"rustc.+", pod=""}[1w]) and on (job, instance, trefoil_node) up == 0
+            )
+          ) unless on (cluster, namespace) trefoil_problems{alert="TrefoilNodeMissing"}
+        for: 7m
         labels: {severity: warning}
         annotations:
-          summary: >-
-            {{ with or $labels.pod $labels.trefoil_node $labels.instance }}{{ . }}{{ else -}}
-            {{ $missing := printf "trefoil_problems{alert='TrefoilNodeMissing', cluster='%s', namespace='%s'}" $labels.cluster $labels.namespace -}}
-            {{ range $at, $one := printf "group by (node) (%s)" $missing | query }}{{ if $at }}, {{ end }}{{ $one.Labels.node }}{{ else }}A node{{ end -}}
-            {{ end }} does not answer.
+          summary: '{{ or $labels.pod $labels.trefoil_node $labels.instance }} does not answer.'
           impact: Other nodes take over its work. The failure of further nodes may reject pushes and hide new data.
-          action: Start it again or replace it. The page /ring names the nodes. If it is not needed any more, remove the pod or the target of Prometheus.
-      - alert: TrefoilNodeUnfit
-        expr: max by (cluster, namespace, pod, instance, trefoil_node, cause) (trefoil_node_unfit) == 1
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: '{{ or $labels.pod $labels.trefoil_node $labels.instance }} is unfit because of its {{ $labels.cause }}.'
-          impact: Other nodes do its work. If none has its role, it may answer with a wrong time or with outdated tokens and silences.
-          action: '`trefoil cluster status` has the reason. Correct the time of its host, or its credentials and its connection to the object store.'
-      - alert: TrefoilRowsAtRisk
-        # Nodes that leave, return or start make up for missing copies within a minute or two.
-        expr: min by (cluster, namespace) (trefoil_cluster_healthy) == 0
-        for: 5m
-        labels: {severity: critical}
-        annotations:
-          summary: Some acknowledged data is missing, or is not flushed yet and has too few replicas.
-          impact: Queries over missing data are incomplete. With too few replicas, the loss of one more node may lose data, and upgrades and drains of nodes wait.
-          action: '`trefoil cluster status` says what is missing. Bring back nodes that are down, with their disks, and check that the object store takes blocks. If a disk is lost for good, `trefoil cluster confirm-loss NODE` accepts it; for blocks, restore a backup or add `--all`.'
-      - alert: TrefoilCopiesMissing
-        expr: max by (cluster, namespace, pod, instance, trefoil_node) (trefoil_copies_missing_records) > 0
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: '{{ $value }} records are in fewer write-ahead logs than they should be.'
-          impact: Data may be lost if a disk fails before the flush.
-          action: Check the connections between the nodes, and their disks.
+          action: Start it again or replace it. If it is not needed any more, remove the pod or the target of Prometheus.
       - alert: TrefoilKafkaBehind
         expr: max by (cluster, namespace, group, topic) (trefoil_kafka_lag_seconds and trefoil_kafka_lag_records > 0) > 300
         for: 10m

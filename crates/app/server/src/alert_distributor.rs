@@ -68,6 +68,13 @@ impl AlertDistributor {
         holders.is_empty() || holders.contains(&self.rulers.own_name())
     }
 
+    /// Whether this node knows that the alerts of `tenant` go to a receiver or to another Alertmanager.
+    pub fn has_receiver(&self, tenant: &Tenant) -> bool {
+        self.rulers.alerting.is_on()
+            && self.rulers.turn(tenant).is_some()
+            && (self.notifier.is_some() || self.service.for_tenant(tenant).setup().has_integrations())
+    }
+
     /// The start of the built-in alert that was raised with `labels`, if this node holds it as firing.
     pub fn firing_since_ns(&self, tenant: &Tenant, labels: &Labels) -> Option<i64> {
         self.rulers.turn(tenant)?;

@@ -22,6 +22,12 @@ static PROBLEMS: Metric = Metric::gauge(
     &["alert", "node"],
 );
 
+static NOTIFYING: Metric = Metric::gauge(
+    "trefoil_health_alerts_notifying",
+    "1 if this node raises the built-in alerts on problems and they have a receiver, so that rules need not alert on them; otherwise 0.",
+    &[],
+);
+
 /// Time between two looks at the problems.
 const INTERVAL: Duration = Duration::from_secs(30);
 /// Looks that must find a problem before its alert fires, which takes three minutes. Each look that does not find it takes one back.
@@ -125,6 +131,9 @@ impl HealthAlerts {
         let (mut sightings, mut shown) = (Sightings::default(), BTreeMap::new());
         loop {
             tokio::time::sleep(INTERVAL).await;
+            let is_on = (self.choice)() == Some(true);
+            let is_notifying = is_on && self.alerts.sink.has_receiver(&self.alerts.tenant());
+            self.registry.gauge(&NOTIFYING, &[]).set(f64::from(is_notifying));
             let found = self.look().await;
             sightings.add_look(&found);
             let mut counts = BTreeMap::<_, u32>::new();
@@ -135,7 +144,7 @@ impl HealthAlerts {
                     continue;
                 }
                 *counts.entry((built_in(key.0).name, key.1.clone())).or_default() += 1;
-                if (self.choice)() == Some(true) {
+                if is_on {
                     let now_ns = self.clock.now_ns();
                     let ends_ns = now_ns.saturating_add(self.valid_ns(key.0));
                     self.alerts.raise(alert, since_ns.unwrap_or(now_ns)..ends_ns);

@@ -87,7 +87,12 @@ async fn a_revoked_key_pages_once_also_across_restarts() {
     receiver.expect_one("firing TrefoilBucketUnavailable", "from solo");
     let (code, text) = status(&server, &[]).await;
     assert_eq!((code, text.matches("the bucket cannot be reached").count()), (1, 1), "{text}");
-    assert_eq!(status(&server, &["--wait"]).await.0, 0, "a rollout may bring the new key");
+    assert_eq!(status(&server, &["--wait", "--timeout", "1s"]).await.0, 1);
+    assert_eq!(
+        status(&server, &["--wait", "--allow-warnings"]).await.0,
+        0,
+        "a rollout may bring the new key"
+    );
 
     // A new process may refuse to start with a wrong key.
     store.set_refusal(Some(503));
@@ -141,6 +146,49 @@ async fn a_warning_reaches_only_the_operator_and_outlasts_any_downtime() {
     start_and_break(&mut server, &rules).await;
     clock.advance_in_steps(10 * MINUTE, STEP).await;
     assert_eq!((status(&server, &[]).await.0, receiver.take()), (1, vec![]));
+}
+
+#[tokio::test]
+async fn an_earlier_installation_is_offered_the_alerts_and_the_shipped_rules_page_until_it_accepts() {
+    const OFFER: &str = "set trefoil.health_alerts to true";
+    const SHIPPED_RULES: &str =
+        concat!(env!("CARGO_MANIFEST_DIR"), "/../../deploy/chart/monitoring/rules.yaml");
+    let (clock, mut receiver) = (TestClock::start(), Receiver::start().await);
+    let mut server = server(&receiver);
+    server.change_config(|config| config["auth_enabled"] = json!(false));
+    server.start().await;
+    server.push_as("fake", "a line").await;
+    server.flush().await;
+    assert!(!status(&server, &[]).await.1.contains(OFFER));
+    server.terminate().await;
+
+    // An earlier release leaves blocks, but neither the record nor the note about it.
+    std::fs::remove_dir_all(server.data().join("bucket/cluster/installation")).unwrap();
+    std::fs::remove_file(server.data().join("installation")).unwrap();
+    let (rules, own_address) = (server.dir().join("rules.yaml"), format!("127.0.0.1:{}", server.http_port));
+    server.change_config(|config| {
+        config["rule_files"] = json!([rules, SHIPPED_RULES]);
+        config["scrape_configs"] =
+            json!([{"job_name": "trefoil", "static_configs": [{"targets": [own_address]}]}]);
+    });
+    // The shipped rules also watch the disk of the host, and miss the build information that only the program has.
+    let is_own = |alert: &String| !alert.contains("Disk") && !alert.contains("TrefoilMissing");
+    let mut pages = || Vec::from_iter(receiver.take().into_iter().filter(is_own));
+    start_and_break(&mut server, &rules).await;
+    clock.advance_in_steps(10 * MINUTE, STEP).await;
+    assert!(status(&server, &[]).await.1.contains(OFFER));
+    let alerts = pages();
+    assert!(matches!(&alerts[..], [one] if one.starts_with("firing TrefoilProblem")), "{alerts:#?}");
+
+    server.terminate().await;
+    server.change_config(|config| config["trefoil"]["health_alerts"] = json!(true));
+    start_and_break(&mut server, &rules).await;
+    clock.advance_in_steps(12 * MINUTE, STEP).await;
+    assert!(!status(&server, &[]).await.1.contains(OFFER));
+    let alerts = pages();
+    let firing = Vec::from_iter(alerts.iter().filter(|alert| alert.starts_with("firing")));
+    assert!(matches!(firing[..], [one] if one.starts_with("firing TrefoilNeedsAttention")), "{alerts:#?}");
+    assert!(alerts.iter().any(|alert| alert.starts_with("resolved TrefoilProblem")), "{alerts:#?}");
 }
 
 /// Three nodes with the rule files in `directory`.
