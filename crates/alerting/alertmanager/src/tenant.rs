@@ -274,7 +274,7 @@ impl Alertmanager {
 impl AlertmanagerState {
     /// Notifies receivers while this process is a holder of the tenant's alerts. Never returns.
     async fn run(self: Arc<Self>) {
-        self.wait_for_documents().await;
+        self.wait_for_documents_or_report_outage().await;
         self.wait_for_fragments().await;
         loop {
             if !self.is_holder() {

@@ -116,6 +116,8 @@ pub struct ClusterNode {
     /// Name of a running node whose disk has the same id as this node's disk, as after cloning a volume.
     original: Option<Arc<str>>,
     alerting: AlertingSwitch,
+    /// Whether the data directory is new, or belongs to a new installation.
+    is_disk_new: bool,
     warnings: base::Warnings,
     /// Set by [`ClusterNode::take_part_in`].
     bucket_move: Option<Arc<bucket::Move>>,
@@ -159,8 +161,9 @@ impl ClusterNode {
         let mut node = Self::find_members(config, bucket, registry, record).await?;
         let data = Path::new(&config.common.path_prefix);
         let disk = NotedDisk::open(data.to_owned(), traces.version.is_none());
-        let (record, id) = (node.record().clone(), node.id_source());
+        let (record, id) = (node.record.clone(), node.id_source());
         RecordUpkeep { bucket: bucket.clone(), record, disk: disk.clone(), id }.start().await;
+        node.is_disk_new = disk.is_installation_new();
         node.alerting = AlertingSwitch::open(config, bucket, disk).await?;
         let _ = node.format.set(FormatVersion::open(bucket, &node.members, data, traces, registry).await?);
         Ok(node)
@@ -175,9 +178,15 @@ impl ClusterNode {
         })
     }
 
-    /// The record of the installation.
-    pub fn record(&self) -> &Arc<InstallationRecord> {
-        &self.record
+    /// Tells whether the installation is new; `None` while only its record could say. One that has never reached its bucket has no
+    /// record, and must still be able to report that.
+    pub fn newness(&self) -> impl Fn() -> Option<bool> + Send + Sync + use<> {
+        let (record, is_disk_new) = (self.record.clone(), self.is_disk_new);
+        let gossip = self.network.as_ref().map(|network| network.gossip.clone());
+        move || {
+            let has_no_past = is_disk_new && !gossip.as_ref().is_some_and(|gossip| gossip.has_heard_of_id());
+            record.current().description.is_new.or(has_no_past.then_some(true))
+        }
     }
 
     async fn find_members(
@@ -236,6 +245,7 @@ impl ClusterNode {
             format: OnceLock::new(),
             disks: Arc::new(disks),
             alerting: AlertingSwitch::default(),
+            is_disk_new: false,
             warnings: registry.warnings().clone(),
             bucket_move: None,
             wal_directory: config.wal_directory(),

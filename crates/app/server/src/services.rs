@@ -192,8 +192,8 @@ fn watch_health(
     distributor: AlertDistributor,
 ) -> Arc<HttpCluster> {
     let (alerts, setting) = (OperatorAlerts::new(core, tenancy, distributor), config.trefoil.health_alerts);
-    let record = node.record().clone();
-    let choice: AlertChoice = Arc::new(move || match (setting, record.current().description.is_new) {
+    let is_new = node.newness();
+    let choice: AlertChoice = Arc::new(move || match (setting, is_new()) {
         (None, Some(false)) => None,
         // Nothing is offered before the record is known.
         (setting, is_new) => Some(setting.or(is_new).unwrap_or(false)),

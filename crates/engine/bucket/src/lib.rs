@@ -17,6 +17,7 @@
 //! conditional replacement (local directory), no conditional copy (S3). An object is uploaded in one request.
 
 mod access;
+mod admission;
 mod availability;
 mod backend;
 mod changes;

@@ -30,7 +30,8 @@ impl Bucket {
 
     /// Whether `error` of [`Bucket::unless_away`] is due to an outage, and not to a single request.
     pub fn is_outage(&self, error: &Error) -> bool {
-        error.kind() == ErrorKind::Unavailable && self.outage().is_some()
+        error.kind() == ErrorKind::Unavailable
+            && (self.outage().is_some() || self.inner.requests.admission.is_closed())
     }
 
     /// Waits for `read`, which consists of requests to this bucket, only as long as the bucket answers probes. It waits three

@@ -2,6 +2,7 @@
 //! immutable, and whoever creates one checks afterwards whether it won.
 
 use crate::Access;
+use crate::admission::AdmissionGate;
 use crate::availability::Availability;
 use crate::backend::{Backend, Conflicts, status_of};
 use crate::fault_injection::FaultInjector;
@@ -110,6 +111,7 @@ pub struct RequestExecutor {
     retries_max: u32,
     pub faults: FaultInjector,
     pub availability: Availability,
+    pub admission: AdmissionGate,
     /// Whether the store has ever answered with status 429.
     pub has_rate_limit: AtomicBool,
     /// Set for a directory that may be on a volume of its own.
@@ -133,6 +135,7 @@ impl RequestExecutor {
             retries_max,
             faults: FaultInjector::new(faults),
             availability,
+            admission: AdmissionGate::default(),
             has_rate_limit: AtomicBool::new(false),
             mount_guard: OnceLock::new(),
             metrics,
@@ -176,6 +179,7 @@ impl RequestExecutor {
     where
         F: Future<Output = object_store::Result<T>>,
     {
+        self.admission.check(request.name)?;
         let metrics = self.metrics.operation(request.operation);
         let started = Instant::now();
         let mut response = self.send_if_mounted(request, progress, send).await;

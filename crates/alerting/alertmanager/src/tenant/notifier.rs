@@ -3,6 +3,7 @@
 
 use super::causes::AllWaiting;
 use super::recipients::Recipients;
+use super::startup::is_about_bucket;
 use super::{AlertmanagerState, Setup};
 use crate::alert::Alert;
 use crate::dispatch::DueGroup;
@@ -173,7 +174,11 @@ impl AlertmanagerState {
         let has_more = has_more || state.has_ended_alerts(now_ns);
         drop(state);
         let alerts: Vec<_> = due.iter().flat_map(|group| &group.alerts).collect();
-        let mut is_suppressed = self.are_suppressed(&alerts, now_ns).into_iter();
+        let mut is_suppressed = match self.lacks_documents() {
+            true => alerts.iter().map(|alert| !is_about_bucket(alert)).collect(),
+            false => self.are_suppressed(&alerts, now_ns),
+        }
+        .into_iter();
         // After a change of the configuration the inhibitions are incomplete, and all groups are rebuilt and
         // notified again.
         if !Arc::ptr_eq(&setup, self.state.lock().setup()) {

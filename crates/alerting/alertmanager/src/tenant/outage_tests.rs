@@ -174,6 +174,24 @@ async fn alerts_wait_for_routes_that_were_never_known() {
     wait_until(|| next_ns() > Some(START)).await;
 }
 
+#[tokio::test]
+async fn only_the_alert_about_the_bucket_does_not_wait_for_routes() {
+    let ((url, mut requests), bucket) = (server(&[]).await, Bucket::memory());
+    bucket.set_connection(Connection::Refuses);
+    let routes = format!(
+        "route: {{receiver: r, group_by: [alertname], group_wait: 0s}}\nreceivers: [{{name: r, webhook_configs: [{{url: '{url}'}}]}}]"
+    );
+    let alertmanager = start(&faulty(&bucket).0, &routes);
+    alertmanager.put(vec![posted("Waits", "page"), posted("TrefoilBucketUnavailable", "page")]).unwrap();
+    let (_, body) = next(&mut requests).await;
+    assert!(body.contains("TrefoilBucketUnavailable"), "{body}");
+    settle(&alertmanager).await;
+    assert_eq!(requests.try_recv().ok(), None);
+    bucket.set_connection(Connection::Works);
+    let (_, body) = next(&mut requests).await;
+    assert!(body.contains("Waits"), "{body}");
+}
+
 #[tokio::test(start_paused = true)]
 async fn alerts_that_arrive_just_before_their_tenant_are_kept() {
     let (bucket, is_owner) = (Bucket::memory(), Arc::new(Mutex::new(false)));

@@ -1,12 +1,13 @@
 //! Reading of the state with which an Alertmanager begins, at its start and when its tenant comes from another node.
 //!
 //! Routes and silences must be known before anybody is notified. The log of notifications is only waited for briefly, because a
-//! repeated message is better than a lost one.
+//! repeated message is better than a lost one. The one exception is the alert that says why they are not known.
 
 use super::rule_groups::RuleGroups;
 use super::{AlertmanagerState, acknowledgements, on_call, silences};
-use crate::alert::AlertStore;
+use crate::alert::{Alert, AlertStore};
 use crate::notification_log::{self, NotificationLog};
+use alert_state::BuiltIn;
 use base::metrics::Metric;
 use base::{Backoff, ErrorKind, Result};
 use quota::{Charge, ObjectKind};
@@ -41,9 +42,42 @@ pub(super) enum Readiness {
     Ready,
 }
 
+pub(super) fn is_about_bucket(alert: &Alert) -> bool {
+    alert.labels.get("alertname") == Some(BuiltIn::BUCKET_UNAVAILABLE.name)
+}
+
 impl AlertmanagerState {
-    /// Reads the routes and silences, however long that takes.
-    pub(super) async fn wait_for_documents(&self) {
+    /// Reads the routes and silences, however long that takes. Meanwhile the alert about the bucket takes the routes of the
+    /// configuration file, because nobody would otherwise learn that all other alerts wait.
+    pub(super) async fn wait_for_documents_or_report_outage(self: &Arc<Self>) {
+        let mut has_reported = false;
+        let reporting = async {
+            loop {
+                sleep(RETRY_PAUSE).await;
+                let has_alert = self.state.lock().alerts.after(None).any(|alert| is_about_bucket(alert));
+                if has_alert && self.lacks_documents() && self.is_holder() {
+                    has_reported = true;
+                    self.notify_due().await;
+                }
+            }
+        };
+        tokio::select! {
+            biased;
+            () = self.wait_for_documents() => {}
+            () = reporting => {}
+        }
+        if has_reported {
+            // The groups that were passed over must not wait for their next interval.
+            self.state.lock().regroup(self.environment.clock.now_ns());
+        }
+    }
+
+    /// Whether the routes and silences could not be read yet.
+    pub(super) fn lacks_documents(&self) -> bool {
+        matches!(*self.readiness.borrow(), Readiness::Failed(_))
+    }
+
+    async fn wait_for_documents(&self) {
         let (tenant, mut warned_at) = (&self.tenant, None::<Instant>);
         while let Err(error) = self.read_documents().await {
             self.readiness.send_replace(Readiness::Failed(error.to_string()));

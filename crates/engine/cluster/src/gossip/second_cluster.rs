@@ -1,12 +1,11 @@
 //! Rejects a node that would begin a second cluster on the bucket of a running one.
 //!
 //! Silence rejects nobody, because a partition and DNS that lags look the same. The other cluster must show through the bucket that it
-//! is alive, and there must be a reason for which the two will never meet.
+//! is alive, and this node's settings must differ from those of its members.
 
 use super::{Gossip, Message};
 use crate::identity::presence::Record;
 use crate::join::JoinTargets;
-use crate::member::State;
 use crate::membership::Digest;
 use crate::rpc::is_rejected;
 use base::{ErrorKind, Result};
@@ -27,10 +26,6 @@ impl Gossip {
 
     /// Fails if a cluster that this node cannot join is running on the bucket. `resolved` are the join addresses.
     pub(super) async fn refuse_second_cluster(&self, resolved: &JoinTargets) -> Result<()> {
-        // An active member has passed this check.
-        if self.others().iter().any(|other| other.is_healthy && other.member.state == State::Active) {
-            return Ok(());
-        }
         match self.check_presence(resolved).await {
             Err(error) if error.kind() != ErrorKind::Conflict => {
                 tracing::warn!(%error, "cannot check yet whether another cluster uses this bucket");
@@ -61,6 +56,9 @@ impl Gossip {
             }
             Ok(answer) if answer.from.incarnation == other.incarnation && !self.meets(&other).await => {
                 "memberlist.join_members of this node does not lead to it"
+            }
+            Err(_) if !self.meets(&other).await => {
+                "this new node cannot reach it, and has other memberlist.join_members"
             }
             _ => return Ok(()),
         };

@@ -6,7 +6,7 @@
 use super::{Answer, Call, Gossip, Message, SenderInfo};
 use crate::identity::Identity;
 use crate::join::JoinTargets;
-use crate::member::Member;
+use crate::member::{Member, State};
 use crate::membership::Digest;
 use crate::rpc::{is_refused, is_rejected};
 use base::{Error, ErrorKind, Result};
@@ -39,10 +39,16 @@ impl Gossip {
             let resolved = self.wait_for_list().await?;
             let others = self.look_for_others(&resolved, has_bucket).await?;
             if !has_bucket {
+                if !self.has_heard_of_id() {
+                    self.bucket.await_admission();
+                }
                 self.judge_start_without_bucket().await;
                 return Ok(());
             }
-            self.refuse_second_cluster(&resolved).await?;
+            // An active member makes this check for its cluster.
+            if !self.others().iter().any(|other| other.is_healthy && other.member.state == State::Active) {
+                self.refuse_second_cluster(&resolved).await?;
+            }
             self.complete_identity(&others).await
         })
     }

@@ -42,6 +42,11 @@ impl Gossip {
         self.identity.lock().confirmed_id()
     }
 
+    /// Whether the disk, the bucket or a member has reported an id, which shows that the installation has reached its bucket before.
+    pub fn has_heard_of_id(&self) -> bool {
+        self.identity.lock().has_id()
+    }
+
     /// The member that maintains the id and the presence record; `None` when all are leaving.
     pub(super) fn keeper(&self) -> Option<Arc<str>> {
         let view = self.members.view();
@@ -153,10 +158,13 @@ impl Gossip {
                 Err(_) => {}
             }
         }
-        match refusal {
-            Some(refusal) if others.is_empty() => Err(refusal),
-            _ => self.complete_identity(&others).await,
+        if let Some(refusal) = refusal.filter(|_| others.is_empty()) {
+            return Err(refusal);
         }
+        // The other members may have started without the bucket too, so they prove nothing.
+        self.refuse_second_cluster(&self.resolve().await).await?;
+        self.bucket.admit();
+        self.complete_identity(&others).await
     }
 
     /// Renews the presence record, and returns whether it had been removed.

@@ -77,6 +77,9 @@ impl SingleServerClaim {
                 claim.keep_id().await;
             } else {
                 tracing::warn!("cannot check yet whether another server uses this bucket");
+                if claim.record.current().number == 0 {
+                    bucket.await_admission();
+                }
             }
             Ok(Arc::new(claim))
         })
@@ -162,6 +165,7 @@ impl SingleServerClaim {
             Ok(None) | Err(_) => Admission::Presumed,
         };
         self.state.lock().admission = Some(admission);
+        self.presence.bucket().admit();
         Ok(true)
     }
 

@@ -254,6 +254,9 @@ async fn a_second_cluster_and_a_single_server_are_refused() {
     }
     let error = world.refusal(&world.setup("c", 13, &[13])).await;
     assert!(error.contains("join_members of this node does not lead to it"), "{error}");
+    world.network.set_fault(&address(14), &address(1), Some(Fault::Hangs));
+    let error = world.refusal(&world.setup("d", 14, &[14])).await;
+    assert!(error.contains("this new node cannot reach it"), "{error}");
     let error = world.single_server().await.err().unwrap();
     assert!(error.to_string().contains("storage_prefix"), "{error}");
     assert_eq!(a.gossip.members.view().members().len(), 2);
@@ -270,7 +273,12 @@ async fn nodes_that_replace_or_may_meet_a_cluster_are_not_refused() {
     sleep(Duration::from_secs(11)).await;
     // The network is split.
     world.network.set_fault(&address(3), &address(1), Some(Fault::Hangs));
-    drop(world.run(&world.setup("c", 3, &[3])).await);
+    let mut cut_off = world.setup("c", 3, &[3, 8]);
+    drop(world.run(&cut_off).await);
+    sleep(Duration::from_secs(11)).await;
+    // A former member may have join addresses of its own.
+    cut_off.join = vec![address(3)];
+    drop(world.run(&cut_off).await);
     sleep(Duration::from_secs(11)).await;
     // Only the join addresses of the cluster lead to the node.
     drop(world.run(&world.setup("d", 9, &[7])).await);
@@ -286,13 +294,31 @@ async fn nodes_that_replace_or_may_meet_a_cluster_are_not_refused() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_second_cluster_that_started_without_the_bucket_stops() {
+    let world = World::new();
+    let _a = world.run(&world.setup("a", 1, &[1])).await;
+    let second =
+        [("b", 11), ("c", 12)].map(|(name, port)| Setup { key: "second", ..world.setup(name, port, &[11]) });
+    second.iter().for_each(|setup| setup.bucket.set_connection(Connection::Refuses));
+    let processes = [world.run(&second[0]).await, world.run(&second[1]).await];
+    second.iter().for_each(|setup| setup.bucket.set_connection(Connection::Works));
+    for mut process in processes {
+        let error = timeout(Duration::from_secs(60), &mut process.running).await.unwrap().unwrap();
+        assert!(error.to_string().contains("another trefoil.cluster_secret"), "{error}");
+        assert_eq!(process.gossip.installation_id(), None);
+        let bucket = &process.gossip.bucket;
+        assert!(bucket.is_outage(&bucket.list("rules").await.unwrap_err()));
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn two_running_clusters_both_say_so() {
     let world = World::new();
-    let (_a, b) = (world.run(&world.setup("a", 1, &[1])).await, world.run(&world.setup("b", 2, &[1])).await);
-    let second = Setup { key: "second", ..world.setup("a", 11, &[11]) };
-    second.bucket.set_connection(Connection::Refuses);
-    let process = world.run(&second).await;
-    second.bucket.set_connection(Connection::Works);
+    let first = [world.setup("a", 1, &[1]), world.setup("b", 2, &[1])];
+    let (_a, b) = (world.run(&first[0]).await, world.run(&first[1]).await);
+    first.iter().for_each(|setup| setup.bucket.set_connection(Connection::Refuses));
+    let process = world.run(&Setup { key: "second", ..world.setup("a", 11, &[11]) }).await;
+    first.iter().for_each(|setup| setup.bucket.set_connection(Connection::Works));
     sleep(Duration::from_secs(40)).await;
     for _ in 0..100 {
         assert!(b.gossip.notices().await.problems()[0].contains("a is at 127.0.0.1:11) is also running"));
