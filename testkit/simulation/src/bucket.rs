@@ -1,8 +1,8 @@
 //! The part of S3 that the servers use, in memory.
 
-use crate::history::{FaultKind, Host};
+use crate::history::{FaultKind, Host, NodeId};
 use crate::http::{self, response};
-use crate::world::World;
+use crate::world::{Check, World};
 use bytes::Bytes;
 use hyper::{Method, Request, Response, StatusCode};
 use jiff::Timestamp;
@@ -11,12 +11,18 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 pub const NAME: &str = "data";
+/// The bucket to which a move leads. It is in the same store, so faults hit both.
+pub const NEW_NAME: &str = "moved";
+
+/// Beginnings of the only keys that a second installation may write or delete. It needs them to check the store and to find the first.
+const OPEN_KEYS: [&str; 3] = ["create-only-", "cluster/marks/", "cluster/presence/"];
 
 /// Entries in a page of a listing. It is small, so that listings have several pages.
 const PAGE_ENTRIES: usize = 30;
 
 struct Bucket {
     world: Rc<World>,
+    name: &'static str,
     objects: BTreeMap<String, Object>,
     random: fastrand::Rng,
 }
@@ -26,27 +32,41 @@ struct Object {
     modified: Timestamp,
 }
 
-/// Serves the bucket for the rest of the run. Returns after its last loss of objects.
+/// Serves the buckets for the rest of the run. Returns after their last loss of objects.
 pub async fn run(world: Rc<World>) {
-    let bucket = Bucket { world: world.clone(), objects: BTreeMap::new(), random: world.random("bucket") };
-    let bucket = Rc::new(RefCell::new(bucket));
-    let served = bucket.clone();
-    http::serve(
-        &world,
-        Host::Bucket,
-        Rc::new(move |client, request| served.borrow_mut().answer(client, &request)),
-    );
+    let bucket = |name| Bucket {
+        world: world.clone(),
+        name,
+        objects: BTreeMap::new(),
+        random: world.random("bucket"),
+    };
+    let buckets = Rc::new(RefCell::new([NAME, NEW_NAME].map(bucket)));
+    let served = buckets.clone();
+    let answer = move |client, request: Request<Bytes>| {
+        let name = request.uri().path().split('/').nth(1);
+        match served.borrow_mut().iter_mut().find(|bucket| name == Some(bucket.name) && bucket.exists()) {
+            Some(bucket) => bucket.answer(client, &request),
+            None => response(StatusCode::NOT_FOUND, &[], "<Error><Code>NoSuchBucket</Code></Error>"),
+        }
+    };
+    http::serve(&world, Host::Bucket, Rc::new(answer));
     for fault in &world.history.faults {
         if let FaultKind::LostObjects { prefix } = &fault.kind {
             world.sleep_until(fault.time.start).await;
-            bucket.borrow_mut().objects.retain(|key, _| !key.starts_with(prefix));
+            for bucket in &mut *buckets.borrow_mut() {
+                bucket.objects.retain(|key, _| !key.starts_with(prefix));
+            }
         }
     }
 }
 
 impl Bucket {
+    fn exists(&self) -> bool {
+        self.name == NEW_NAME || !self.world.has_moved.get()
+    }
+
     fn answer(&mut self, client: Host, request: &Request<Bytes>) -> Response<Bytes> {
-        let key = decode(request.uri().path().get(NAME.len() + 2..).unwrap_or_default());
+        let key = decode(request.uri().path().get(self.name.len() + 2..).unwrap_or_default());
         let prefix = parameter(request, "prefix");
         let response = if self.throttles(if key.is_empty() { &prefix } else { &key }) {
             response(StatusCode::SERVICE_UNAVAILABLE, &[], "<Error><Code>SlowDown</Code></Error>")
@@ -56,8 +76,12 @@ impl Bucket {
             self.access(&key, request)
         };
         if !request.method().is_safe() {
+            if client == Host::Node(NodeId::STRANGER) && !OPEN_KEYS.iter().any(|open| key.starts_with(open)) {
+                self.world.fail(Check::Intrusion, format!("the second installation changes {key}"));
+            }
             self.world.log(format_args!(
-                "bucket: {} {key} by {client:?}: {}",
+                "bucket {}: {} {key} by {client:?}: {}",
+                self.name,
                 request.method(),
                 response.status()
             ));

@@ -3,6 +3,7 @@
 mod comparison;
 mod maintenance;
 mod members;
+mod moves;
 mod objects;
 mod pages;
 mod recovery;
@@ -31,8 +32,12 @@ pub async fn run(world: &Rc<World>) {
     tokio::join!(
         join_all(workloads),
         members::run(world),
+        moves::run(world),
         pages::run(world),
         services::check_scrapes(world),
         recovery::run(world)
     );
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,7 +1,7 @@
 //! A client of the servers' HTTP API, behind a load balancer that knows nothing of their health.
 
 use crate::configuration::{HTTP_PORT, OPERATOR_TOKEN};
-use crate::history::{END, Host, MINUTE, NodeId, Second};
+use crate::history::{END, FaultKind, Host, MINUTE, NodeId, Second};
 use crate::http;
 use crate::network::address_of;
 use crate::world::{Check, World, milliseconds};
@@ -27,6 +27,8 @@ pub struct Request {
     pub token: String,
     pub content_type: &'static str,
     pub body: String,
+    /// Whether it changes a document, which no server can do while the object store is throttled.
+    pub needs_store: bool,
 }
 
 impl Request {
@@ -38,6 +40,7 @@ impl Request {
             token,
             content_type: "application/json",
             body: String::new(),
+            needs_store: false,
         }
     }
 
@@ -150,7 +153,9 @@ impl Client {
             if !answer.status.is_server_error() || now >= RECOVERY_END {
                 return answer;
             }
-            if now > start + DELIVERY_MAX_S && history.must_serve(now - DELIVERY_MAX_S..now) {
+            let is_excused = request.needs_store
+                && history.faults_at(now).any(|fault| matches!(fault, FaultKind::Throttle { .. }));
+            if now > start + DELIVERY_MAX_S && !is_excused && history.must_serve(now - DELIVERY_MAX_S..now) {
                 self.world
                     .fail(Check::Unavailable, format!("{} fails since {start} s; {answer}", request.path));
             }

@@ -1,12 +1,14 @@
 //! The configuration files of a node. They are in JSON, which is YAML.
 
 use crate::bucket;
-use crate::history::{History, Host, MINUTE, NodeId, Second, Service, Settings};
+use crate::history::{History, Host, MINUTE, NodeId, Second, Service, Settings, Stranger};
 use crate::network::{BUCKET_PORT, RECEIVERS_PORT, TARGETS_PORT, address_of};
+use crate::world::Storage;
 use serde_json::{Value, json};
 
 /// The folder that a power cut hits.
 pub const DISK: &str = "disk";
+pub const SERVER_FILE: &str = "trefoil.yaml";
 pub const RUNTIME_FILE: &str = "limits.yaml";
 pub const HTTP_PORT: u16 = 3100;
 pub const SCRAPE_INTERVAL_S: Second = 15;
@@ -30,6 +32,7 @@ pub fn tenant_of(service: Service) -> &'static str {
     if service.is_scraped() { DEFAULT_TENANT } else { TEAM_TENANT }
 }
 
+/// The files beside [`SERVER_FILE`].
 pub fn files(history: &History, node: NodeId) -> Vec<(&'static str, Value)> {
     let settings = &history.settings;
     let token = json!({
@@ -38,10 +41,9 @@ pub fn files(history: &History, node: NodeId) -> Vec<(&'static str, Value)> {
         "permissions": {"read": true, "write": true, "admin": true},
     });
     let mut files = vec![
-        ("trefoil.yaml", server(history, node)),
         ("routes.yaml", routes(settings)),
         ("tokens.json", json!({"version": 2, "tokens": [token]})),
-        (RUNTIME_FILE, runtime_file(settings, false)),
+        (RUNTIME_FILE, runtime_file(settings, node == NodeId::STRANGER)),
     ];
     if history.node(node).has_rule_file {
         let scraped = Service::ALL.into_iter().filter(|service| service.is_scraped());
@@ -63,7 +65,23 @@ pub fn runtime_file(settings: &Settings, keeps_less: bool) -> Value {
     }})
 }
 
-fn server(history: &History, id: NodeId) -> Value {
+/// The [`SERVER_FILE`] of a second installation. It compacts often, so that it would do harm soon.
+pub fn stranger(history: &History, kind: Stranger, storage: Storage) -> Value {
+    let settings = Settings { compaction_interval_s: 20, ..history.settings.clone() };
+    let alone = History { nodes: Vec::new(), settings, ..history.clone() };
+    let (mut config, address) =
+        (server(&alone, NodeId::STRANGER, storage), address_of(Host::Node(NodeId::STRANGER)));
+    if kind != Stranger::SingleServer {
+        config["common"]["instance_addr"] = json!(address);
+        config["memberlist"]["join_members"] = json!([format!("{address}:7946")]);
+    }
+    if kind == Stranger::ClusterWithOwnSecret {
+        config["trefoil"]["cluster_secret"] = "the secret of a second cluster".into();
+    }
+    config
+}
+
+pub fn server(history: &History, id: NodeId, storage: Storage) -> Value {
     let (settings, node) = (&history.settings, history.node(id));
     let mut config = json!({
         "auth_enabled": true,
@@ -86,10 +104,11 @@ fn server(history: &History, id: NodeId) -> Value {
         },
     });
     if settings.has_object_store {
-        config["common"]["storage"]["s3"] = json!({
-            "endpoint": format!("http://127.0.0.1:{BUCKET_PORT}"), "bucketnames": bucket::NAME, "region": "us-east-1",
-            "s3forcepathstyle": true, "access_key_id": "key", "secret_access_key": "secret",
-        });
+        config["common"]["storage"] =
+            s3(if storage == Storage::Old { bucket::NAME } else { bucket::NEW_NAME });
+    }
+    if storage == Storage::Both {
+        config["trefoil"]["previous_storage"] = s3(bucket::NAME);
     }
     if history.is_cluster() {
         let roles: Vec<String> = node.roles.iter().map(|role| format!("{role:?}").to_lowercase()).collect();
@@ -108,6 +127,13 @@ fn server(history: &History, id: NodeId) -> Value {
         }]);
     }
     config
+}
+
+fn s3(bucket: &str) -> Value {
+    json!({"s3": {
+        "endpoint": format!("http://127.0.0.1:{BUCKET_PORT}"), "bucketnames": bucket, "region": "us-east-1",
+        "s3forcepathstyle": true, "access_key_id": "key", "secret_access_key": "secret",
+    }})
 }
 
 /// One rule fires for each broken replica. The other never may, because the service always reports.

@@ -11,12 +11,13 @@ pub use tolerance::SETTLING_S;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::ops::Range;
+use std::sync::LazyLock;
 
 /// Seconds since the start of a history.
 pub type Second = u32;
 
 pub const MINUTE: Second = 60;
-/// Senders start here, and faults no earlier.
+/// Senders start here, and faults other than a late store no earlier.
 pub const WARM_UP: Second = MINUTE;
 /// All faults end by this time.
 pub const FAULTS_END: Second = 14 * MINUTE;
@@ -40,6 +41,11 @@ pub struct History {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct NodeId(pub u8);
 
+impl NodeId {
+    /// The server of a [`FaultKind::SecondInstallation`], which is none of the nodes.
+    pub const STRANGER: Self = Self(99);
+}
+
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Node {
     pub roles: Vec<Role>,
@@ -50,6 +56,15 @@ pub struct Node {
     /// A node is cheaper to simulate if its timers may be late.
     pub timer_slack_ms: u64,
 }
+
+static STRANGER: LazyLock<Node> = LazyLock::new(|| Node {
+    roles: Role::ALL.to_vec(),
+    has_rule_file: false,
+    scrapes: false,
+    clock_ahead_ms: 0,
+    cores: 1,
+    timer_slack_ms: 200,
+});
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Role {
@@ -168,6 +183,28 @@ pub enum FaultKind {
     Sleep {
         minutes: u32,
     },
+    /// The object store is out of reach from the start, so no server has ever seen it.
+    LateStore(LinkFault),
+    /// A server with a shorter retention and no link to the nodes is started on their bucket, and again whenever it has ended.
+    SecondInstallation {
+        kind: Stranger,
+        /// Time for which it cannot reach the bucket at first.
+        blind_s: Second,
+    },
+    /// Nodes that start from now on name a new bucket, and the old one as the previous. Other faults restart them.
+    /// The old bucket is destroyed as soon as all of them say that the move has ended.
+    Move {
+        /// Whether the setting still names the old bucket after that.
+        keeps_previous: bool,
+    },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Stranger {
+    SingleServer,
+    /// A node of a cluster with other join addresses. It has the secret of the first installation, or both have none.
+    Cluster,
+    ClusterWithOwnSecret,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -247,7 +284,7 @@ pub enum Host {
 
 impl History {
     pub fn node(&self, id: NodeId) -> &Node {
-        &self.nodes[usize::from(id.0)]
+        if id == NodeId::STRANGER { &STRANGER } else { &self.nodes[usize::from(id.0)] }
     }
 
     pub fn node_ids(&self) -> impl ExactSizeIterator<Item = NodeId> + Clone + use<> {
@@ -286,6 +323,10 @@ impl History {
 
     pub fn is_broken(&self, replica: Replica, time: Second) -> bool {
         self.incidents_of(replica).any(|incident| incident.contains(&time))
+    }
+
+    pub fn has_late_store(&self) -> bool {
+        self.faults.iter().any(|fault| matches!(fault.kind, FaultKind::LateStore(_)))
     }
 
     /// The length of all sleeps up to `time`.

@@ -148,9 +148,14 @@ impl Connection {
     }
 
     fn faults(&self) -> impl Iterator<Item = LinkFault> {
-        self.world.history.faults_at(self.world.now()).filter_map(|fault| match fault {
-            FaultKind::Node(node, NodeFault::Link(link, fault)) if self.belongs_to(*node, *link) => {
-                Some(*fault)
+        let now = self.world.now();
+        self.world.history.faults_during(now..now).filter_map(move |fault| match fault.kind {
+            FaultKind::Node(node, NodeFault::Link(link, how)) if self.belongs_to(node, link) => Some(how),
+            FaultKind::LateStore(how) if self.server == Host::Bucket => Some(how),
+            FaultKind::SecondInstallation { blind_s, .. } => {
+                let is_cut = |link| self.belongs_to(NodeId::STRANGER, link);
+                let is_blind = now < fault.time.start + blind_s && is_cut(Link::To(Host::Bucket));
+                (is_blind || is_cut(Link::Peers)).then_some(LinkFault::Drop)
             }
             _ => None,
         })

@@ -3,11 +3,12 @@
 mod process;
 
 use crate::disk::{Disk, Image, Luck, PendingSync};
-use crate::history::{FaultKind, Host, NodeFault, NodeId, PlantedBug, Second, Stop};
-use crate::world::{Check, START_SINCE_UNIX_EPOCH, World, milliseconds, seconds};
+use crate::history::{FaultKind, Host, NodeFault, NodeId, PlantedBug, Second, Stop, Stranger};
+use crate::world::{Check, START_SINCE_UNIX_EPOCH, Storage, World, milliseconds, seconds};
 use crate::{configuration, network};
 use anyhow::{Context as _, Result};
 use process::{LOG_FILE, PROGRAM_LINK, Process, SHIM_LINK};
+use serde_json::Value;
 use simulation_protocol::{Clocks, DISK_BYTES, Input, Machine, SYSTEM_FOLDER, SyncId, SyncStep};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -28,6 +29,10 @@ const RESTART_PAUSE: Duration = Duration::from_secs(10);
 pub const TERMINATION_GRACE_S: Second = 60;
 /// Longest wait for the sync during which a process is to be killed.
 const SYNC_WAIT_S: Second = 10;
+/// Time for which a second installation may run after it has reached the bucket.
+const REFUSAL_S: Second = 90;
+/// A part of the message with which a server gives way to a running installation.
+const REFUSAL_TEXT: &str = " is running on ";
 const LOGS_WAL_FOLDER: &str = "data/wal/logs";
 
 pub struct Programs {
@@ -110,10 +115,39 @@ impl Node {
         self.supervise_until(Second::MAX).await
     }
 
+    /// Plays the second installation during `time`. Returns only after an error of the simulator.
+    pub async fn intrude(mut self, time: Range<Second>, kind: Stranger, blind_s: Second) -> Result<()> {
+        let world = self.world.clone();
+        world.sleep_until(time.start).await;
+        let deadline = || world.now().max(time.start + blind_s) + REFUSAL_S;
+        let mut start_count = 0;
+        while deadline() <= time.end {
+            self.start(&configuration::stranger(&world.history, kind, world.storage()))?;
+            start_count += 1;
+            self.take_turns_until(deadline()).await?;
+            let log = fs::read_to_string(self.directory.path().join(LOG_FILE))?;
+            if self.process.is_some() {
+                world.fail(Check::Intrusion, "the second installation keeps running".to_owned());
+                self.take_turns_until(time.end).await?;
+            } else if log.matches(REFUSAL_TEXT).count() < start_count {
+                let last = log.lines().last().unwrap_or_default();
+                world.fail(
+                    Check::Intrusion,
+                    format!("the second installation does not name the first: {last}"),
+                );
+            }
+            sleep(RESTART_PAUSE).await;
+        }
+        drop(self);
+        std::future::pending().await
+    }
+
     async fn supervise_until(&mut self, end: Second) -> Result<()> {
         while self.world.now() < end {
             if self.process.is_none() {
-                self.start()?;
+                let storage = self.world.storage();
+                self.world.moving_nodes.borrow_mut().extend((storage != Storage::Old).then_some(self.id));
+                self.start(&configuration::server(&self.world.history, self.id, storage))?;
             }
             self.take_turns_until(end).await?;
             if self.process.is_none() {
@@ -179,7 +213,8 @@ impl Node {
         Ok(File::open(path)?.set_modified(UNIX_EPOCH + START_SINCE_UNIX_EPOCH)?)
     }
 
-    fn start(&mut self) -> Result<()> {
+    fn start(&mut self, config: &Value) -> Result<()> {
+        self.write_file(configuration::SERVER_FILE, &config.to_string())?;
         self.world.log(format_args!("{} starts", self.id));
         let machine = Machine {
             seed: self.random.u64(..),

@@ -1,6 +1,6 @@
 //! Runs one history on the calling thread.
 
-use crate::history::{END, History, Second, Workload};
+use crate::history::{END, FaultKind, History, NodeId, Second, Workload};
 use crate::node::{Node, Programs, Snapshots};
 use crate::world::{Violation, World};
 use crate::{bucket, checks};
@@ -50,6 +50,12 @@ fn simulate(history: History, programs: &Programs, is_verbose: bool) -> Result<(
         spawn_local(announce_faults(world.clone()));
         for id in world.history.node_ids() {
             nodes.spawn_local(Node::new(&world, id, programs, snapshots.clone())?.run());
+        }
+        for fault in &world.history.faults {
+            if let FaultKind::SecondInstallation { kind, blind_s } = fault.kind {
+                let stranger = Node::new(&world, NodeId::STRANGER, programs, snapshots.clone())?;
+                nodes.spawn_local(stranger.intrude(fault.time.clone(), kind, blind_s));
+            }
         }
         let checked = world.clone();
         tokio::select! {

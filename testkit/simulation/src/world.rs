@@ -1,6 +1,6 @@
 //! The state that all parts of a run share: its history, its time, and the trace of its events.
 
-use crate::history::{History, Host, NodeId, PlantedBug, Replica, Second};
+use crate::history::{FaultKind, History, Host, NodeId, PlantedBug, Replica, Second};
 use simulation_protocol::Packet;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,6 +29,10 @@ pub struct World {
     pub powered_off: RefCell<BTreeSet<NodeId>>,
     /// Whether a disk was lost that may have had the only copy of some rows.
     pub may_have_lost_rows: Cell<bool>,
+    /// The nodes that have started with the new bucket of a move.
+    pub moving_nodes: RefCell<BTreeSet<NodeId>>,
+    /// Whether the move has ended, and the old bucket is destroyed.
+    pub has_moved: Cell<bool>,
     /// For each acknowledged span, the time from its first push to the answer.
     pub span_deliveries: RefCell<Vec<Range<Second>>>,
     pub violations: RefCell<Vec<Violation>>,
@@ -36,6 +40,15 @@ pub struct World {
     pub results: RefCell<BTreeMap<Check, String>>,
     pub digest: Cell<u64>,
     start: Instant,
+}
+
+/// The buckets that a configuration names.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Storage {
+    Old,
+    /// The new bucket, with the old one as the previous.
+    Both,
+    New,
 }
 
 /// The ways in which a history fails.
@@ -49,6 +62,10 @@ pub enum Check {
     Unavailable,
     /// The status does not name a node that is dead, or whose retention differs.
     WrongStatus,
+    /// A second installation on the bucket keeps running, ends for another reason than the first one, or changes an object.
+    Intrusion,
+    /// A move to another bucket outlasts the faults.
+    UnfinishedMove,
     MissedPage,
     FalsePage,
     FalseResolution,
@@ -110,6 +127,8 @@ impl World {
             listeners: RefCell::default(),
             powered_off: RefCell::default(),
             may_have_lost_rows: Cell::new(false),
+            moving_nodes: RefCell::default(),
+            has_moved: Cell::new(false),
             span_deliveries: RefCell::default(),
             violations: RefCell::default(),
             results: RefCell::default(),
@@ -137,6 +156,16 @@ impl World {
     /// The reading of a correct wall clock at `time`.
     pub fn unix_time(&self, time: Second) -> Duration {
         START_SINCE_UNIX_EPOCH + seconds(time + self.history.slept_s(time))
+    }
+
+    /// The buckets of a server that starts now.
+    pub fn storage(&self) -> Storage {
+        let storage = self.history.faults_during(0..self.now()).find_map(|fault| match fault.kind {
+            FaultKind::Move { keeps_previous: false } if self.has_moved.get() => Some(Storage::New),
+            FaultKind::Move { .. } => Some(Storage::Both),
+            _ => None,
+        });
+        storage.unwrap_or(Storage::Old)
     }
 
     /// Each user has random numbers of its own, so that the removal of one event from a history changes few others.

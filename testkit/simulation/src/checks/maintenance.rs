@@ -77,7 +77,8 @@ async fn write(client: &mut Client) -> Ledger {
         }
     }
     client.wait_for(world.now() + 15).await;
-    let request = Request::post(DELETE_PATH, "").with("query", format!("{{part=\"{SECRET}\"}}"));
+    let request = Request { needs_store: true, ..Request::post(DELETE_PATH, "") }
+        .with("query", format!("{{part=\"{SECRET}\"}}"));
     if client.deliver(&request.with("start", start.as_secs()).with("end", end.as_secs())).await.is_complete()
     {
         ledger.deleted = secrets;

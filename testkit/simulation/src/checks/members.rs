@@ -45,14 +45,10 @@ pub async fn run(world: &Rc<World>) {
 
 /// Whether the status must name the node of `fault`. Other kinds of faults may keep the record from knowing it, or may replace it.
 fn is_watched(history: &History, fault: &Fault) -> bool {
-    let is_death = |fault: &Fault| {
-        matches!(fault.kind, FaultKind::Node(_, NodeFault::Down(Stop::Kill { .. } | Stop::PowerCut { .. })))
-    };
-    let is_named = |fault: &Fault| {
-        is_death(fault) || matches!(fault.kind, FaultKind::Node(_, NodeFault::ShortRetention))
-    };
+    let is_named = |fault: &Fault| fault.is_death() || fault.shortens_retention();
     let is_harmless = |other: &Fault| {
         is_named(other)
+            || matches!(other.kind, FaultKind::SecondInstallation { .. })
             || matches!(
                 other.kind,
                 FaultKind::Node(_, NodeFault::Down(Stop::Replace { has_new_name: false }))

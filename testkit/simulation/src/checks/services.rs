@@ -51,7 +51,7 @@ async fn set_up(world: &Rc<World>) {
     let silence = pushes::silence(&format!(".*-{}", Replica::SILENCED));
     for (tenant, request) in [(TEAM_TENANT, &rules), (TEAM_TENANT, &silence), (DEFAULT_TENANT, &silence)] {
         let answer = Client::new(world, "operator", tenant).deliver(request).await;
-        if !answer.is_complete() || world.now() >= WARM_UP {
+        if !answer.is_complete() || world.now() >= WARM_UP && !world.history.has_late_store() {
             world.fail(
                 Check::Unavailable,
                 format!("{} is not accepted during the warm-up; {answer}", request.path),

@@ -2,7 +2,7 @@
 
 use super::{
     END, FAULTS_END, Fault, FaultKind, History, Host, Incident, Link, LinkFault, MINUTE, Node, NodeFault,
-    NodeId, Replica, Role, Second, Settings, Stop, WARM_UP, Workload,
+    NodeId, Replica, Role, Second, Settings, Stop, Stranger, WARM_UP, Workload,
 };
 use fastrand::Rng;
 
@@ -11,6 +11,8 @@ pub const CI_SEEDS: &[u64] = &[18771, 3330, 213638, 132813, 20, 28, 1687, 20367,
 
 /// The faults of members have random numbers of their own, which leave the other draws of a seed as they are.
 const MEMBERS_SALT: u64 = 0x9a45_cd88_8d59_f0d6;
+/// The same for the faults of a whole installation.
+const INSTALLATION_SALT: u64 = 0x51c3_7be0_24af_98a9;
 
 #[derive(Clone, Copy, PartialEq)]
 enum Family {
@@ -85,6 +87,7 @@ impl History {
         history.workloads.extend(chance(random, maintenance_percent).then_some(Workload::Maintenance));
         if !history.workloads.contains(&Workload::Comparison) {
             history.add_faults_of_members(&mut Rng::with_seed(seed ^ MEMBERS_SALT));
+            history.add_faults_of_installation(&mut Rng::with_seed(seed ^ INSTALLATION_SALT));
         }
         history
     }
@@ -101,6 +104,90 @@ impl History {
             self.faults.push(Fault { time: random.u32(WARM_UP..3 * MINUTE)..FAULTS_END, kind });
         }
         self.faults.sort_by_key(|fault| fault.time.start);
+    }
+
+    /// A late store, a second installation and a move follow each other, and the other faults fall among them.
+    fn add_faults_of_installation(&mut self, random: &mut Rng) {
+        if chance(random, 12) {
+            self.faults = vec![self.lasting_fault(random)];
+        } else if self.settings.has_object_store {
+            let mut free_from = WARM_UP;
+            if chance(random, 20) {
+                free_from = self.add_late_store(random) + MINUTE;
+            }
+            if chance(random, 25) && free_from < FAULTS_END / 2 {
+                free_from = self.add_second_installation(random, free_from);
+            }
+            if chance(random, 30) && free_from < FAULTS_END / 2 {
+                self.add_move(random, free_from);
+            }
+        }
+        self.faults.sort_by_key(|fault| fault.time.start);
+    }
+
+    /// A fault that must raise a built-in alert, which a mix of faults rarely leaves time for.
+    fn lasting_fault(&self, random: &mut Rng) -> Fault {
+        let mut families = vec![Family::FullDisk];
+        families.extend(self.settings.has_object_store.then_some(Family::Throttle));
+        let of_clusters = [Family::Kill, Family::PowerCut, Family::Pause, Family::WrongClock];
+        families.extend(of_clusters.into_iter().filter(|_| self.is_cluster()));
+        let (family, start) = (pick(random, &families), random.u32(WARM_UP..3 * MINUTE));
+        let kind = match self.faults.iter().find(|fault| fault.shortens_retention()) {
+            Some(fault) => fault.kind.clone(),
+            None if family == Family::Throttle => FaultKind::Throttle { prefix: String::new(), percent: 100 },
+            None => self.fault_kind(random, family, start),
+        };
+        Fault { time: start..FAULTS_END, kind }
+    }
+
+    /// Returns the time at which the store appears.
+    fn add_late_store(&mut self, random: &mut Rng) -> Second {
+        let end = pick(random, &[10, 40, 2 * MINUTE, 5 * MINUTE, 11 * MINUTE]) + random.u32(..30);
+        // Other faults would excuse a missing page about the store.
+        if end > 10 * MINUTE {
+            self.faults.clear();
+        }
+        // No silence can be stored in time.
+        self.incidents.retain(|incident| incident.replica.number != Replica::SILENCED);
+        let how = pick(random, &[LinkFault::Drop, LinkFault::Reset { percent: 100 }]);
+        self.faults.push(Fault { time: 0..end, kind: FaultKind::LateStore(how) });
+        end
+    }
+
+    /// Returns the time at which it gives up.
+    fn add_second_installation(&mut self, random: &mut Rng, earliest: Second) -> Second {
+        let (start, blind_s) = (earliest + random.u32(..3 * MINUTE), pick(random, &[0, 0, 20, MINUTE]));
+        let time = start..start + blind_s + 3 * MINUTE;
+        // Only an installation that shows itself in the bucket keeps another one out.
+        let can_hide = |fault: &Fault| match fault.kind {
+            FaultKind::Node(_, NodeFault::Down(_) | NodeFault::Link(Link::To(Host::Bucket), _))
+            | FaultKind::Throttle { .. }
+            | FaultKind::LostObjects { .. } => fault.touches(&(start - MINUTE..time.end)),
+            _ => false,
+        };
+        self.faults.retain(|fault| !can_hide(fault));
+        if !self.workloads.contains(&Workload::Maintenance) {
+            self.workloads.push(Workload::Maintenance);
+        }
+        let kind = pick(random, &[Stranger::SingleServer, Stranger::Cluster, Stranger::ClusterWithOwnSecret]);
+        self.faults.push(Fault { time: time.clone(), kind: FaultKind::SecondInstallation { kind, blind_s } });
+        time.end
+    }
+
+    /// A rollout restarts each node with the new bucket. One node restarts again when the old bucket is usually gone.
+    fn add_move(&mut self, random: &mut Rng, earliest: Second) {
+        let mut start = random.u32(earliest..=FAULTS_END / 2);
+        let kind = FaultKind::Move { keeps_previous: random.bool() };
+        self.faults.push(Fault { time: start..start + 1, kind });
+        let restart = |node, start: Second| Fault {
+            time: start..start + 5,
+            kind: FaultKind::Node(node, NodeFault::Down(Stop::Terminate)),
+        };
+        for node in self.node_ids() {
+            self.faults.push(restart(node, start));
+            start += random.u32(30..70);
+        }
+        self.faults.push(restart(NodeId(random.u8(..self.nodes.len() as u8)), FAULTS_END - 5));
     }
 
     /// All ingesters but one die in turn, each when the rows of the one before are in blocks. The last one often loses its disk.

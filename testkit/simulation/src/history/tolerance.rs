@@ -28,8 +28,7 @@ impl History {
     /// Whether no fault begins or ends in `time`, and the lasting ones hit only the object store, or only one node whose work others
     /// can do.
     fn tolerates(&self, time: Range<Second>, is_needed: impl Fn(&Node) -> bool) -> bool {
-        let faults = self.faults_during(time.clone());
-        let mut faults = faults.filter(|fault| !matches!(fault.kind, FaultKind::Node(_, NodeFault::Reload)));
+        let mut faults = self.faults_during(time.clone()).filter(|fault| !fault.excuses_nothing());
         let is_lasting = |fault: &Fault| fault.time.start <= time.start && time.end < fault.time.end;
         if !faults.clone().all(is_lasting) || self.may_have_lost_data(time.end) {
             return false;
@@ -44,6 +43,7 @@ impl History {
                 self.settings.cache_bytes > 1_000_000
                     && self.faults_during(0..time.end).all(|other| other.node().is_none())
                     && faults.next().is_none()
+                    && !self.has_late_store()
             }
             Some(_) => false,
         }
@@ -108,6 +108,25 @@ impl Fault {
             FaultKind::Node(node, _) => Some(node),
             _ => None,
         }
+    }
+
+    /// Whether senders, readers and receivers must not notice it.
+    pub fn excuses_nothing(&self) -> bool {
+        matches!(
+            self.kind,
+            FaultKind::Node(_, NodeFault::Reload)
+                | FaultKind::SecondInstallation { .. }
+                | FaultKind::Move { .. }
+        )
+    }
+
+    /// Whether the process ends without leaving the cluster, and its disk stays.
+    pub fn is_death(&self) -> bool {
+        matches!(self.kind, FaultKind::Node(_, NodeFault::Down(Stop::Kill { .. } | Stop::PowerCut { .. })))
+    }
+
+    pub fn shortens_retention(&self) -> bool {
+        matches!(self.kind, FaultKind::Node(_, NodeFault::ShortRetention))
     }
 
     /// Whether the process ends, and a new one starts with the same disk.

@@ -1,5 +1,6 @@
 //! A process of the real program under the shim, and its connections.
 
+use crate::configuration::SERVER_FILE;
 use crate::history::{Host, NodeId};
 use crate::network;
 use crate::world::{Sink, World};
@@ -80,7 +81,7 @@ impl Process {
         send(&mut shim, machine)?;
         let log = File::options().append(true).open(directory.join(LOG_FILE))?;
         let mut command = Command::new(PROGRAM_LINK);
-        command.arg("-config.file=trefoil.yaml").current_dir(directory).env_clear();
+        command.arg(format!("-config.file={SERVER_FILE}")).current_dir(directory).env_clear();
         command.envs([
             ("LD_PRELOAD", SHIM_LINK),
             ("TZ", "UTC"),

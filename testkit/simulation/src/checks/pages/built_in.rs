@@ -61,11 +61,13 @@ impl BuiltIn {
 
     fn can_follow(self, fault: &Fault) -> bool {
         match fault.kind {
-            FaultKind::Node(_, NodeFault::Reload | NodeFault::Link(Link::To(Host::Targets), _)) => false,
+            _ if fault.excuses_nothing() => false,
+            FaultKind::Node(_, NodeFault::Link(Link::To(Host::Targets), _)) => false,
             FaultKind::ReceiversDown | FaultKind::Node(_, NodeFault::Link(Link::To(Host::Receivers), _)) => {
                 self == Self::Undelivered
             }
             FaultKind::Node(_, NodeFault::Link(Link::To(Host::Bucket), _))
+            | FaultKind::LateStore(_)
             | FaultKind::Throttle { .. }
             | FaultKind::LostObjects { .. } => matches!(self, Self::RuleGroup | Self::Bucket | Self::Health),
             // The store rejects requests that were signed with a wrong time.

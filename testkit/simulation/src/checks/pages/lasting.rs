@@ -57,6 +57,7 @@ fn alerts_of(history: &History, fault: &Fault) -> Option<&'static [BuiltIn]> {
     };
     match &fault.kind {
         FaultKind::Throttle { prefix, percent: 100 } if prefix.is_empty() => Some(&[BuiltIn::Bucket]),
+        FaultKind::LateStore(_) => Some(&[BuiltIn::Bucket]),
         FaultKind::Node(node, fault) => match fault {
             // The node has left the cluster on purpose.
             NodeFault::Down(Stop::Terminate) => None,
@@ -68,6 +69,7 @@ fn alerts_of(history: &History, fault: &Fault) -> Option<&'static [BuiltIn]> {
                 LinkFault::Drop | LinkFault::DropReplies | LinkFault::Reset { percent: 100 },
             ) => Some(&[BuiltIn::Bucket, BuiltIn::Health]),
             NodeFault::FullDisk { .. } => Some(&[BuiltIn::Disk]),
+            NodeFault::ShortRetention => Some(&[BuiltIn::Health]),
             NodeFault::WrongClock { ahead_s } if ahead_s.abs() >= 600 => {
                 has_other_ruler(*node).then_some(&[BuiltIn::Health])
             }
@@ -77,12 +79,17 @@ fn alerts_of(history: &History, fault: &Fault) -> Option<&'static [BuiltIn]> {
     }
 }
 
-/// Whether no other fault can delay the page, and later ones are at most short restarts.
+/// Whether no other fault can delay the page, and later ones are at most short restarts. One death hides no other while a ruler lives.
 fn is_undisturbed(history: &History, fault: &Fault, deadline: Second) -> bool {
+    let has_survivor = history.node_ids().any(|id| {
+        history.node(id).roles.contains(&Role::Ruler)
+            && history.faults_of(id).all(|(time, _)| time.start > deadline)
+    });
     history.faults_during(fault.time.start.saturating_sub(SETTLING_S)..fault.time.end).all(|other| {
         std::ptr::eq(other, fault)
-            || matches!(other.kind, FaultKind::Node(_, NodeFault::Reload))
-            || other.is_restart()
+            || other.excuses_nothing()
+            || fault.is_death() && has_survivor && other.is_death() && other.node() != fault.node()
+            || (other.is_restart() || other.loses_disk() && other.time.end >= fault.time.end)
                 && other.time.start > deadline
                 && other.time.end <= other.time.start + MINUTE
     })

@@ -65,7 +65,8 @@ fn must_remember(history: &History, time: Range<Second>) -> bool {
 /// The number of times that `fault` may repeat each message.
 fn repetitions_max(history: &History, fault: &Fault) -> usize {
     match fault.kind {
-        FaultKind::Node(_, NodeFault::Reload | NodeFault::Link(Link::To(Host::Targets), _)) => 0,
+        _ if fault.excuses_nothing() => 0,
+        FaultKind::Node(_, NodeFault::Link(Link::To(Host::Targets), _)) => 0,
         FaultKind::Node(_, NodeFault::Link(Link::To(Host::Receivers), _)) => LOST_ANSWERS_MAX,
         _ if history.is_cluster() => OTHER_HOLDER_COUNT,
         _ => 1,

@@ -148,6 +148,28 @@ fn a_fault_of_ten_minutes_is_paged_by_name_until_it_ends() {
 }
 
 #[test]
+fn a_death_must_be_paged_beside_other_deaths_while_a_ruler_lives() {
+    let deaths = |count: u8| {
+        let death =
+            |node| Fault { time: 100 + 10 * u32::from(node)..800, kind: FaultKind::Node(NodeId(node), KILL) };
+        let history = history(3, 2 * END..3 * END, &Vec::from_iter((0..count).map(death)));
+        verdicts_of(Receivers::check_lasting_faults, history, &[(350, MISSING, "firing")])
+    };
+    assert_eq!(deaths(2), ["MissedPage at 710"]);
+    assert_eq!(deaths(3), NONE);
+}
+
+#[test]
+fn a_store_that_is_ten_minutes_late_is_paged() {
+    let late = |messages: &[Message]| {
+        let fault = Fault { time: 0..700, kind: FaultKind::LateStore(LinkFault::Drop) };
+        verdicts_of(Receivers::check_lasting_faults, history(1, 2 * END..3 * END, &[fault]), messages)
+    };
+    assert_eq!(late(&[(300, "TrefoilBucketUnavailable", "firing")]), NONE);
+    assert_eq!(late(&[(300, "TrefoilNeedsAttention", "firing")]), ["MissedPage at 600"]);
+}
+
+#[test]
 fn only_a_step_of_the_clock_shortens_the_wait_of_a_rule() {
     let early = |fault| {
         let mut history = history(1, 100..2 * END, &[fault]);

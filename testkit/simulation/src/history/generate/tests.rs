@@ -84,3 +84,8 @@ fn a_cluster_of_ci_has_successive_deaths_and_loses_the_last_disk() {
     };
     assert!(clusters().iter().any(has_deaths));
 }
+
+#[test]
+fn a_cluster_of_ci_has_a_late_store_a_second_installation_and_a_move() {
+    assert_eq!(missing(&clusters(), ["LateStore", "SecondInstallation", "Move"].map(str::to_owned)), [""; 0]);
+}
