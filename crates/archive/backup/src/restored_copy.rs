@@ -3,11 +3,8 @@
 use crate::states::State;
 use base::{ErrorKind, Result};
 use bucket::Bucket;
-use cluster::identity::stored_id;
+use cluster::identity::{RESTORED_COPY, stored_id};
 use tenant_state::{Documents, StateKind};
-
-/// Name of the mark (`docs/internals/format/backup.md`).
-const STORAGE_MARK: &str = "cluster/restored-copy";
 
 /// Content of the mark.
 pub struct StorageMark {
@@ -39,7 +36,7 @@ async fn has_rules_or_receivers(bucket: &Bucket) -> Result<bool> {
 
 /// Marks `storage` as the copy of the installation `origin`, and tells its running servers.
 pub(crate) async fn mark_restored_copy(storage: &Bucket, origin: Option<&str>) -> Result<()> {
-    storage.create(STORAGE_MARK, origin.unwrap_or_default().to_owned().into()).await?;
+    storage.create(RESTORED_COPY, origin.unwrap_or_default().to_owned().into()).await?;
     storage.announce_change().await;
     Ok(())
 }
@@ -49,7 +46,7 @@ pub(crate) async fn mark_restored_copy(storage: &Bucket, origin: Option<&str>) -
 /// # Errors
 /// Errors of the bucket, without a wait during an outage.
 pub async fn read_storage_mark(bucket: &Bucket) -> Result<Option<StorageMark>> {
-    match bucket.unless_away(bucket.get(STORAGE_MARK)).await {
+    match bucket.unless_away(bucket.get(RESTORED_COPY)).await {
         Ok(bytes) => {
             Ok(Some(StorageMark { origin: String::from_utf8(bytes.into()).ok().filter(|id| !id.is_empty()) }))
         }
@@ -60,7 +57,7 @@ pub async fn read_storage_mark(bucket: &Bucket) -> Result<Option<StorageMark>> {
 
 /// Keeps later nodes with new disks from taking this installation for a copy.
 pub async fn remove_storage_mark(bucket: Bucket) {
-    if let Err(error) = bucket.delete(STORAGE_MARK).await {
+    if let Err(error) = bucket.delete(RESTORED_COPY).await {
         tracing::warn!(%error, "the storage stays marked as a restored copy for now");
     }
 }

@@ -26,6 +26,8 @@ use std::time::Duration;
 
 /// Name of the object with the id.
 const OBJECT: &str = "cluster/id";
+/// Name of the object by which a restore marks a storage as a copy. It has the id of the original (`docs/internals/format/backup.md`).
+pub const RESTORED_COPY: &str = "cluster/restored-copy";
 /// Prefix of the marks of starting nodes.
 const MARKS: &str = "cluster/marks";
 /// Time after which a mark is looked for once more. Shared directories can show a new file late.
@@ -60,6 +62,9 @@ pub struct Identity {
     /// Whether the bucket had the id when it was read last.
     #[serde(skip)]
     is_stored: bool,
+    /// Whether the bucket has no id yet, because a backup of this node's cluster was restored into it.
+    #[serde(skip)]
+    is_restored: bool,
     /// Whether [`Identity::complete`] has succeeded.
     #[serde(skip)]
     is_complete: bool,
@@ -154,6 +159,11 @@ impl Identity {
             if let Some(object) = object {
                 return self.with(object);
             }
+            if let Some(id) = self.home.as_ref().and_then(Home::id)
+                && is_restored_from(bucket, id).await?
+            {
+                return Ok(Self { id: Some(id.to_owned()), is_restored: true, ..self });
+            }
             // An empty bucket under the noted name need not be this cluster's bucket: its volume may not be mounted, or its
             // prefix may differ, which the notes of earlier releases do not record.
             if let Some(home) = self.home.as_ref().filter(|home| home.id_at(&self.place).is_some())
@@ -193,6 +203,7 @@ impl Identity {
             return self.read(bucket).await;
         }
         match self.id {
+            Some(_) if self.is_restored => {}
             Some(_) => bucket.note_repair(RepairKind::Cluster, OBJECT),
             None => self.is_new = true,
         }
@@ -358,6 +369,14 @@ pub fn stored_id(bucket: &Bucket) -> BoxFuture<'_, Result<Option<String>>> {
             read => Ok(read?.map(|object| object.id)),
         }
     })
+}
+
+/// Whether a backup of the installation `id` was restored into `bucket`.
+async fn is_restored_from(bucket: &Bucket, id: &str) -> Result<bool> {
+    match bucket.unless_away(bucket.get(RESTORED_COPY)).await {
+        Err(error) if error.kind() == ErrorKind::Missing => Ok(false),
+        origin => Ok(origin? == id),
+    }
 }
 
 /// Whether both labels are given and not the same.

@@ -173,7 +173,7 @@ async fn the_secret_is_changed_node_by_node_and_the_bucket_is_not() {
         config["common"]["storage"]["filesystem"]["chunks_directory"] = json!(copy.path());
     });
     let log = nodes[1].refusal().await;
-    assert!(log.contains("which are different places") && log.contains("copy all objects"), "{log}");
+    assert!(log.contains("which are different places") && log.contains("trefoil.previous_storage"), "{log}");
 }
 
 /// Sends a span of `service` to `node`.

@@ -50,6 +50,11 @@ impl Home {
         self.note.as_ref().is_some_and(|note| note.place.prefix.is_some())
     }
 
+    /// Id of the cluster.
+    pub fn id(&self) -> Option<&str> {
+        self.note.as_ref().map(|note| note.id.as_str())
+    }
+
     /// Id of the cluster, if its bucket was at `place`.
     pub fn id_at(&self, place: &Place) -> Option<&str> {
         self.note_at(place).map(|note| note.id.as_str())
@@ -76,8 +81,8 @@ impl Home {
             (false, _) => format!("{}, but common.storage is {place}, which does not have them", note.place),
         };
         let text = format!(
-            "this node belongs to a cluster with blocks in {cause}; {MOVE}; if the blocks were restored there, or to begin without \
-             them, delete {}",
+            "this node belongs to a cluster with blocks in {cause}; {MOVE}; to begin without these blocks, or with \
+             a backup of an earlier release, delete {}",
             self.path.display()
         );
         Err(Error::new(ErrorKind::Conflict, text))

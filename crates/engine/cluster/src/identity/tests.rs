@@ -50,7 +50,10 @@ async fn a_copy_of_the_bucket_is_told_from_the_bucket() {
     let (b, moved) = (b.with_mark(&shared, "b").await, moved.with_mark(&copy, "b").await);
     a.check_mark("a", &b, "b", &shared).await.unwrap();
     let error = a.check_mark("a", &moved, "b", &shared).await.unwrap_err();
-    assert!(error.kind() == ErrorKind::Conflict && error.to_string().contains("copy all objects"), "{error}");
+    assert!(
+        error.kind() == ErrorKind::Conflict && error.to_string().contains("trefoil.previous_storage"),
+        "{error}"
+    );
     b.without_mark(&shared, "b").await;
     assert_eq!(shared.list(MARKS).await.unwrap(), []);
 }
@@ -68,8 +71,23 @@ async fn a_data_directory_stays_with_its_bucket() {
     identity(&other, "").await.unwrap();
     let foreign = at_home(&other).complete(&other).await.unwrap_err().to_string();
     for error in [empty, foreign] {
-        assert!(error.contains("copy all objects") && error.contains("cluster.json"), "{error}");
+        assert!(error.contains("trefoil.previous_storage") && error.contains("cluster.json"), "{error}");
     }
+}
+
+#[tokio::test]
+async fn a_data_directory_follows_a_restore_of_its_own_cluster_only() {
+    let (directory, bucket) = (tempfile::tempdir().unwrap(), Bucket::memory());
+    let start =
+        async |bucket: &Bucket| Identity::new(bucket, "").with_home(directory.path()).complete(bucket).await;
+    let id = start(&bucket).await.unwrap().id.unwrap();
+    let [own, foreign] = ["own", "foreign"].map(|prefix| bucket.with_prefix(prefix).unwrap());
+    foreign.put(RESTORED_COPY, "00ff".into()).await.unwrap();
+    assert_eq!(start(&foreign).await.unwrap_err().kind(), ErrorKind::Conflict);
+    own.put(RESTORED_COPY, id.clone().into()).await.unwrap();
+    start(&own).await.unwrap();
+    assert_eq!(stored_id(&own).await.unwrap(), Some(id));
+    assert!(own.repairs().is_empty());
 }
 
 #[tokio::test]
