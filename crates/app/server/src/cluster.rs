@@ -165,7 +165,12 @@ impl ClusterNode {
         RecordUpkeep { bucket: bucket.clone(), record, disk: disk.clone(), id }.start().await;
         node.is_disk_new = disk.is_installation_new();
         node.alerting = AlertingSwitch::open(config, bucket, disk).await?;
-        let _ = node.format.set(FormatVersion::open(bucket, &node.members, data, traces, registry).await?);
+        let format = FormatVersion::open(bucket, &node.members, data, traces, registry).await?;
+        task::spawn(
+            "bucket_admission",
+            record::admit_when_described(bucket.clone(), format.clone(), node.record.clone()),
+        );
+        let _ = node.format.set(format);
         Ok(node)
     }
 

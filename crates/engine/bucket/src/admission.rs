@@ -1,45 +1,106 @@
-//! Keeps a process out of a bucket that it has never seen, until it has found no other installation there.
+//! Keeps a process out of a bucket that it has never seen, until it knows what the bucket is.
 //!
-//! That takes up to half a minute, for which a process that has started during an outage is running already. It would meanwhile page
-//! for the other's rules, declare the other's disks lost, and add its own rows and disk.
+//! ```text
+//! searching for another installation ─▶ reading, until the format version and the record are stored ─▶ open
+//! ```
+//!
+//! The search takes up to half a minute, for which a process that has started during an outage is running already. It would meanwhile
+//! page for the other's rules, declare the other's disks lost, and add its own rows and disk. After the search, its first flush would make
+//! a new installation look like one of an earlier release.
 
 use crate::Bucket;
+use crate::metrics::Operation;
 use base::{Error, Result};
 use parking_lot::Mutex;
 
 /// Beginnings of the names that probes, the check of the store and the search for another installation need.
-const OPEN_NAMES: [&str; 6] =
-    ["probe", "create-only-", "cluster/id", "cluster/marks", "cluster/move", "cluster/presence"];
+const SEARCHED_NAMES: &[&str] =
+    &["probe", "create-only-", "cluster/id", "cluster/marks", "cluster/move", "cluster/presence"];
+/// Beginnings of the names that say nothing about the age of an installation.
+const DESCRIBING_NAMES: &[&str] = &["create-only-", "change-mark", "cluster/"];
 
-/// Has the configured prefix of all objects while the process waits for its admission.
+/// Has the stage and the configured prefix of all objects until the process is admitted.
 #[derive(Debug, Default)]
-pub struct AdmissionGate(Mutex<Option<String>>);
+pub struct AdmissionGate(Mutex<Option<(Stage, String)>>);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    Searching,
+    Describing,
+}
 
 impl AdmissionGate {
     pub fn is_closed(&self) -> bool {
         self.0.lock().is_some()
     }
 
-    /// Fails if the object or folder at `path` is out of bounds for now.
-    pub fn check(&self, path: &str) -> Result<()> {
-        let root = self.0.lock();
-        let name = root.as_ref().and_then(|root| path.strip_prefix(root)).unwrap_or_default();
-        let name = name.trim_start_matches('/');
-        if name.is_empty() || OPEN_NAMES.iter().any(|open| name.starts_with(open)) {
+    /// Fails if `operation` on the object or folder at `path` is out of bounds for now.
+    pub fn check(&self, operation: Operation, path: &str) -> Result<()> {
+        let Some((stage, root)) = &*self.0.lock() else { return Ok(()) };
+        let (open_names, reason) = match (stage, operation) {
+            (Stage::Searching, _) => (SEARCHED_NAMES, "check that no other installation uses its bucket"),
+            (Stage::Describing, Operation::Upload) => {
+                (DESCRIBING_NAMES, "store the record of its installation")
+            }
+            (Stage::Describing, _) => return Ok(()),
+        };
+        let name = path.strip_prefix(root).unwrap_or_default().trim_start_matches('/');
+        if name.is_empty() || open_names.iter().any(|open| name.starts_with(open)) {
             return Ok(());
         }
-        Err(Error::unavailable("this server has yet to check that no other installation uses its bucket"))
+        Err(Error::unavailable(format!("this server has yet to {reason}")))
     }
 }
 
 impl Bucket {
     /// Lets the present outage, if there is one, last until [`Bucket::admit`], except for the requests that decide about that.
     pub fn await_admission(&self) {
-        *self.inner.requests.admission.0.lock() = self.outage().map(|_| self.inner.root.clone());
+        *self.inner.requests.admission.0.lock() =
+            self.outage().map(|_| (Stage::Searching, self.inner.root.clone()));
     }
 
     /// Notes that no other installation was found.
-    pub fn admit(&self) {
-        *self.inner.requests.admission.0.lock() = None;
+    pub fn end_search(&self) {
+        if let Some((stage, _)) = &mut *self.inner.requests.admission.0.lock() {
+            *stage = Stage::Describing;
+        }
+    }
+
+    /// Notes that the installation is described in the bucket, which counts only after the search. Returns whether this process may
+    /// make all requests now.
+    pub fn admit(&self) -> bool {
+        let mut gate = self.inner.requests.admission.0.lock();
+        gate.take_if(|(stage, _)| *stage == Stage::Describing);
+        gate.is_none()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{Bucket, Connection};
+
+    #[tokio::test(start_paused = true)]
+    async fn data_waits_for_the_search_and_then_for_the_description() {
+        let bucket = Bucket::memory();
+        bucket.set_connection(Connection::Refuses);
+        bucket.unless_away(bucket.get("cluster/id")).await.unwrap_err();
+        bucket.await_admission();
+        bucket.set_connection(Connection::Works);
+        let allowed = async || {
+            let put = async |name| bucket.put(name, "x".into()).await.is_ok();
+            let can_read = bucket.list("catalogue").await.is_ok();
+            [
+                put("cluster/presence/1").await,
+                can_read,
+                put("cluster/format/1").await,
+                put("catalogue/1").await,
+            ]
+        };
+        assert!(!bucket.admit());
+        assert_eq!(allowed().await, [true, false, false, false]);
+        bucket.end_search();
+        assert_eq!(allowed().await, [true, true, true, false]);
+        assert!(bucket.admit());
+        assert_eq!(allowed().await, [true; 4]);
     }
 }

@@ -179,7 +179,7 @@ impl RequestExecutor {
     where
         F: Future<Output = object_store::Result<T>>,
     {
-        self.admission.check(request.name)?;
+        self.admission.check(request.operation, request.name)?;
         let metrics = self.metrics.operation(request.operation);
         let started = Instant::now();
         let mut response = self.send_if_mounted(request, progress, send).await;

@@ -194,6 +194,11 @@ impl FormatVersion {
         })
     }
 
+    /// Whether the bucket is known to have a version.
+    pub fn is_stored(&self) -> bool {
+        self.state.lock().stored.is_some()
+    }
+
     /// The version, and what follows from it for the current members.
     pub fn status(&self) -> FormatStatus {
         let (view, newest) = (self.members.view(), self.reads);

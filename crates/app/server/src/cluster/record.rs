@@ -3,6 +3,7 @@
 use crate::noted_disk::NotedDisk;
 use base::Result;
 use bucket::Bucket;
+use cluster::format_version::FormatVersion;
 use cluster::installation::{Description, IdSource, InstallationRecord};
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,6 +13,29 @@ const INTERVAL: Duration = Duration::from_secs(3600);
 /// Shortest and longest pause after a failure. During an outage it does not grow, because attempts cost no request.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(60);
+
+/// Time for which blocks wait for the record once the format version is stored. A full bucket takes no record until retention has run.
+const RECORD_WAIT: Duration = Duration::from_secs(5);
+
+/// Lets a process that has started without `bucket` write data there, once nothing is inferred from the bucket's emptiness any more.
+pub async fn admit_when_described(
+    bucket: Bucket,
+    format: Arc<FormatVersion>,
+    record: Arc<InstallationRecord>,
+) {
+    while !format.is_stored() {
+        tokio::time::sleep(PAUSE_MIN).await;
+    }
+    let mut revisions = record.watch();
+    let _ = tokio::time::timeout(
+        RECORD_WAIT,
+        revisions.wait_for(|revision| revision.description.is_new.is_some()),
+    )
+    .await;
+    while !bucket.admit() {
+        tokio::time::sleep(PAUSE_MIN).await;
+    }
+}
 
 #[derive(Clone)]
 pub struct RecordUpkeep {

@@ -160,7 +160,8 @@ impl Route {
         match step {
             Step::Switch { claim, to } if own_claim.is_none_or(|own| own.id != *claim) => {
                 Err(Error::invalid(format!(
-                    "the data of {} has moved to {to}, and {} does not have it; set common.storage to the bucket that has it",
+                    "the data of {} has moved to {to}, and {} is not marked as that bucket; set common.storage to the one that has the \
+                 data, and remove trefoil.previous_storage",
                     self.previous.place(),
                     self.new.place()
                 )))

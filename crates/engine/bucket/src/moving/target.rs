@@ -61,7 +61,7 @@ pub async fn claim(route: &Route) -> Result<Option<Claim>> {
         if !are_one_bucket(previous, new).await? {
             return Err(Error::invalid(format!(
                 "cannot move to {to}, because it has other objects, such as {}; name an empty bucket or another \
-                 common.storage.object_store.storage_prefix, or remove trefoil.previous_storage if the data is already there",
+                 common.storage.object_store.storage_prefix, or empty this one if it has only copies from an earlier attempt",
                 object.name
             )));
         }

@@ -163,7 +163,7 @@ impl Gossip {
         }
         // The other members may have started without the bucket too, so they prove nothing.
         self.refuse_second_cluster(&self.resolve().await).await?;
-        self.bucket.admit();
+        self.bucket.end_search();
         self.complete_identity(&others).await
     }
 

@@ -165,7 +165,7 @@ impl SingleServerClaim {
             Ok(None) | Err(_) => Admission::Presumed,
         };
         self.state.lock().admission = Some(admission);
-        self.presence.bucket().admit();
+        self.presence.bucket().end_search();
         Ok(true)
     }
 
