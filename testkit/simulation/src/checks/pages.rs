@@ -112,7 +112,12 @@ impl Receivers {
     fn check_repetition(&self, receiver: ReceiverIndex, message: &Value) {
         let alerts =
             items(&message["alerts"]).flat_map(|alert| [text(&alert["fingerprint"]), text(&alert["status"])]);
-        let (alerts, group) = (String::from_iter(alerts), text(&message["groupKey"]));
+        let (alerts, mut group) = (String::from_iter(alerts), text(&message["groupKey"]));
+        // Each tenant has this alert with the same labels, and the tenants share the receivers.
+        let first = &message["alerts"][0];
+        if BuiltIn::named(&text(&first["labels"]["alertname"])) == Some(BuiltIn::Undelivered) {
+            group = format!("{group} since {}", text(&first["startsAt"]));
+        }
         let mut newest = self.newest.borrow_mut();
         let delivery = newest.entry((receiver, group.clone())).or_default();
         if !delivery.accept(&self.world.history, alerts, self.recent_time(receiver)) {
