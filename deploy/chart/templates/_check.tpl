@@ -25,7 +25,7 @@
 {{- $path := first . }}
 {{- with last . }}
 {{- if not (has .type (list "s3" "azure" "gcs")) }}
-{{- fail (printf "%s.type: %q is unknown; use s3, azure or gcs" $path .type) }}
+{{- fail (printf "%s.type: %q is unknown; use s3, azure or gcs" $path (.type | default "")) }}
 {{- end }}
 {{- if not .name }}{{ fail (printf "%s.name is missing: set the name of the bucket" $path) }}{{ end }}
 {{- if and (eq .type "gcs") .endpoint }}
@@ -136,6 +136,11 @@ during `helm install` and `helm upgrade`.
 {{- $namespaces := and .Values.agent.operator.enabled .Values.agent.operator.secretNamespaces | default list }}
 {{- if and (include "trefoil.createsTokens" .) (or (has "ALL" $namespaces) (has .Release.Namespace $namespaces)) }}
 {{- $warnings = append $warnings (printf "agent.operator.secretNamespaces lets the agent on every node read the administrator's token in the namespace %s. List only the namespaces whose monitors need Secrets." .Release.Namespace) }}
+{{- end }}
+{{- end }}
+{{- with .Values.bucket.copiedFrom }}
+{{- if not (kindIs "map" .) }}
+{{- $warnings = append $warnings "bucket.copiedFrom is a text, so the pods copy nothing. To move the data, set it to the previous values of `bucket`." }}
 {{- end }}
 {{- end }}
 {{- with and .Release.IsUpgrade (include "trefoil.doubledDollars" .) }}

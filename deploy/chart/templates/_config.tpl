@@ -3,7 +3,7 @@
 {{- $storage := dict }}
 {{- with . }}
 {{- $name := include "trefoil.text" .name }}
-{{- $region := include "trefoil.text" .region }}
+{{- $region := include "trefoil.text" (.region | default "") }}
 {{- $keys := dict }}
 {{- if eq .type "s3" }}
 {{- $keys = dict "bucketnames" $name "region" $region "endpoint" .endpoint }}
@@ -40,7 +40,7 @@
 {{- $variables = dict "account_key" "AZURE_STORAGE_ACCOUNT_KEY" "tenant_id" "AZURE_TENANT_ID" "client_id" "AZURE_CLIENT_ID" "client_secret" "AZURE_CLIENT_SECRET" }}
 {{- end }}
 {{- $keys := get $storage .type }}
-{{- range $key, $variable := $variables }}{{ $_ := set $keys $key (printf "${PREVIOUS_%s}" $variable) }}{{ end }}
+{{- range $key, $variable := $variables }}{{ $_ := set $keys $key (printf "${PREVIOUS_%s:-''}" $variable) }}{{ end }}
 {{- end }}
 {{- toYaml $storage }}
 {{- end }}

@@ -141,11 +141,11 @@ impl AlertingSwitch {
             Position::On | Position::OffBySetting => None,
             Position::OffOnBackup => Some(
                 "no rules are evaluated and nobody is notified, because the storage is a backup; set trefoil.alerting_enabled to \
-                 false to only query it, or to true if this server replaces the one whose data it has",
+                 false if this server is only for queries, or to true if this server replaces the one whose data it has",
             ),
             Position::OffOnRestoredCopy => Some(
                 "no rules are evaluated and nobody is notified, because the storage is a restored copy; set trefoil.alerting_enabled \
-                 to false to only query it, or start once with true if this server replaces the one whose data it has",
+                 to false for as long as this server is a test, or start once with true if this server replaces the one whose data it has",
             ),
         }
     }

@@ -1,6 +1,6 @@
 //! Opens the data directory and the bucket, and checks that they can keep data.
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, bail};
 use backup::older_blocks;
 use base::metrics::Registry;
 use base::platform::{FileSystemKind, file_system_kind};
@@ -65,6 +65,7 @@ pub async fn open_bucket(
         wait_for_check(bucket_move.check()).await?;
         task::spawn("bucket_move", async move { bucket_move.run().await });
     }
+    refuse_empty_successor(config, &bucket).await?;
     bucket.open_local_copy(config)?;
     // The presence record refuses a second server.
     bucket.become_writer();
@@ -77,6 +78,26 @@ pub async fn open_bucket(
     }
     older_blocks::refuse_moved(&bucket).await?;
     Ok((bucket, bucket_move))
+}
+
+/// Rejects an empty bucket in place of one in which this server has stored blocks, because a move to it would be impossible afterwards.
+/// A node of a cluster is rejected by its id, and the blocks of a local storage come along by themselves.
+async fn refuse_empty_successor(config: &Config, bucket: &Bucket) -> Result<()> {
+    let is_exempt = config.is_cluster_node()
+        || bucket.previous().is_some()
+        || bucket.local_directory().is_some()
+        || config.block_directory().is_dir();
+    let Some(copy) = bucket.earlier_local_copy(config).filter(|_| !is_exempt) else { return Ok(()) };
+    // A bucket that does not answer is compared with the earlier one later.
+    if bucket.unless_away(bucket.folders()).await.is_ok_and(|folders| folders.is_empty()) {
+        bail!(
+            "{} is empty, but this server has stored its data in another bucket or prefix; name that one in trefoil.previous_storage \
+             to move the data, or delete {} to begin without it",
+            bucket.address(),
+            copy.display()
+        );
+    }
+    Ok(())
 }
 
 /// Waits briefly for the check of the bucket. A bucket that does not answer is no reason not to start: rows stay in the write-ahead log

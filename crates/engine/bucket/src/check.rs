@@ -299,7 +299,7 @@ impl Bucket {
                 });
                 return Ok(());
             }
-            Ok(Some(flaw)) => format!("{address} {flaw}, so data could be lost; {}", flaw.advice(address)),
+            Ok(Some(flaw)) => flaw.refusal(address),
             // A proxy also answers 404 while the store behind it is down, and a key that has worked can be restored.
             Err(error) if error.kind() == ErrorKind::Missing || proves_wrong_setting(&error) => {
                 let text = match (error.kind(), state.was_used) {

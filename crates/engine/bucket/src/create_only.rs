@@ -61,6 +61,11 @@ impl fmt::Display for Flaw {
 }
 
 impl Flaw {
+    /// The sentence with which the store at `address` is refused.
+    pub fn refusal(&self, address: &str) -> String {
+        format!("{address} {self}, so data could be lost; {}", self.advice(address))
+    }
+
     /// The remedy for this flaw of the store at `address`.
     pub fn advice(&self, address: &str) -> &'static str {
         match self {
@@ -69,7 +74,7 @@ impl Flaw {
                  store its data there"
             }
             Self::MovedAway(_) => {
-                "set common.storage to that bucket, or, to give up all data since the move, delete the objects below cluster/move/ here"
+                "set common.storage to that bucket; to come back with all data, empty this one, and name that one in trefoil.previous_storage"
             }
             Self::Incomplete(_) => {
                 "name that bucket in trefoil.previous_storage until `trefoil cluster status` says that the move has ended"

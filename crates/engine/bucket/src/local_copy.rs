@@ -59,6 +59,14 @@ impl Bucket {
         Ok(())
     }
 
+    /// The folder of the local copy of another bucket in which this data directory has had blocks, unless it has had some in this one.
+    /// Blocks on the disk.
+    pub fn earlier_local_copy(&self, config: &Config) -> Option<PathBuf> {
+        let own = self.local_copy_folder(config);
+        let copies = std::fs::read_dir(own.parent()?).ok()?.flatten().map(|entry| entry.path());
+        copies.filter(|_| !has_catalogue(&own)).find(|folder| has_catalogue(folder))
+    }
+
     /// Makes the local copy of `previous` that of this bucket, which has the same objects.
     fn take_local_copy_of(&self, previous: &Self, config: &Config) {
         let (from, folder) = (previous.local_copy_folder(config), self.local_copy_folder(config));
@@ -91,4 +99,13 @@ impl Bucket {
     pub fn local_copy(&self) -> Option<Self> {
         Some(Self { inner: self.inner.local_copy.get()?.inner.clone(), prefix: self.prefix.clone() })
     }
+}
+
+/// Whether the local copy in `folder` has a catalogue, behind whatever prefix its bucket has.
+fn has_catalogue(folder: &Path) -> bool {
+    let entries = |folder: &Path| std::fs::read_dir(folder).into_iter().flatten().flatten();
+    entries(folder).any(|entry| match entry.file_name() == "catalogue" {
+        true => entries(&entry.path()).any(|signal| signal.path().join("outlines").is_dir()),
+        false => has_catalogue(&entry.path()),
+    })
 }

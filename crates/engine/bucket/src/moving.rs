@@ -71,7 +71,7 @@ pub struct Participants {
     pub own: Process,
     /// The running processes, including this one.
     pub running: BTreeSet<Process>,
-    /// Names of the members that may be running, but cannot take part now.
+    /// Names of the members that may be running but cannot take part now, and of other things to wait for.
     pub absent: Vec<String>,
 }
 
@@ -117,8 +117,27 @@ impl Bucket {
     pub fn join_move(&self, warnings: &Warnings) -> Option<Arc<Move>> {
         let route = self.inner.route.get()?.clone();
         route.become_server();
-        let state = Mutex::new(State { activity: "starting".to_owned(), ..State::default() });
+        let state =
+            Mutex::new(State { activity: "looking for the other nodes".to_owned(), ..State::default() });
         Some(Arc::new(Move { route, participants: OnceLock::new(), warnings: warnings.clone(), state }))
+    }
+
+    /// Checks what a starting server would about moves, without beginning one.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Invalid`] if the move is impossible, or if a move forbids the use of this bucket; errors of the buckets.
+    pub fn check_moves(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            match self.inner.route.get() {
+                Some(route) if route.side().await? == Side::Previous => {
+                    target::inspect(route).await.map(drop)
+                }
+                Some(_) => Ok(()),
+                None => find_flaw(self)
+                    .await?
+                    .map_or(Ok(()), |flaw| Err(Error::invalid(flaw.refusal(self.address())))),
+            }
+        })
     }
 
     /// The bucket of `trefoil.previous_storage`.
@@ -274,7 +293,7 @@ impl Move {
                 match running.first().filter(|_| awaited.is_empty()) {
                     Some(copier) if *copier == own => return Ok(own),
                     Some(copier) => self.set_activity(format!("{} copies the objects", copier.node)),
-                    None => self.set_activity(format!("waiting until {} can use both", awaited.join(", "))),
+                    None => self.set_activity(format!("waiting for {}", awaited.join(", "))),
                 }
                 self.note_failure(None);
             }

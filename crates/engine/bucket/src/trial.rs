@@ -19,6 +19,8 @@ const CONTENT: &[u8] = b"trial";
 pub struct Trial {
     /// Name of the store in messages.
     pub address: String,
+    /// Whether the store is no local directory.
+    pub is_of_object_store: bool,
     /// Each ability that was tried, and the reason if the store lacks it.
     pub abilities: Vec<(&'static str, Option<String>)>,
     /// The most that the store is safe for; `None` if an ordinary request has failed.
@@ -44,11 +46,18 @@ impl Trial {
     }
 
     fn new(address: String) -> Self {
-        Self { address, abilities: Vec::new(), safe_for: Some(Writers::Cluster), advice: None }
+        Self {
+            address,
+            is_of_object_store: true,
+            abilities: Vec::new(),
+            safe_for: Some(Writers::Cluster),
+            advice: None,
+        }
     }
 
     async fn of_directory(directory: PathBuf) -> Self {
-        let mut trial = Self::new(format!("directory {}", directory.display()));
+        let mut trial =
+            Self { is_of_object_store: false, ..Self::new(format!("directory {}", directory.display())) };
         let found = task::run_blocking(move || {
             let existing = directory.ancestors().find(|path| path.is_dir());
             hard_links::find_flaw(existing.unwrap_or(".".as_ref()))

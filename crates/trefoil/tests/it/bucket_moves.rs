@@ -10,6 +10,10 @@ async fn status(server: &Server) -> String {
     server.get_as(TENANT, "/cluster/status").await.unwrap().to_string()
 }
 
+fn check_bucket(server: &Server) -> bool {
+    trefoil(&["check", "--bucket"]).arg(server.config()).output().unwrap().status.success()
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_server_moves_and_refuses_each_bucket_that_would_lack_data() {
     let (old, new) = (ObjectStore::start().await, ObjectStore::start().await);
@@ -35,7 +39,12 @@ async fn a_server_moves_and_refuses_each_bucket_that_would_lack_data() {
     );
     assert!(server.refusal().await.contains("with the prefix bleu is empty"));
 
+    assert!(!check_bucket(&server));
+    configure(&server, &new_storage, &none);
+    assert!(server.refusal().await.contains("name that one in trefoil.previous_storage"));
+
     configure(&server, &new_storage, &old_storage);
+    assert!(check_bucket(&server));
     new.set_down(true);
     server.start().await;
     server.push_as(TENANT, "while the new bucket is down").await;
@@ -53,6 +62,7 @@ async fn a_server_moves_and_refuses_each_bucket_that_would_lack_data() {
 
     configure(&server, &old_storage, &none);
     assert!(server.refusal().await.contains("has been out of use since its data moved to"));
+    assert!(!check_bucket(&server));
 
     old.set_down(true);
     for previous in [&old_storage, &none] {

@@ -20,7 +20,7 @@ impl ClusterNode {
                 absent.insert(own.name.to_string());
             }
             if view.may_have_strangers() || claim.as_ref().is_some_and(|claim| !claim.is_undisputed()) {
-                absent.insert("other servers on the bucket".to_owned());
+                absent.insert("the check that no other server uses the bucket".to_owned());
             }
             let running = view.members().iter().filter(|status| status.is_healthy);
             let running = running.map(|status| process_of(&status.member)).collect();

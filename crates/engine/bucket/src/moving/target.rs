@@ -37,17 +37,23 @@ pub async fn mark_arrival(new: &Bucket) -> Result<()> {
     new.put(ARRIVED, Bytes::from_static(b"arrived")).await
 }
 
-/// Checks the new bucket and claims it. If both settings turn out to name the same objects, it ends the move and returns `None`.
+/// The state of a new bucket that a move can use.
+pub enum Target {
+    Empty,
+    Claimed(Claim),
+    /// Both settings name the same objects.
+    Previous,
+}
+
+/// Finds out whether the new bucket can take the move.
 ///
 /// # Errors
-/// [`base::ErrorKind::Invalid`] if the bucket is refused, or has other data.
-pub async fn claim(route: &Route) -> Result<Option<Claim>> {
-    let (previous, new) = (&route.previous, &route.new);
-    new.check().await?;
+/// [`base::ErrorKind::Invalid`] if it has other data.
+pub async fn inspect(Route { previous, new, .. }: &Route) -> Result<Target> {
     let (from, to) = (previous.place(), new.place());
     let (claim, is_in_use) = (read_claim(new).await?, has_arrived(new).await?);
     match claim {
-        Some(claim) if claim.from == from && !is_in_use => return Ok(Some(claim)),
+        Some(claim) if claim.from == from && !is_in_use => return Ok(Target::Claimed(claim)),
         Some(claim) if !is_in_use => {
             return Err(Error::invalid(format!(
                 "{to} has an unfinished copy of {}, but trefoil.previous_storage is {from}; name that bucket in the same way on all \
@@ -57,17 +63,30 @@ pub async fn claim(route: &Route) -> Result<Option<Claim>> {
         }
         _ => {}
     }
-    if let Some(object) = new.list("").await?.into_iter().find(|object| is_copied(&object.name)) {
-        if !are_one_bucket(previous, new).await? {
-            return Err(Error::invalid(format!(
-                "cannot move to {to}, because it has other objects, such as {}; name an empty bucket or another \
-                 common.storage.object_store.storage_prefix, or empty this one if it has only copies from an earlier attempt",
-                object.name
-            )));
-        }
-        route.arrive().await?;
-        return Ok(None);
+    match new.list("").await?.into_iter().find(|object| is_copied(&object.name)) {
+        None => Ok(Target::Empty),
+        Some(_) if are_one_bucket(previous, new).await? => Ok(Target::Previous),
+        Some(object) => Err(Error::invalid(format!(
+            "cannot move to {to}, because it has other objects, such as {}; name an empty bucket or another \
+             common.storage.object_store.storage_prefix, or empty this one if it has only copies from an earlier attempt",
+            object.name
+        ))),
     }
+}
+
+/// Checks the new bucket and claims it. If both settings turn out to name the same objects, it ends the move and returns `None`.
+///
+/// # Errors
+/// [`base::ErrorKind::Invalid`] if the bucket is refused, or has other data.
+pub async fn claim(route: &Route) -> Result<Option<Claim>> {
+    let new = &route.new;
+    new.check().await?;
+    match inspect(route).await? {
+        Target::Empty => {}
+        Target::Claimed(claim) => return Ok(Some(claim)),
+        Target::Previous => return route.arrive().await.map(|()| None),
+    }
+    let (from, to) = (route.previous.place(), new.place());
     let claim = Claim { id: format!("{:032x}", rand::random::<u128>()), from };
     let bytes = serde_json::to_vec(&claim)
         .map_err(|e| Error::bug("cannot write the claim of a bucket").with_source(e))?;

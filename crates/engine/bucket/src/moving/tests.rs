@@ -237,10 +237,7 @@ async fn a_member_without_the_setting_keeps_the_previous_bucket_in_use() {
     sleep(Duration::from_secs(60)).await;
     a.bucket.put("acme/2.block", "more".into()).await.unwrap();
     assert_eq!((world.previous.content().await.len(), world.new.content().await.len()), (2, 0));
-    assert_eq!(
-        a.mover.note(),
-        "moving to new, while old with the prefix blue stays in use: waiting until b can use both"
-    );
+    assert_eq!(a.mover.note(), "moving to new, while old with the prefix blue stays in use: waiting for b");
     assert!(a.warnings.texts().is_empty());
     sleep(WAIT_PATIENCE).await;
     assert!(a.warnings.texts().first().unwrap().contains("waited for some nodes"));
@@ -310,6 +307,7 @@ async fn only_an_empty_bucket_is_filled_from_one_with_data() {
     let refusal = async |world: World| {
         let (a, before) = (world.start("a", 1), world.new.content().await);
         let error = a.mover.check().await.unwrap_err();
+        assert_eq!(world.connect(0).check_moves().await.unwrap_err().to_string(), error.to_string());
         sleep(Duration::from_secs(60)).await;
         assert_eq!((error.kind(), world.new.content().await), (ErrorKind::Invalid, before));
         error.to_string()

@@ -1,7 +1,8 @@
 //! `trefoil check --bucket`: tries the storage of a configuration, and says what it is good for.
 
 use anyhow::{Result, bail};
-use bucket::{Trial, Writers};
+use base::metrics::Registry;
+use bucket::{Bucket, Trial, Writers};
 use config::Config;
 
 /// Prints what the storage of `config` can do. Fails unless a server with `config` can use it.
@@ -31,6 +32,11 @@ pub async fn check(config: &Config) -> Result<()> {
         (Some(_), Writers::Cluster) => bail!("a cluster cannot use this storage; {advice}"),
         (Some(_), _) => bail!("the server does not start on this storage; {advice}"),
     };
+    if trial.is_of_object_store {
+        let mut config = config.clone();
+        config.trefoil.cache_size.0 = 0;
+        Bucket::open(&config, &Registry::default())?.check_moves().await?;
+    }
     println!("{conclusion}");
     Ok(())
 }
