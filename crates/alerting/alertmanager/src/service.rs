@@ -102,6 +102,16 @@ impl AlertmanagerService {
         self.get_or_start(tenant, false)
     }
 
+    /// Whether `tenant` is known to have a receiver. It starts no Alertmanager, because a running one keeps listing the bucket, so a
+    /// stored configuration counts only while the tenant has alerts or requests.
+    pub fn has_integrations(&self, tenant: &Tenant) -> bool {
+        let (running, fallback) = {
+            let state = self.state.lock();
+            (state.tenants.get(tenant).map(|running| running.alertmanager.clone()), state.fallback.clone())
+        };
+        running.map_or(fallback, |alertmanager| alertmanager.setup()).has_integrations()
+    }
+
     /// Starts the Alertmanager of a tenant that gets fragments. It keeps them as long as the result is held.
     pub fn start_with_fragments(&self, tenant: &Tenant) -> Arc<Alertmanager> {
         self.get_or_start(tenant, true)

@@ -72,7 +72,7 @@ impl AlertDistributor {
     pub fn has_receiver(&self, tenant: &Tenant) -> bool {
         self.rulers.alerting.is_on()
             && self.rulers.turn(tenant).is_some()
-            && (self.notifier.is_some() || self.service.for_tenant(tenant).setup().has_integrations())
+            && (self.notifier.is_some() || self.service.has_integrations(tenant))
     }
 
     /// The start of the built-in alert that was raised with `labels`, if this node holds it as firing.

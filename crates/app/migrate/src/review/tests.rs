@@ -326,6 +326,7 @@ fn switches_that_are_open_by_default_need_values() {
         "trefoil.cluster_secret",
         "trefoil.daily_export.s3.sse_encryption",
         "trefoil.enable_admin_api",
+        "trefoil.previous_storage.s3.sse_encryption",
         "trefoil.require_token",
     ];
     assert_eq!(keys, expected);
