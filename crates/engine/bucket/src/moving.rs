@@ -248,7 +248,8 @@ impl Move {
         }
     }
 
-    /// Registers this process in the new bucket. The copier goes on to copy the objects, and asks for a pause. Never returns.
+    /// Registers this process in the new bucket. The copier goes on to copy the objects, and asks for a pause. Returns only if
+    /// both settings name the same objects.
     async fn prepare_pause(&self, position: &Position, copier: &mut Synchronizer<'_>, backoff: &mut Backoff) {
         loop {
             if self.state.lock().failures.is_some() {
