@@ -276,6 +276,7 @@ impl Select for MemoryStore {
         for ((tenant, signal, labels), stream) in &state.streams {
             let is_selected = *tenant == query.tenant
                 && *signal == query.signal
+                && query.arrived_within_ns.is_none()
                 && query.matchers.iter().all(|matcher| matcher.matches_labels(labels.as_ref()));
             let run = stream.stats().filter(|run| query.range.overlaps(run.min_ns, run.max_ns));
             if is_selected && let Some(run) = run {

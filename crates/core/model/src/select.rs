@@ -359,12 +359,20 @@ pub struct StreamQuery {
     pub completeness: Completeness,
     /// Memory that the streams may take while they are collected. A caller that keeps the result must account for it separately.
     pub budget: ByteBudget,
+    /// Asks only for the log lines or spans that were at least [`LATE_NS_MIN`] old when they arrived, at most this long ago. The runs
+    /// of the answer then have no counts, and are time ranges that include these rows and perhaps others. It is a duration so that the
+    /// clocks of nodes may differ.
+    pub arrived_within_ns: Option<i64>,
 }
+
+/// Age at its arrival from which a row is late.
+pub const LATE_NS_MIN: i64 = 2 * base::unit::SECOND_NS;
 
 impl StreamQuery {
     /// All streams of `signal` with rows in `range`. The read fails if some may be missing.
     pub fn new(tenant: Tenant, signal: Signal, range: TimeRange, budget: ByteBudget) -> Self {
-        Self { tenant, signal, range, matchers: Vec::new(), completeness: Completeness::REQUIRED, budget }
+        let (matchers, completeness) = (Vec::new(), Completeness::REQUIRED);
+        Self { tenant, signal, range, matchers, completeness, budget, arrived_within_ns: None }
     }
 }
 

@@ -194,7 +194,11 @@ impl Peers for Gatherer {
                     join_all(targets.iter().map(|target| peer_query.fetch_streams(target, &query))).await;
                 for (target, answer) in targets.iter().zip(answers) {
                     let answer = peer_query.accept(target, answer, |streams| &streams.logs)?;
-                    let streams = answer.map(|answer| answer.streams).unwrap_or_default();
+                    let mut streams = answer.map(|answer| answer.streams).unwrap_or_default();
+                    if query.arrived_within_ns.is_some() {
+                        // An earlier release knows no arrivals, and lists all of its rows.
+                        streams.retain(|(_, runs)| runs.iter().all(|run| run.rows == 0));
+                    }
                     match target.source {
                         model::RecentSource::Own => found.streams.extend(streams),
                         model::RecentSource::Copies(_) => copies.add(streams),

@@ -168,6 +168,7 @@ impl Engine {
         })?;
         self.advance_last_position(position);
         let inserted = head.insert(&batch, position);
+        head.note_arrival(&batch, self.clock.now_ns());
         drop(gate);
         drop(reservation);
         self.metrics.rows.add(batch.ingested_row_count() as f64);

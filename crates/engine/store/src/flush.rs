@@ -34,6 +34,9 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 use tokio::sync::SemaphorePermit;
 
+/// Maximum number of entries about late rows that the catalogue has for a block.
+const LATE_ENTRIES_MAX: usize = 12;
+
 /// Permits for a large head, so that at most two of these are flushed at the same time. Each takes the memory of a block.
 const PERMITS_MAX: usize = FLUSH_PERMITS / 2;
 /// Size of a head for one permit.
@@ -258,6 +261,8 @@ impl Engine {
             let new =
                 move || HeadEncoder::new(name, signal, frozen, received.0..=received.1, limit_bytes, options);
             let mut encoder = self.pool.run(new).await?;
+            let frozen = head.clone();
+            let late = self.pool.run(move || frozen.late_rows(LATE_ENTRIES_MAX)).await?;
             let (mut metas, raw_bytes) = (Vec::new(), self.bytes_with_keys(head).await?);
             encoder.next_keys = self.key_collector(raw_bytes, &metas);
             loop {
@@ -267,7 +272,9 @@ impl Engine {
                 }
                 match step? {
                     EncodeStep::Continue => {}
-                    EncodeStep::Block(meta, bytes, keys) => {
+                    EncodeStep::Block(mut meta, bytes, keys) => {
+                        let range = meta.min_ns..=meta.max_ns;
+                        meta.late = late.iter().filter_map(|late| late.within(&range)).collect();
                         let what = format!("put block {}", meta.name);
                         self.retry_until_done(&what, || self.put_block(&meta, bytes.clone())).await?;
                         self.sync_points.reach(SyncPoint::BlockPut).await;

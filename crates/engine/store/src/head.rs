@@ -19,6 +19,7 @@ mod budget;
 mod chunked_vec;
 mod float_run;
 mod label_lists;
+mod late_streams;
 mod metadata_dictionary;
 mod metric_streams;
 mod packed_integers;
@@ -34,6 +35,7 @@ pub use run::Run;
 pub use shard::{RunView, StreamView};
 
 use crate::label_set::{LabelPart, TextSet, near};
+use late_streams::LateStreams;
 use metric_streams::name_metric;
 use model::batch::BatchStream;
 use model::deletion::CLOCK_DIFFERENCE_MAX_NS;
@@ -64,6 +66,7 @@ pub struct Head {
     /// Locked before shards.
     lists: Mutex<ReadStreams>,
     log_extent: Mutex<LogExtent>,
+    late_streams: Mutex<LateStreams>,
     /// All rows count as received after this time, in Unix nanoseconds. Batches may have been received shortly before it, or by a
     /// node whose clock is behind.
     received_after_ns: AtomicI64,
@@ -126,6 +129,7 @@ impl Head {
             shards,
             lists: Mutex::default(),
             log_extent: Mutex::default(),
+            late_streams: Mutex::default(),
             received_after_ns: AtomicI64::new(i64::MIN),
             budget,
             held_bytes: AtomicU64::new(0),
@@ -351,6 +355,14 @@ impl Head {
     pub fn stream_stats(&self, matchers: &[Matcher], range: TimeRange) -> Vec<(Arc<Stream>, Vec<RunStats>)> {
         let stats = |view: StreamView| (view.stream, coarse_stats(&view.runs));
         self.view(matchers, range).into_iter().map(stats).collect()
+    }
+
+    /// Statistics of the streams that `query` asks for at `now_ns`.
+    pub fn answer(&self, query: &StreamQuery, now_ns: i64) -> Vec<(Arc<Stream>, Vec<RunStats>)> {
+        match query.arrived_within_ns {
+            Some(within_ns) => self.late_stats(query, now_ns.saturating_sub(within_ns)),
+            None => self.stream_stats(&query.matchers, query.range),
+        }
     }
 
     /// Adds the label names or values in the streams that match `query` to `texts`. Without matchers, a head that is

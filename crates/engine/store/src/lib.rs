@@ -74,6 +74,7 @@ mod label_aggregation;
 mod label_set;
 mod labels;
 mod late_days;
+pub mod late_rows;
 mod late_samples;
 mod loaded_indexes;
 mod log_copies;

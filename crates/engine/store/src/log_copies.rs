@@ -358,6 +358,7 @@ impl LoadedLog {
         let head = self.heads.lock().entry(batch.tenant().clone()).or_insert_with(new).clone();
         // The position is not used: these heads are never flushed.
         head.insert(batch, Position { segment: 0, sequence: 0 });
+        head.note_arrival(batch, batch.received_ns());
     }
 }
 

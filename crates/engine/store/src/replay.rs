@@ -171,6 +171,7 @@ impl Engine {
             model::IngestionPolicies::new(self.signal, &limits, &self.parse_selector).unwrap_or_default();
         tenant.count_new_streams(tenant.admission.register(batch, &policies));
         tenant.active().insert(batch, position);
+        tenant.active().note_arrival(batch, batch.received_ns());
         let is_flush_due = self.head_budget.must_flush() || tenant.held_bytes() > self.flush_bytes;
         if is_flush_due && !self.defers_flush() {
             // The WAL gets a new name before the flush writes a checkpoint, because the disk may be a clone whose original

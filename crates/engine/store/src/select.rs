@@ -23,6 +23,7 @@
 
 mod deletions;
 mod estimate;
+mod late_blocks;
 mod page_search;
 mod pieces;
 mod plan;
@@ -165,14 +166,13 @@ pub async fn streams(
     let (recent, lease) = recent_streams(engine, &query, &deletions).await?;
     drop(lease);
     table.extend(recent)?;
-    let metas = find_blocks(
-        engine,
-        (&query.tenant, query.range),
-        RowConditions::streams(&query.matchers),
-        &ScanStats::default(),
-        &query.completeness,
-    )
-    .await?;
+    let metas = match query.arrived_within_ns {
+        Some(within_ns) => late_blocks::find(engine, &query, within_ns),
+        None => {
+            let (wanted, stats) = (RowConditions::streams(&query.matchers), ScanStats::default());
+            find_blocks(engine, (&query.tenant, query.range), wanted, &stats, &query.completeness).await?
+        }
+    };
     let blocks = futures_util::stream::iter(metas).map(|meta| {
         let (query, deletions) =
             (query.clone(), concerning(&deletions, (meta.received_min_ns, meta.received_max_ns)));
@@ -221,11 +221,11 @@ async fn recent_streams(
     deletions: &Deletions,
 ) -> Result<(Vec<StreamRuns>, Lease)> {
     let (heads, own_query) = (engine.own_heads(&query.tenant), query.clone());
-    let deletions = deletions.clone();
+    let (deletions, now_ns) = (deletions.clone(), engine.clock.now_ns());
     let stats = move || {
         let of_head = |head: &Arc<Head>| {
             let deletions = concerning(&deletions, received_in_head(head));
-            remaining(head.stream_stats(&own_query.matchers, own_query.range), &deletions)
+            remaining(head.answer(&own_query, now_ns), &deletions)
         };
         collect(&own_query.budget, heads.iter().flat_map(of_head).map(Ok))
     };
@@ -274,10 +274,14 @@ async fn block_streams(
     query: Arc<StreamQuery>,
 ) -> Result<(Vec<StreamRuns>, Lease)> {
     let block = engine.block_cache.get(meta, &ScanStats::default(), &RoundTrips::default()).await?;
+    // A block does not know to which of its streams the late rows belong.
+    let late = query.arrived_within_ns.map(|within_ns| late_blocks::runs(engine, meta, &query, within_ns));
     let stats = move || {
         let ordinals = block.matching_streams(&query.matchers, query.range)?;
-        let stats_of =
-            |ordinal| block.stream_stats(ordinal, query.range).map(|stats| (stats.stream, stats.runs));
+        let stats_of = |ordinal| {
+            let stats = block.stream_stats(ordinal, query.range)?;
+            Ok((stats.stream, late.clone().unwrap_or(stats.runs)))
+        };
         collect(&query.budget, ordinals.into_iter().map(stats_of))
     };
     engine.pool.run(stats).await?

@@ -125,7 +125,9 @@ impl Part {
             part.records.insert(position, is_new);
             if let Some(batch) = batch {
                 let new = || Arc::new(Head::new(budget.clone()));
-                part.heads.entry(batch.tenant().clone()).or_insert_with(new).insert(&batch, position);
+                let head = part.heads.entry(batch.tenant().clone()).or_insert_with(new);
+                head.insert(&batch, position);
+                head.note_arrival(&batch, batch.received_ns());
             }
             let held_bytes = || part.heads.values().map(|head| head.held_bytes()).sum::<u64>();
             if part.records.len() % RECORDS_PER_CHECK == 0 && held_bytes() >= part_bytes {

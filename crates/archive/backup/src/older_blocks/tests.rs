@@ -201,6 +201,7 @@ async fn rows_that_were_loaded_again_after_a_deletion_stay_visible() {
         matchers: Vec::new(),
         completeness: model::Completeness::REQUIRED,
         budget: base::ByteBudget::unbounded("test"),
+        arrived_within_ns: None,
     };
     let streams = view.remaining_streams(query, deletions).await.unwrap();
     let times: Vec<i64> = streams.iter().flat_map(|stream| &stream.runs).map(|run| run.min_ns).collect();

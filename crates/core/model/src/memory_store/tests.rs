@@ -127,7 +127,8 @@ fn stream_stats_count_rows_and_bytes() {
         let (tenant, signal) = (Tenant::single(), Signal::Line);
         let (matchers, completeness, budget) =
             (vec![], Completeness::REQUIRED, ByteBudget::unbounded("streams"));
-        let query = StreamQuery { tenant, signal, range, matchers, completeness, budget };
+        let query =
+            StreamQuery { tenant, signal, range, matchers, completeness, budget, arrived_within_ns: None };
         store.streams(query).now_or_never().unwrap().unwrap()
     };
     assert_eq!(streams(TimeRange::ALL)[0].runs, [RunStats { min_ns: 1, max_ns: 9, rows: 2, bytes: 5 }]);

@@ -44,6 +44,9 @@ struct QueryMessage {
     /// Logs whose copies are meant; missing for the node's own rows.
     #[serde(default)]
     copies_of: Option<Vec<Arc<str>>>,
+    /// Only in queries for streams. Earlier releases ignore it, and answer with runs that have counts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    arrived_within_ns: Option<i64>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -118,6 +121,7 @@ impl QueryMessage {
             bytes_enough: query.bytes_enough,
             from: query.from.map(|from| (from.ts_ns, from.fingerprint)),
             copies_of: copies_of(&query.source),
+            arrived_within_ns: None,
         }
     }
 
@@ -156,6 +160,7 @@ pub fn encode_stream_query(query: &StreamQuery, source: &RecentSource) -> Result
         bytes_enough: 0,
         from: None,
         copies_of: copies_of(source),
+        arrived_within_ns: query.arrived_within_ns,
     })
 }
 
@@ -164,9 +169,11 @@ pub fn encode_stream_query(query: &StreamQuery, source: &RecentSource) -> Result
 /// # Errors
 /// [`base::ErrorKind::Invalid`].
 pub fn decode_stream_query(bytes: &[u8]) -> Result<(StreamQuery, RecentSource)> {
-    let RecentQuery { tenant, signal, range, matchers, source, .. } = decode_query(bytes)?;
+    let message = from_json::<QueryMessage>(bytes)?;
+    let arrived_within_ns = message.arrived_within_ns;
+    let RecentQuery { tenant, signal, range, matchers, source, .. } = message.into_query()?;
     let (completeness, budget) = (Completeness::REQUIRED, ByteBudget::unbounded("streams for another node"));
-    Ok((StreamQuery { tenant, signal, range, matchers, completeness, budget }, source))
+    Ok((StreamQuery { tenant, signal, range, matchers, completeness, budget, arrived_within_ns }, source))
 }
 
 /// Encodes an answer with rows.

@@ -327,6 +327,7 @@ impl BlockBuilder {
             signal: self.facts.signal,
             downsampled: None,
             is_dense: self.options.is_dense,
+            late: Vec::new(),
         };
         Ok((meta, bytes.into()))
     }

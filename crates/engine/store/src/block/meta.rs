@@ -1,5 +1,6 @@
 //! Catalogue data of a block.
 
+use crate::late_rows::LateRows;
 use model::{Signal, Tenant, TimeRange};
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
@@ -38,6 +39,9 @@ pub struct BlockMeta {
     /// Whether the block has the dense encoding, or would gain nearly nothing from it.
     #[serde(default, rename = "dense", skip_serializing_if = "std::ops::Not::not")]
     pub is_dense: bool,
+    /// The late rows of a block that a flush has written. Its object does not have them, and a rewrite drops them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub late: Vec<LateRows>,
 }
 
 /// How the rows of a block were downsampled.

@@ -90,6 +90,7 @@ fn build_meta(name: &str, size_bytes: u64, tail_bytes: u64, decoded: &Tail) -> R
         // No rules have this hash, so the current ones are applied again.
         downsampled: (interval_ns > 0).then_some(Downsampling { interval_ns, rules: 0, has_segments: true }),
         is_dense: decoded.pages.iter().any(Page::is_dense),
+        late: Vec::new(),
     })
 }
 

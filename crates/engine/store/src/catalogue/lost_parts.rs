@@ -100,6 +100,7 @@ impl BesideLostParts {
             tail_bytes: 1,
             downsampled: None,
             is_dense: false,
+            late: Vec::new(),
         })
     }
 }

@@ -23,6 +23,7 @@ fn meta(number: i64) -> BlockMeta {
         tail_bytes: 1,
         downsampled: None,
         is_dense: false,
+        late: Vec::new(),
     }
 }
 

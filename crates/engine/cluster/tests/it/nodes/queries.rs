@@ -217,6 +217,7 @@ async fn streams_and_estimates_include_all_nodes() {
         matchers: vec![],
         completeness: Completeness::REQUIRED,
         budget: ByteBudget::unbounded("streams"),
+        arrived_within_ns: None,
     };
     let mut streams = store.streams(query).await.unwrap();
     streams.sort_by_key(|stream| stream.stream.labels.clone());

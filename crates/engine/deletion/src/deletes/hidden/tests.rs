@@ -44,6 +44,7 @@ fn streams() -> StreamQuery {
         matchers: Vec::new(),
         completeness: Completeness::REQUIRED,
         budget: ByteBudget::unbounded("streams"),
+        arrived_within_ns: None,
     }
 }
 

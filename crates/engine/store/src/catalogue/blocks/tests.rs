@@ -22,6 +22,7 @@ fn meta(number: i64, rows: u64) -> BlockMeta {
         tail_bytes: 1,
         downsampled: None,
         is_dense: false,
+        late: Vec::new(),
     }
 }
 

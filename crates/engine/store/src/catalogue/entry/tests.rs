@@ -22,6 +22,7 @@ fn meta(number: i64) -> BlockMeta {
         tail_bytes: 300,
         downsampled: None,
         is_dense: false,
+        late: Vec::new(),
     }
 }
 

@@ -22,6 +22,7 @@ fn block(number: usize, raw_bytes: u64, start_s: i64, end_s: i64) -> Arc<BlockMe
         tail_bytes: 1,
         downsampled: None,
         is_dense: false,
+        late: Vec::new(),
     })
 }
 

@@ -25,6 +25,7 @@ fn block(hours: i64, size_bytes: u64) -> BlockMeta {
         tail_bytes: 0,
         downsampled: None,
         is_dense: false,
+        late: Vec::new(),
     }
 }
 

@@ -60,6 +60,7 @@ fn lists_find_what_a_search_of_all_streams_finds() {
                 matchers: matchers.clone(),
                 completeness: Completeness::REQUIRED,
                 budget: ByteBudget::unbounded("streams"),
+                arrived_within_ns: None,
             };
             for part in [LabelPart::Names, LabelPart::Values("instance".to_owned())] {
                 let [mut listed, mut searched] = [TextSet::default(), TextSet::default()];

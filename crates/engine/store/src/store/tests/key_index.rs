@@ -215,6 +215,7 @@ async fn check_apps(store: &Store, days: std::ops::Range<i64>, stored_days: i64)
         matchers: Vec::new(),
         completeness: model::Completeness::REQUIRED,
         budget,
+        arrived_within_ns: None,
     };
     let mut expected: Vec<_> =
         (days.start..days.end.min(stored_days)).map(|day| format!("app{day}")).collect();

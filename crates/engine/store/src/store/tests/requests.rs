@@ -18,6 +18,7 @@ fn all_streams() -> StreamQuery {
         matchers: Vec::new(),
         completeness: model::Completeness::REQUIRED,
         budget: ByteBudget::unbounded("streams"),
+        arrived_within_ns: None,
     }
 }
 

@@ -208,6 +208,7 @@ async fn check_streams(store: &Store, twin: &MemoryStore) {
         matchers: Vec::new(),
         completeness: model::Completeness::REQUIRED,
         budget: ByteBudget::unbounded("streams"),
+        arrived_within_ns: None,
     };
     let spans = |stats: Vec<StreamStats>| {
         let span = |stats: StreamStats| {

@@ -37,6 +37,7 @@ async fn usage(context: &Context, tenant: &Tenant, policy: &Policy, now_ns: i64)
         matchers: Vec::new(),
         completeness: Completeness::REQUIRED,
         budget: context.query_memory().clone(),
+        arrived_within_ns: None,
     };
     let series = context.stores().metrics.select(policy, context.pool()).streams(query).await?;
     let rate = match policy.selectors() {

@@ -1,0 +1,24 @@
+//! Finds the late rows that have been flushed since a reader last asked.
+
+use crate::block::BlockMeta;
+use crate::engine::Engine;
+use crate::late_rows::runs_since;
+use base::unit::SECOND_NS;
+use model::{RunStats, StreamQuery};
+use std::sync::Arc;
+
+/// Time that is added for blocks. Their writer has another clock, and the rows of a cut-off ingester appear only with their block.
+const MARGIN_NS: i64 = 30 * SECOND_NS;
+
+/// The ranges of the late rows of `meta` that have arrived in the last `within_ns`.
+pub(super) fn runs(engine: &Engine, meta: &BlockMeta, query: &StreamQuery, within_ns: i64) -> Vec<RunStats> {
+    let since_ns = engine.clock.now_ns().saturating_sub(within_ns).saturating_sub(MARGIN_NS);
+    runs_since(&meta.late, since_ns, query.range)
+}
+
+/// The blocks that have such rows. New blocks are always in memory, so this needs no bucket.
+pub(super) fn find(engine: &Engine, query: &StreamQuery, within_ns: i64) -> Vec<Arc<BlockMeta>> {
+    let mut blocks = engine.known_state().known_blocks_in(&query.tenant, query.range);
+    blocks.retain(|meta| !runs(engine, meta, query, within_ns).is_empty());
+    blocks
+}
