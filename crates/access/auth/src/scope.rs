@@ -12,7 +12,9 @@ use std::sync::Arc;
 pub enum Role {
     /// Reads.
     Viewer,
-    /// Also changes dashboards, rule groups and silences.
+    /// Also silences and acknowledges alerts.
+    Responder,
+    /// Also changes dashboards and rule groups.
     Editor,
     /// Also pushes and deletes data, configures the Alertmanager, and reads the audit log.
     Admin,
@@ -20,12 +22,13 @@ pub enum Role {
 
 impl Role {
     /// All roles, ascending.
-    pub const ALL: [Self; 3] = [Self::Viewer, Self::Editor, Self::Admin];
+    pub const ALL: [Self; 4] = [Self::Viewer, Self::Responder, Self::Editor, Self::Admin];
 
     /// The word for it in role bindings and responses.
     pub fn name(self) -> &'static str {
         match self {
             Self::Viewer => "viewer",
+            Self::Responder => "responder",
             Self::Editor => "editor",
             Self::Admin => "admin",
         }
@@ -35,6 +38,7 @@ impl Role {
         use Permission::{Dashboards, Read, Rules, Silences, Write};
         match self {
             Self::Viewer => [Read].into(),
+            Self::Responder => [Read, Silences].into(),
             Self::Editor => [Read, Dashboards, Rules, Silences].into(),
             Self::Admin => [Read, Write].into(),
         }

@@ -26,7 +26,7 @@ impl Binding {
     pub fn new(config: &RoleBindingConfig, policy: Policy) -> Result<Self> {
         let role = Role::ALL.into_iter().find(|role| role.name() == config.role).ok_or_else(|| {
             Error::invalid(format!(
-                "the role {:?} is unknown; set `role` to viewer, editor or admin",
+                "the role {:?} is unknown; set `role` to viewer, responder, editor or admin",
                 config.role
             ))
         })?;

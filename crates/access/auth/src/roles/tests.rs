@@ -54,6 +54,19 @@ fn bindings_that_cannot_take_effect_are_rejected() {
 }
 
 #[test]
+fn a_responder_silences_the_alerts_of_its_team_and_changes_nothing_else() {
+    let roles =
+        Roles::new(&configured("{role: responder, groups: [a], selectors: ['{team=\"a\"}']}")).unwrap();
+    let principal = roles.principal(&person(&["a"]));
+    let permitted = |team| {
+        Vec::from_iter(
+            Permission::ALL.into_iter().filter(|one| permits(&principal, "fake", *one, ("team", team))),
+        )
+    };
+    assert_eq!((permitted("a"), permitted("b")), (vec![Read, Silences], vec![]));
+}
+
+#[test]
 fn users_are_matched_by_method_and_subject_but_never_by_name() {
     for (user, expected) in [("oidc:id", true), ("oidc:ID", false), ("oidc:name", false), ("local:id", false)]
     {
