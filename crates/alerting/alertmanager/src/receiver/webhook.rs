@@ -1,7 +1,7 @@
 //! Webhooks: the notification as JSON, version 4 of Alertmanager's format.
 
 use super::request::Request;
-use super::texts::{Formatter, structured};
+use super::texts::Formatter;
 use super::{Receiver, require_one, secret, settings};
 use crate::global::GlobalConfig;
 use crate::message::Markup;
@@ -43,12 +43,10 @@ impl Receiver for WebhookConfig {
     }
 }
 
-/// As in Alertmanager, a text of a payload that is a number, list or object after formatting becomes one.
+/// A text of a payload that is JSON after formatting becomes that value. Alertmanager reads it as YAML, which turns a summary with
+/// a colon into an object.
 fn parsed(text: String) -> Value {
-    match config::yaml::parse_inferring_types(&text) {
-        Ok(Value::String(_)) | Err(_) => structured(text),
-        Ok(value) => value,
-    }
+    serde_json::from_str(&text).unwrap_or(Value::String(text))
 }
 
 /// The notification with at most `max_alerts` alerts; with all of them for 0.
