@@ -4,14 +4,17 @@
 //! arrive late, twice and in any order, and the passing of time ends nothing. All times are those of evaluations, in Unix nanoseconds.
 
 use crate::PostedAlert;
-use base::unit::MINUTE_NS;
+use base::unit::{DAY_NS, MINUTE_NS};
 use model::Labels;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Time for which an alert that has fired and ended is remembered, so that its end reaches all who know it.
 pub const ENDED_RETENTION_NS: i64 = 15 * MINUTE_NS;
+
+/// Time for which an alert about an event that has ended waits for its notification.
+const AWAITING_RETENTION_NS: i64 = DAY_NS;
 
 /// Approximate size of a record without its message.
 const RECORD_BYTES: usize = 200;
@@ -85,6 +88,25 @@ pub struct Record {
     /// dropped the alert.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<Arc<PostedAlert>>,
+    /// Only holders set these, and only for an alert about an event.
+    #[serde(skip_serializing_if = "Turns::is_empty")]
+    pub turns: Turns,
+}
+
+/// The groups of notifications in which an alert has had its turn since it began to fire.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Turns {
+    /// Hashes of the groups.
+    pub groups: BTreeSet<u64>,
+    /// Whether these were all its groups. Routes that are added later then owe it nothing.
+    pub is_complete: bool,
+}
+
+impl Turns {
+    fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 /// The effect of a merge on one alert.
@@ -101,6 +123,26 @@ impl Record {
         self.fired_ns.is_some() && !self.has_ended
     }
 
+    /// Whether it is an alert about an event, and a group has yet to notify of it.
+    pub fn awaits_turn(&self) -> bool {
+        self.fired_ns.is_some() && !self.turns.is_complete && self.is_about_event()
+    }
+
+    fn is_about_event(&self) -> bool {
+        let provenance = self.message.as_ref().and_then(|message| message.provenance.as_ref());
+        provenance.is_some_and(|rule| rule.reports_events)
+    }
+
+    /// Time for which it is remembered after its end.
+    fn retention_ns(&self) -> i64 {
+        match self.is_about_event() {
+            true if self.awaits_turn() => AWAITING_RETENTION_NS,
+            // A ruler repeats the end without the turns, so the record must outlast that of the ruler.
+            true => 2 * ENDED_RETENTION_NS,
+            false => ENDED_RETENTION_NS,
+        }
+    }
+
     /// Joins two copies. If they come from the same evaluation and only one has ended, the alert goes on.
     fn merged(&self, other: &Self) -> Self {
         let order = |record: &Self| (record.seen_ns, !record.has_ended);
@@ -111,6 +153,10 @@ impl Record {
             (merged.active_ns, merged.fired_ns) = (older.active_ns, older.fired_ns);
         }
         merged.message = merged.message.or_else(|| older.message.clone());
+        if older.fired_ns == merged.fired_ns {
+            merged.turns.groups.extend(&older.turns.groups);
+            merged.turns.is_complete |= older.turns.is_complete;
+        }
         merged
     }
 
@@ -191,14 +237,15 @@ impl GroupState {
 
     /// Forgets the alerts and rules that have ended long before `now_ns`. Returns whether the group is still needed.
     pub fn prune(&mut self, now_ns: i64) -> bool {
-        let is_recent = |time_ns: i64| now_ns.saturating_sub(time_ns) <= ENDED_RETENTION_NS;
+        let age_ns = |time_ns: i64| now_ns.saturating_sub(time_ns);
         self.rules.retain(|_, rule| {
             rule.alerts.retain(|_, record| {
-                !record.has_ended || (record.fired_ns.is_some() && is_recent(record.seen_ns))
+                !record.has_ended
+                    || (record.fired_ns.is_some() && age_ns(record.seen_ns) <= record.retention_ns())
             });
             !rule.alerts.is_empty() || rule.listed_ns >= self.header.evaluated_ns
         });
-        !self.header.is_removed || is_recent(self.header.evaluated_ns)
+        !self.header.is_removed || age_ns(self.header.evaluated_ns) <= ENDED_RETENTION_NS
     }
 
     /// Moves later evaluations back to `time_ns`. They were made under a clock that was ahead, and would overrule the coming ones.

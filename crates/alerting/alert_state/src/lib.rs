@@ -6,5 +6,5 @@ mod group;
 mod message;
 
 pub use built_in::BuiltIn;
-pub use group::{AlertId, Change, ENDED_RETENTION_NS, GroupState, Header, Record, RuleId, RuleState};
+pub use group::{AlertId, Change, ENDED_RETENTION_NS, GroupState, Header, Record, RuleId, RuleState, Turns};
 pub use message::{PostedAlert, ServiceFailure};

@@ -5,7 +5,7 @@ mod store;
 pub use alert_state::ServiceFailure;
 pub(crate) use store::AlertStore;
 
-use alert_state::PostedAlert;
+use alert_state::{AlertId, PostedAlert, RuleId};
 use base::unit::MINUTE_NS;
 use base::{Error, Result};
 use model::Labels;
@@ -53,6 +53,16 @@ pub struct Alert {
     pub original_fingerprint: Option<u64>,
 }
 
+/// One firing of the alert of a rule, with the place of its record.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Occurrence {
+    pub labels: Labels,
+    /// Key of the rule group.
+    pub rule_group: Arc<str>,
+    pub place: (RuleId, AlertId),
+    pub fired_ns: Option<i64>,
+}
+
 impl Alert {
     /// The alert of a `message` that arrives at `now_ns`. Without an end, it lasts for `timeout_ns`.
     pub(crate) fn new(message: PostedAlert, now_ns: i64, timeout_ns: i64) -> Self {
@@ -82,6 +92,11 @@ impl Alert {
     /// Whether the alert has ended at `now_ns`.
     pub fn is_resolved(&self, now_ns: i64) -> bool {
         self.ends_ns <= now_ns
+    }
+
+    /// See [`Provenance::reports_events`].
+    pub(crate) fn is_about_event(&self) -> bool {
+        self.provenance.as_ref().is_some_and(|rule| rule.reports_events)
     }
 
     /// Identity in the API: Prometheus' fingerprint of the labels.

@@ -1,6 +1,6 @@
 //! Groups of alerts and the times at which they are notified.
 
-use crate::alert::Alert;
+use crate::alert::{Alert, Occurrence};
 use crate::route::Route;
 use base::Result;
 use model::{Labels, Tenant};
@@ -8,10 +8,14 @@ use quota::{Charge, ObjectKind, Quotas, limit};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Bound;
 use std::sync::Arc;
+use xxhash_rust::xxh3::xxh3_64;
 
 /// Memory of a group besides the texts of its identity, and of each alert in it.
 const GROUP_BYTES: u64 = 560;
 const MEMBER_BYTES: u64 = 44;
+
+/// Number of queues among which the groups of a receiver are divided by their topics.
+const LANES: u64 = 64;
 
 /// Identity of a group.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -37,6 +41,11 @@ impl std::fmt::Display for GroupId {
 impl GroupId {
     fn memory_bytes(&self) -> u64 {
         GROUP_BYTES + (self.receiver.len() + self.route.len() + self.labels.bytes().len()) as u64
+    }
+
+    /// The form in which the state of an alert names the group.
+    pub(crate) fn stored_hash(&self) -> u64 {
+        xxh3_64(format!("{}/{}/{self}", self.receiver, self.ordinal).as_bytes())
     }
 
     /// The group of `receiver` that is displayed as `key` and has an alert with `labels`.
@@ -93,6 +102,10 @@ pub struct DueGroup {
     pub alerts: Vec<Arc<Alert>>,
     /// Alerts that were notified in this group, and that changed routes have put elsewhere or that nobody reports any more.
     pub departed: Vec<Arc<Alert>>,
+    /// Hash of the name of its first alert. The many groups of a storm share few topics.
+    pub topic: u64,
+    /// The alerts about events that have their turn with this notification.
+    pub(crate) events: Vec<Occurrence>,
 }
 
 /// Alerts of a group.
@@ -109,11 +122,20 @@ pub struct AlertGroup {
     is_retired: bool,
     /// Memory of the alerts, which a notification copies.
     alerts_bytes: u64,
+    /// See [`DueGroup::topic`].
+    topic: u64,
     next_ns: i64,
     has_been_notified: bool,
 }
 
+/// A receiver, and the number of one of its queues.
+pub type Lane = (String, u64);
+
 impl AlertGroup {
+    fn lane(&self) -> Lane {
+        (self.id.receiver.clone(), self.topic % LANES)
+    }
+
     /// All alerts, with the departed ones.
     pub fn into_alerts(self) -> Vec<Arc<Alert>> {
         self.alerts.into_values().chain(self.departed.into_values()).collect()
@@ -126,27 +148,27 @@ impl AlertGroup {
     }
 }
 
-/// Groups by receiver and by the time at which they are due, so that a slow receiver does not delay the others.
+/// Groups by lane and by the time at which they are due, so that neither a slow receiver nor a storm delays other alerts.
 #[derive(Debug, Default)]
-struct Queues(BTreeMap<String, Queue>);
+struct Queues(BTreeMap<Lane, Queue>);
 
 type Queue = BTreeSet<(i64, Arc<GroupId>)>;
 
 impl Queues {
     fn set_due(&mut self, group: &mut AlertGroup, next_ns: i64) {
-        let queue = self.0.entry(group.id.receiver.clone()).or_default();
+        let queue = self.0.entry(group.lane()).or_default();
         queue.remove(&(group.next_ns, group.id.clone()));
         queue.insert((next_ns, group.id.clone()));
         group.next_ns = next_ns;
     }
 
     fn remove(&mut self, group: &AlertGroup) {
-        if let Some(queue) = self.0.get_mut(&group.id.receiver) {
+        if let Some(queue) = self.0.get_mut(&group.lane()) {
             queue.remove(&(group.next_ns, group.id.clone()));
         }
     }
 
-    /// Time at which the next group of each receiver is due.
+    /// Time at which the next group of each lane is due.
     fn next_times_ns(&self) -> impl Iterator<Item = i64> {
         self.0.values().filter_map(|queue| Some(queue.first()?.0))
     }
@@ -238,7 +260,7 @@ impl Dispatcher {
                 Some(group) if group.alerts.contains_key(&alert.labels) => Ok(()),
                 Some(_) => self.charge.grow(MEMBER_BYTES),
                 None if result.is_err() => continue,
-                None => self.add_group(id.clone(), route),
+                None => self.add_group(id.clone(), route, alert),
             };
             let Some(group) = self.groups.get_mut(&id).filter(|_| made.is_ok()) else {
                 result = result.and(made);
@@ -277,7 +299,7 @@ impl Dispatcher {
                 return Ok(());
             }
             Some(_) => self.charge.grow(MEMBER_BYTES)?,
-            None => self.add_group(id.clone(), id.route_of(root, &alert.labels).unwrap_or(root))?,
+            None => self.add_group(id.clone(), id.route_of(root, &alert.labels).unwrap_or(root), alert)?,
         }
         if let Some(group) = self.groups.get_mut(id) {
             group.departed.insert(alert.labels.clone(), alert.clone());
@@ -320,8 +342,8 @@ impl Dispatcher {
         self.groups.into_values()
     }
 
-    /// Adds an empty group, with the memory for its first alert.
-    fn add_group(&mut self, id: GroupId, route: &Route) -> Result<()> {
+    /// Adds an empty group, with the memory for its `first` alert.
+    fn add_group(&mut self, id: GroupId, route: &Route, first: &Alert) -> Result<()> {
         let limits = self.quotas.limits(&self.tenant);
         let (limit, count) =
             (limit!(limits.alertmanager_max_dispatcher_aggregation_groups), self.groups.len());
@@ -340,6 +362,7 @@ impl Dispatcher {
             departed: BTreeMap::new(),
             is_retired: false,
             alerts_bytes: 0,
+            topic: xxh3_64(first.labels.get("alertname").unwrap_or_default().as_bytes()),
             next_ns: i64::MAX,
             has_been_notified: false,
         };
@@ -353,7 +376,7 @@ impl Dispatcher {
         self.queues.next_times_ns().min()
     }
 
-    /// Like [`Dispatcher::next_ns`], but ignores the receivers that have a group which was already due at `time_ns`.
+    /// Like [`Dispatcher::next_ns`], but ignores the lanes that have a group which was already due at `time_ns`.
     pub fn next_ns_after(&self, time_ns: i64) -> Option<i64> {
         self.queues.next_times_ns().filter(|next_ns| *next_ns > time_ns).min()
     }
@@ -380,27 +403,35 @@ impl Dispatcher {
         self.take_some_due(now_ns, usize::MAX, &mut |_, _| true).0
     }
 
-    /// Takes at most `count_max` groups that are due at `now_ns`. A receiver's groups are taken only as long as `admit` accepts
-    /// its name and the memory of the group's alerts. Also returns whether `count_max` was reached.
+    /// Takes at most `count_max` groups that are due at `now_ns`. The groups of a lane are taken only as long as `admit` accepts
+    /// the lane and the memory of the group's alerts. Also returns whether `count_max` was reached.
     pub fn take_some_due(
         &mut self,
         now_ns: i64,
         count_max: usize,
-        admit: &mut dyn FnMut(&str, u64) -> bool,
+        admit: &mut dyn FnMut(&Lane, u64) -> bool,
     ) -> (Vec<DueGroup>, bool) {
         let mut due = Vec::new();
-        for (receiver, queue) in &mut self.queues.0 {
+        for (lane, queue) in &mut self.queues.0 {
             while due.len() < count_max
                 && let Some((_, id)) = queue.first().filter(|(next_ns, _)| *next_ns <= now_ns).cloned()
                 && let Some(group) = self.groups.get_mut(&id)
-                && admit(receiver, group.alerts_bytes)
+                && admit(lane, group.alerts_bytes)
             {
                 queue.pop_first();
                 group.next_ns = now_ns.saturating_add(group.route.group_interval.ns());
                 group.has_been_notified = true;
                 let alerts = group.alerts.values().cloned().collect();
                 let departed = group.departed.values().cloned().collect();
-                due.push(DueGroup { id: GroupId::clone(&id), route: group.route.clone(), alerts, departed });
+                let (route, topic) = (group.route.clone(), group.topic);
+                due.push(DueGroup {
+                    id: GroupId::clone(&id),
+                    route,
+                    alerts,
+                    departed,
+                    topic,
+                    events: Vec::new(),
+                });
                 queue.insert((group.next_ns, id));
             }
         }

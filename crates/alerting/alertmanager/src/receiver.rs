@@ -54,6 +54,8 @@ struct Delivery<'a> {
     /// For connections that the client does not make.
     firewall: &'a Firewall,
     memory: &'a mut Memory,
+    /// See [`Integration::notify`].
+    formatted: &'a (dyn Fn(usize) + Sync),
 }
 
 /// Settings of an integration.
@@ -88,7 +90,11 @@ trait Receiver: fmt::Debug + Send + Sync {
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] if a later attempt may succeed.
     fn notify<'a>(&'a self, delivery: Delivery<'a>) -> BoxFuture<'a, Result<Receipt>> {
-        Box::pin(async move { send_all(self.requests(delivery.format)?, delivery.client).await })
+        Box::pin(async move {
+            let requests = self.requests(delivery.format)?;
+            (delivery.formatted)(requests.iter().map(|request| request.url.len() + request.body.len()).sum());
+            send_all(requests, delivery.client).await
+        })
     }
 
     /// Checks the certificates and keys that are set outside `http_config`.
@@ -311,6 +317,7 @@ impl Integration {
     }
 
     /// Notifies the service about `message`, and returns its answer. `memory` has the texts of the last notification about its group.
+    /// An integration that formats everything before it sends calls `formatted` with the size of its requests.
     ///
     /// # Errors
     /// [`base::ErrorKind::Unavailable`] if a later attempt may succeed, otherwise [`base::ErrorKind::Invalid`].
@@ -320,12 +327,13 @@ impl Integration {
         templates: &'a Templates,
         message: &'a Message,
         memory: &'a mut Memory,
+        formatted: &'a (dyn Fn(usize) + Sync),
     ) -> BoxFuture<'a, Result<String>> {
         Box::pin(async move {
             self.check_usable()?;
             let format = &Formatter::new(templates, message, self.receiver.markup());
             let (client, firewall) = (&clients.get(&self.client)?, &clients.firewall);
-            Ok(self.receiver.notify(Delivery { format, client, firewall, memory }).await?.summary)
+            Ok(self.receiver.notify(Delivery { format, client, firewall, memory, formatted }).await?.summary)
         })
     }
 

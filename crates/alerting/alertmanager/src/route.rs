@@ -189,14 +189,28 @@ impl Route {
     }
 
     /// Nodes whose receivers get an alert with `labels`: the first that matches on each level, and more where `continue` is
-    /// set.
+    /// set. As in access policies, the alias of a missing label stands in for it, such as `k8s_namespace_name` for `namespace`.
     pub fn matching(&self, labels: &Labels) -> Vec<&Self> {
-        if !self.matchers.matches(labels) {
+        self.matching_by(&|name| {
+            let of_alias = || policy::alias(name).and_then(|alias| labels.get(alias));
+            labels.get(name).or_else(of_alias)
+        })
+    }
+
+    /// Whether an alert with `labels` takes other routes than it would without aliases.
+    pub(crate) fn depends_on_alias(&self, labels: &Labels) -> bool {
+        let addresses = |routes: Vec<&Self>| Vec::from_iter(routes.into_iter().map(std::ptr::from_ref));
+        labels.iter().any(|(name, _)| policy::alias(name).is_some())
+            && addresses(self.matching(labels)) != addresses(self.matching_by(&|name| labels.get(name)))
+    }
+
+    fn matching_by<'a>(&self, value: &dyn Fn(&str) -> Option<&'a str>) -> Vec<&Self> {
+        if !self.matchers.0.iter().all(|matcher| matcher.matches(value(&matcher.name).unwrap_or_default())) {
             return Vec::new();
         }
         let mut found = Vec::new();
         for route in &self.routes {
-            let matching = route.matching(labels);
+            let matching = route.matching_by(value);
             let is_last = !matching.is_empty() && !route.continues;
             found.extend(matching);
             if is_last {

@@ -8,6 +8,7 @@ mod documents;
 mod editing;
 pub(crate) mod erasure;
 mod escalation;
+mod events;
 mod fragments;
 mod history;
 mod holders;
@@ -104,6 +105,7 @@ struct AlertmanagerState {
     in_flight: Mutex<notifier::InFlight>,
     /// State of the notifications that leave.
     delivery: delivery::DeliveryState,
+    claims: delivery::Claims,
     /// Wakes the task that notifies groups.
     has_changed: Notify,
     /// Whether configuration and silences were read. Nobody is notified before.
@@ -142,6 +144,8 @@ struct State {
     rule_alerts: rule_alerts::RuleAlerts,
     /// Time of the last report of a skipped recipient, by the receivers of this configuration.
     skips_reported_ns: HashMap<String, i64>,
+    /// Time of the last report of an alert that an alias of a label has routed, under this configuration.
+    alias_reported_ns: Option<i64>,
     /// The group of each receiver that was last found to reach nobody.
     undelivered: HashMap<String, GroupId>,
     tenant: Tenant,
@@ -169,6 +173,7 @@ impl State {
             refusals: admission::Refusals::default(),
             rule_alerts: rule_alerts::RuleAlerts::default(),
             skips_reported_ns: HashMap::new(),
+            alias_reported_ns: None,
             undelivered: HashMap::new(),
             tenant: tenant.clone(),
             quotas: quotas.clone(),
@@ -214,6 +219,7 @@ impl Alertmanager {
             cursors: holders::Cursors::default(),
             in_flight: Mutex::default(),
             delivery: delivery::DeliveryState::default(),
+            claims: delivery::Claims::default(),
             has_changed: Notify::new(),
             readiness: watch::Sender::new(Readiness::Reading),
             unlogged: Arc::new(Semaphore::new(UNLOGGED_KIB_MAX)),
@@ -287,6 +293,7 @@ impl AlertmanagerState {
                 () = self.notify_while_holder() => {}
                 () = self.complete_log(now_ns) => {}
                 () = self.review_regularly() => {}
+                () = self.renew_claims() => {}
             }
         }
     }

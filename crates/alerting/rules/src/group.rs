@@ -133,6 +133,7 @@ pub struct ParsedRule {
     /// Hash of kind, name, labels and policy. A rule keeps its state in a new version of its group while the hash is the same.
     pub id: u64,
     pub expression: Expression,
+    pub reads_logs_or_spans: bool,
     /// Parsed templates of an alerting rule; `None` for a recording rule.
     pub templates: Option<Arc<AlertTemplates>>,
     /// Durations of an alerting rule.
@@ -410,11 +411,15 @@ impl ParsedRule {
         let is_paused = is_set(PAUSED);
         let keep_firing_ns = if is_paused { 0 } else { rule.keep_firing_for.ns() };
         let expression = Expression::parse(&separate_by_owner(&mut definition, &group.policy()), ambiguous)?;
+        let reads_logs_or_spans =
+            sources(&expression).iter().any(|source| source.signal != model::Signal::Sample);
+        let reports_events = reads_logs_or_spans && rule.is_alert() && rule.hold.is_zero();
         Ok(Self {
             id: rule_id(&definition, &group.policy()),
-            provenance: Arc::new(provenance(&definition, group.policy())),
+            provenance: Arc::new(Provenance { reports_events, ..provenance(&definition, group.policy()) }),
             notifies_if_blind: is_set(NOTIFY_IF_BLIND),
             expression,
+            reads_logs_or_spans,
             templates,
             timing: AlertTiming { hold_ns: rule.hold.ns(), keep_firing_ns },
             is_paused,

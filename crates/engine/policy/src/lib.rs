@@ -23,7 +23,7 @@ pub use provenance::{AlertView, Provenance};
 use restricted::RestrictedSelect;
 use selectors::Selectors;
 use serde::{Deserialize, Serialize};
-pub use spelling::{label_name, stored_names};
+pub use spelling::{alias, label_name, stored_names};
 use std::sync::Arc;
 pub use tenant_views::TenantViews;
 

@@ -24,6 +24,9 @@ pub struct Provenance {
     /// Names of the annotations that use only the labels and the value of the alert's own series.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub series_annotations: Vec<String>,
+    /// Whether the rule reads logs or spans and has no `for`, so that even its shortest alerts must be notified.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub reports_events: bool,
 }
 
 impl Provenance {
@@ -34,6 +37,7 @@ impl Provenance {
             rule_labels: Vec::new(),
             plain_annotations: Vec::new(),
             series_annotations: Vec::new(),
+            reports_events: false,
         }
     }
 

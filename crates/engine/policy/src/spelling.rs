@@ -26,12 +26,17 @@ pub fn label_name(name: &str) -> String {
     name.strip_prefix(RESOURCE).unwrap_or(name).replace(|c: char| !c.is_ascii_alphanumeric(), "_")
 }
 
+/// Returns the other name that the label `name` has in Prometheus or OpenTelemetry.
+pub fn alias(name: &str) -> Option<&'static str> {
+    ALIASES.into_iter().find(|aliases| aliases.contains(&name))?.into_iter().find(|alias| *alias != name)
+}
+
 /// Returns the labels that stand for `name` in streams of `signal`, in the order of precedence. Attributes of spans that are no
 /// strings have a suffix after these names.
 pub fn stored_names(signal: Signal, name: &str) -> Vec<String> {
     let (written, plain) = (name.strip_prefix(RESOURCE).unwrap_or(name), label_name(name));
     let aliases = ALIASES.iter().find(|aliases| aliases.contains(&plain.as_str()));
-    let alias = aliases.and_then(|aliases| aliases.iter().find(|alias| **alias != plain));
+    let alias = alias(&plain);
     let mut names = match (signal, aliases) {
         (Signal::Span, Some([short, long])) => vec![long.replace('_', "."), (*short).to_owned()],
         (Signal::Span, None) if written == plain => vec![plain.replace('_', "."), plain],
@@ -42,7 +47,7 @@ pub fn stored_names(signal: Signal, name: &str) -> Vec<String> {
     names.dedup();
     match signal {
         Signal::Span => names.iter_mut().for_each(|name| name.insert_str(0, RESOURCE)),
-        Signal::Line | Signal::Sample => names.extend(alias.map(|alias| (*alias).to_owned())),
+        Signal::Line | Signal::Sample => names.extend(alias.map(str::to_owned)),
     }
     names
 }

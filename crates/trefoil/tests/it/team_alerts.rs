@@ -228,6 +228,17 @@ async fn check_separation([_, shop, bank]: &[Caller; 3]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_team_learns_where_its_alerts_go_but_not_those_of_others() {
+    let server = server("http://127.0.0.1:9", "lbac: {enabled: true}").await;
+    let [_, shop, _] = Caller::all(&server.url());
+    let path = |labels: Value| format!("/alertmanager/api/v2/receivers?labels={labels}");
+    let own = shop.sees(&path(json!({"k8s_namespace_name": "shop"})), "name").await;
+    assert_eq!(own, json!([{"name": "shop", "discards": false}]));
+    assert_eq!(shop.get(&path(json!({"namespace": "bank"}))).await, json!([]));
+    shop.expect(400, Method::GET, &path(json!([])), Value::Null).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_team_sees_the_same_with_and_without_the_other_and_after_a_restart() {
     let (url, _bodies) = webhook().await;
     let mut server = server(&url, "lbac: {enabled: true}").await;

@@ -41,7 +41,7 @@ async fn notify(
     memory: &mut Memory,
 ) -> std::result::Result<(), ErrorKind> {
     integration
-        .notify(&Clients::default(), &templates(), message, memory)
+        .notify(&Clients::default(), &templates(), message, memory, &|_| ())
         .await
         .map(drop)
         .map_err(|error| error.kind())
@@ -92,11 +92,11 @@ fn webhooks_get_version_4_of_the_format() {
 #[test]
 fn a_webhook_can_have_a_payload_of_its_own() {
     let receiver = "webhook_configs: [{url: 'http://127.0.0.1:1/{{ .Receiver }}', \
-        payload: {text: '{{ .Status }} \"now\"', '{{ .Receiver }}': ['{{ len .Alerts }}', 'a: b'], labels: '{{ toJson .GroupLabels }}', \
+        payload: {text: '{{ .Status }} \"now\"', '{{ .Receiver }}': ['{{ len .Alerts }}', 'a: b', '- c', '# d', '', '{\"e\": 1}'], labels: '{{ toJson .GroupLabels }}', \
         fixed: 5}}]";
     let (url, body) = body(receiver);
     let expected = json!({
-        "text": "firing \"now\"", "team": [2, {"a": "b"}], "labels": {"alertname": "Disk<1>"}, "fixed": 5
+        "text": "firing \"now\"", "team": [2, "a: b", "- c", "# d", "", {"e": 1}], "labels": {"alertname": "Disk<1>"}, "fixed": 5
     });
     assert_eq!((url.as_str(), body), ("http://127.0.0.1:1/team", expected));
 }
@@ -527,7 +527,7 @@ async fn errors_name_the_reason_but_not_the_url() {
     let away = integration("slack_configs: [{api_url: 'http://127.0.0.1:1/secret'}]");
     for (integration, words) in [(refused, "no_channel"), (away, "onnect")] {
         let error = integration
-            .notify(&Clients::default(), &templates(), &message(), &mut Memory::new())
+            .notify(&Clients::default(), &templates(), &message(), &mut Memory::new(), &|_| ())
             .await
             .unwrap_err()
             .to_string();

@@ -53,3 +53,23 @@ fn keys_are_written_as_in_alertmanager() {
     let stored = r#"{}/{a!="y",a1="x",a="x",c=~"x|y"}:{}"#;
     assert_eq!(root.sent_group_key(stored).unwrap(), r#"{}/{a="x",a!="y",a1="x",c=~"^(?:x|y)$"}:{}"#);
 }
+
+#[test]
+fn an_alias_stands_in_for_a_missing_label() {
+    let tree = "{receiver: default, routes: [{matchers: [namespace=shop], receiver: shop}, \
+        {matchers: [k8s_namespace_name=bank], receiver: bank}, {matchers: ['namespace!=dev'], receiver: pager}]}";
+    let root = Route::parse(&config::yaml::from_str(tree).unwrap()).unwrap();
+    for (labels, receiver, is_by_alias) in [
+        (&[("namespace", "shop")][..], "shop", false),
+        (&[("k8s_namespace_name", "shop")], "shop", true),
+        (&[("namespace", "bank")], "bank", true),
+        (&[("k8s_namespace_name", "dev")], "default", true),
+        (&[("k8s_namespace_name", "shop"), ("namespace", "other")], "pager", false),
+    ] {
+        let labels = Labels::from_pairs(labels.iter().copied());
+        assert_eq!(
+            (&*root.matching(&labels)[0].receiver, root.depends_on_alias(&labels)),
+            (receiver, is_by_alias)
+        );
+    }
+}

@@ -233,6 +233,9 @@ impl State {
         }
         let setup = self.setup().clone();
         let (root, rules) = (&setup.config.route, &setup.config.inhibit_rules);
+        if older.is_none() {
+            self.report_alias(&alert, now_ns);
+        }
         let indexed = self.inhibitors.replace(rules, older.as_deref(), &alert);
         let mut evictions = 0..EVICTIONS_MAX;
         let grouped = loop {
@@ -252,6 +255,23 @@ impl State {
         // A group that no longer has the alert need not hear of its end again.
         let is_end = older.is_some() && alert.is_resolved(now_ns);
         stored.and(if is_end { Ok(()) } else { grouped.and(indexed) })
+    }
+
+    /// Says once a day that an alias routes alerts, because Alertmanager would send them elsewhere with the same configuration.
+    fn report_alias(&mut self, alert: &Alert, now_ns: i64) {
+        let root = &self.setup().config.route;
+        if self.alias_reported_ns.is_none_or(|ns| now_ns - ns >= DAY_NS)
+            && root.depends_on_alias(&alert.labels)
+        {
+            let receivers =
+                Vec::from_iter(root.matching(&alert.labels).into_iter().map(|route| &route.receiver));
+            tracing::warn!(
+                tenant = %self.tenant, alertname = alert.labels.get("alertname"), ?receivers,
+                "an alert is routed by the alias of a label that it lacks, such as k8s_namespace_name for namespace; \
+                 if these receivers are wrong, change the routes"
+            );
+            self.alias_reported_ns = Some(now_ns);
+        }
     }
 
     fn store_or_make_room(&mut self, alert: &Arc<Alert>, limits: &Limits, now_ns: i64) -> Result<()> {
@@ -333,6 +353,7 @@ impl State {
                 .into_groups(),
         );
         self.skips_reported_ns.clear();
+        self.alias_reported_ns = None;
         let setup = self.setup().clone();
         self.undelivered.retain(|receiver, _| setup.receivers.contains_key(receiver));
         self.inhibitors = Inhibitors::new(self.quotas.charge(&self.tenant, ObjectKind::Alert));

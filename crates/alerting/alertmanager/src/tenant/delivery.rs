@@ -1,11 +1,15 @@
 //! Notification of a group: who must be notified, and repeated attempts to do so.
 
+mod claims;
 mod follow_up;
 mod limits;
 mod on_request;
+mod window;
 
+pub(super) use claims::{ClaimList, Claims, RENEWAL_INTERVAL};
 pub(super) use limits::DeliveryState;
 
+use super::events::is_new_event;
 use super::holders::Knowledge;
 use super::notifier::Flight;
 use super::recipients::Recipients;
@@ -21,7 +25,9 @@ use crate::receiver::{Clients, Integration, may_have_arrived, wanted_pause};
 use crate::route::Route;
 use base::metrics::Metric;
 use base::{Backoff, Error, ErrorKind, Result, Warning};
-use futures_util::future::{join, join_all};
+use claims::Claim;
+use futures_util::future::join_all;
+use limits::Slot;
 use model::Labels;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -34,6 +40,12 @@ const RETRY_PAUSE_MAX: Duration = Duration::from_secs(60);
 
 /// Time that a notification without retries, such as a test, waits for the others of its tenant.
 const ONLY_ATTEMPT_WAIT_MAX: Duration = Duration::from_secs(10);
+
+/// Pause between two looks at the claims of earlier holders.
+const CLAIM_PAUSE: Duration = Duration::from_secs(1);
+
+/// Wait for a slot after which a message is compared with the alerts and silences again.
+const RECHECK_WAIT: Duration = Duration::from_secs(1);
 
 /// Time for which a delivery waits for its entry in the log, and for which the entry is tried again after that.
 const LOG_WAIT_MAX: Duration = Duration::from_secs(1);
@@ -102,6 +114,7 @@ struct Target<'a> {
 }
 
 /// State that the notifications of one group share.
+#[derive(Clone, Copy)]
 struct Attempts<'a> {
     setup: &'a Setup,
     group: &'a DueGroup,
@@ -110,7 +123,7 @@ struct Attempts<'a> {
     deadline: Instant,
     is_first_turn: bool,
     /// Each entry of the log names all alerts of the group, so only one is made at a time.
-    logging: tokio::sync::Mutex<()>,
+    logging: &'a tokio::sync::Mutex<()>,
 }
 
 impl AlertmanagerState {
@@ -168,6 +181,7 @@ impl AlertmanagerState {
         }
         if outcome == Outcome::Known {
             let mut state = self.state.lock();
+            self.note_turns(&mut state, &group.id, &group.events);
             let listed = BTreeSet::from_iter(&ended);
             if group.alerts.iter().any(|alert| alert.is_resolved(now_ns) && !listed.contains(&alert.labels)) {
                 self.store_drop(&mut state, &group.id, now_ns);
@@ -188,7 +202,7 @@ impl AlertmanagerState {
         flight: Flight,
     ) -> Outcome {
         let Some(turn) = self.turn() else { return Outcome::Deferred };
-        let targets = self.targets(setup, message, recipients, &group.route);
+        let mut targets = self.targets(setup, message, recipients, &group.route);
         let former = self.follow_up_targets(setup, &group.id, message, &recipients.names, &targets);
         if targets.is_empty() && former.is_empty() {
             return Outcome::Known;
@@ -214,18 +228,62 @@ impl AlertmanagerState {
                 (None, Some(flight), Duration::ZERO)
             }
         };
+        targets.extend(former);
+        let claim = |target: &Target<'_>| {
+            let window = self.delivery.window(target.receiver, &target.integration.name);
+            self.claims.claim(&target.key(message), window)
+        };
+        let claims = Vec::from_iter(targets.iter().map(claim));
         if turn > 0 {
             tokio::time::sleep(Duration::from_nanos(TURN_NS.unsigned_abs()) * turn).await;
             if self.is_outdated(setup, group, message).await || !self.is_holder() {
                 return Outcome::Deferred;
             }
         }
-        let (deadline, logging) = (Instant::now() + retry_time, tokio::sync::Mutex::new(()));
+        let (deadline, logging) = (Instant::now() + retry_time, &tokio::sync::Mutex::new(()));
         let attempts = &Attempts { setup, group, recipients, deadline, is_first_turn: turn == 0, logging };
-        let deliveries = join_all(targets.iter().map(|target| self.notify_one(attempts, target, message)));
-        let follow_ups = join_all(former.iter().map(|target| self.follow_up(attempts, target, message)));
-        let (delivered, followed_up) = join(deliveries, follow_ups).await;
-        delivered.into_iter().chain(followed_up).max().unwrap_or(Outcome::Known)
+        let mut deliveries = Vec::with_capacity(targets.len());
+        for (target, claim) in targets.iter().zip(claims) {
+            deliveries.push(self.serve(attempts, target, message, claim));
+        }
+        join_all(deliveries).await.into_iter().max().unwrap_or(Outcome::Known)
+    }
+
+    /// Sends `message` to `target` as soon as no earlier holder claims it.
+    async fn serve(
+        self: &Arc<Self>,
+        attempts: &Attempts<'_>,
+        target: &Target<'_>,
+        message: &Message,
+        claim: Claim<'_>,
+    ) -> Outcome {
+        let (key, began_at) = (target.key(message), Instant::now());
+        let is_open = || !self.is_overtaken(attempts, &key, message);
+        let must_wait = || is_open() && claim.is_preceded(self.turn().unwrap_or(0));
+        while !attempts.is_first_turn && must_wait() {
+            while must_wait() {
+                tokio::time::sleep(CLAIM_PAUSE).await;
+            }
+            // The answers of the peers also renew the claims of one that cannot call this holder.
+            if is_open()
+                && (self.is_outdated(attempts.setup, attempts.group, message).await || !self.is_holder())
+            {
+                return Outcome::Deferred;
+            }
+        }
+        let attempts = &Attempts { deadline: attempts.deadline + began_at.elapsed(), ..*attempts };
+        if target.is_follow_up {
+            self.follow_up(attempts, target, message).await
+        } else {
+            self.notify_one(attempts, target, message).await
+        }
+    }
+
+    /// Whether the log has a notification with `key` that takes the place of `message`. The holders look at a group at slightly
+    /// different times, and so may see different alerts. The earlier holder decides.
+    fn is_overtaken(&self, attempts: &Attempts<'_>, key: &NotificationKey, message: &Message) -> bool {
+        let newer_ns = message.now_ns - if attempts.is_first_turn { 0 } else { TURN_NS };
+        self.state.lock().log.sent_ns(key) > Some(newer_ns)
     }
 
     /// The integrations of `recipients` that do not know `message` yet, or must hear it again.
@@ -269,7 +327,11 @@ impl AlertmanagerState {
         }
         // The receiver was already notified of all these alerts. It is notified again only while one of them is unacknowledged.
         let sent_ns = state.log.sent_ns(&entry.key)?;
-        if message.alerts.iter().any(|alert| state.has_lost_acknowledgement(alert, sent_ns, message.now_ns)) {
+        let has_begun_again = |alert: &Alert| {
+            state.has_lost_acknowledgement(alert, sent_ns, message.now_ns)
+                || (!alert.is_resolved(message.now_ns) && is_new_event(alert, integration, route, sent_ns))
+        };
+        if message.alerts.iter().any(has_begun_again) {
             return Some(Reason::NewAlerts);
         }
         recipients
@@ -317,9 +379,7 @@ impl AlertmanagerState {
         message: &Message,
     ) -> Outcome {
         let key = target.key(message);
-        // The holders look at a group at slightly different times, and so may see different alerts. The earlier holder decides.
-        let newer_ns = message.now_ns - if attempts.is_first_turn { 0 } else { TURN_NS };
-        if self.state.lock().log.sent_ns(&key) > Some(newer_ns) {
+        if self.is_overtaken(attempts, &key, message) {
             return Outcome::Deferred;
         }
         let (incident, has_own_key) = self.incident(target, message);
@@ -327,7 +387,10 @@ impl AlertmanagerState {
         let (mut sent, mut memory) = (None, Memory::new());
         if target.integration.sends_resolved || message.is_firing() {
             memory = self.state.lock().log.memory(&key);
-            sent = Some(self.send(attempts, target, message, &mut memory).await);
+            sent = self.send(attempts, target, message, &mut memory).await.transpose();
+            if sent.is_none() {
+                return Outcome::Deferred;
+            }
         }
         let _logging = attempts.logging.lock().await;
         let mut entry = Notification { memory, ..target.entry(message) };
@@ -380,19 +443,28 @@ impl AlertmanagerState {
     /// Whether `message` must not be sent any more after a wait, by what all holders know now. The group is then due again at once.
     async fn is_outdated(self: &Arc<Self>, setup: &Setup, group: &DueGroup, message: &Message) -> bool {
         self.ask_peers().await;
+        self.is_outdated_here(setup, group, message).await
+    }
+
+    /// Like [`AlertmanagerState::is_outdated`], by what this holder knows.
+    async fn is_outdated_here(self: &Arc<Self>, setup: &Setup, group: &DueGroup, message: &Message) -> bool {
         let now_ns = self.environment.clock.now_ns();
         let firing = message.alerts.iter().filter(|alert| !alert.is_resolved(message.now_ns));
         let (shared, labels) = (self.clone(), Vec::from_iter(firing.map(|alert| alert.labels.clone())));
         let silences = task::run_blocking(move || shared.silences_of(&Vec::from_iter(&labels), now_ns)).await;
         let mut state = self.state.lock();
         // An alert that has ended since is still sent, or a short one would never be.
+        let (at_ns, known) = (message.now_ns, state.known_events(group));
         let was_wrong = |alert: &Alert| {
             let newest = state.alerts.get(&alert.labels);
-            newest
-                .is_some_and(|newest| newest.is_resolved(message.now_ns) != alert.is_resolved(message.now_ns))
+            let is_in_turn =
+                || known(alert) || !state.rule_groups.awaiting(&alert.labels, &group.id).is_empty();
+            newest.is_some_and(|newest| newest.is_resolved(at_ns) != alert.is_resolved(at_ns))
+                && (alert.is_resolved(at_ns) || !is_in_turn())
         };
         let is_outdated =
             silences.iter().any(|found| !found.is_empty()) || message.alerts.iter().any(was_wrong);
+        drop(known);
         if is_outdated {
             state.dispatcher.hasten(&group.id, now_ns);
             self.has_changed.notify_one();
@@ -449,21 +521,33 @@ impl AlertmanagerState {
         });
     }
 
-    /// Sends `message` with retries, and returns the answer.
+    /// Sends `message` with retries, and returns the answer; `None` if it has become needless while it waited for a slot.
     async fn send(
         self: &Arc<Self>,
         attempts: &Attempts<'_>,
         target: &Target<'_>,
         message: &Message,
         memory: &mut Memory,
-    ) -> Result<String> {
+    ) -> Result<Option<String>> {
         let Attempts { setup, group, deadline, .. } = *attempts;
         let (mut backoff, latest) = (Backoff::new(RETRY_PAUSE, RETRY_PAUSE_MAX), latest_start(deadline));
         let newest_ns = || self.state.lock().log.sent_ns(&target.key(message));
         let (mut known_ns, mut is_noted) = (newest_ns(), target.reason == Reason::Repeated);
+        let is_needless = |known_ns| {
+            !self.is_holder()
+                || (newest_ns() != known_ns && !self.state.lock().log.is_unanswered(&target.key(message)))
+                || (target.ends_when_acknowledged && self.state.lock().is_acknowledged(message))
+        };
         loop {
-            let error = match self.attempt(setup, target, message, Some(&group.id), memory, latest).await {
-                Ok(answer) => return Ok(answer),
+            let queued_at = Instant::now();
+            let slot = self.wait_for_slot(target, message, Some(group), latest).await?;
+            if queued_at.elapsed() >= RECHECK_WAIT
+                && (is_needless(known_ns) || self.is_outdated_here(setup, group, message).await)
+            {
+                return Ok(None);
+            }
+            let error = match self.attempt(setup, target, message, Some(&group.id), memory, slot).await {
+                Ok(answer) => return Ok(Some(answer)),
                 Err(error) => error,
             };
             if may_have_arrived(&error) && !is_noted && newest_ns() == known_ns {
@@ -476,17 +560,40 @@ impl AlertmanagerState {
                 return Err(error);
             }
             tokio::time::sleep(wait).await;
-            let is_needless = self.is_outdated(setup, group, message).await
-                || !self.is_holder()
-                || (newest_ns() != known_ns && !self.state.lock().log.is_unanswered(&target.key(message)))
-                || (target.ends_when_acknowledged && self.state.lock().is_acknowledged(message));
-            if is_needless {
+            if self.is_outdated(setup, group, message).await || is_needless(known_ns) {
                 return Err(error);
             }
         }
     }
 
-    /// Sends `message` once, if there is room for it until `latest`.
+    /// Waits for a slot for `message` until `latest`. The message of a `group` keeps its place in the queue beyond that time while
+    /// the integration makes progress.
+    async fn wait_for_slot(
+        &self,
+        target: &Target<'_>,
+        message: &Message,
+        group: Option<&DueGroup>,
+        mut latest: Instant,
+    ) -> Result<Slot<'_>> {
+        let window = self.delivery.window(target.receiver, &target.integration.name);
+        let bytes = message.excerpt_bytes(target.integration.sends_resolved);
+        let topic = group.map_or(0, |group| group.topic);
+        let mut slot = std::pin::pin!(self.delivery.slot(window.clone(), topic, bytes));
+        loop {
+            if let Ok(slot) = tokio::time::timeout_at(latest, &mut slot).await {
+                return Ok(slot);
+            }
+            if group.is_none() || !window.makes_progress() {
+                self.environment.registry.counter(&POSTPONED, &[]).inc();
+                return Err(Error::busy(
+                    "other notifications of this tenant were being sent all the time; look for a slow receiver",
+                ));
+            }
+            latest = Instant::now() + ONLY_ATTEMPT_WAIT_MAX;
+        }
+    }
+
+    /// Sends `message` once.
     async fn attempt(
         &self,
         setup: &Setup,
@@ -494,22 +601,12 @@ impl AlertmanagerState {
         message: &Message,
         group: Option<&GroupId>,
         memory: &mut Memory,
-        latest: Instant,
+        slot: Slot<'_>,
     ) -> Result<String> {
-        let (Target { receiver, integration, .. }, registry) = (*target, &self.environment.registry);
-        let room = self.delivery.turn(
-            receiver,
-            &integration.name,
-            message.excerpt_bytes(integration.sends_resolved),
-        );
-        let Ok(_room) = tokio::time::timeout_at(latest, room).await else {
-            registry.counter(&POSTPONED, &[]).inc();
-            return Err(Error::busy(
-                "other notifications of this tenant were being sent all the time; look for a slow receiver",
-            ));
-        };
+        let (integration, registry) = (target.integration, &self.environment.registry);
         registry.counter(&SENT, &[integration.kind()]).inc();
-        let answer = Box::pin(self.request(setup, target, message, group, memory)).await;
+        let answer = Box::pin(self.request(setup, target, message, group, memory, &slot)).await;
+        slot.place.leave(answer.is_ok());
         registry.counter(&FAILED, &[integration.kind()]).add(f64::from(answer.is_err()));
         answer
     }
@@ -521,6 +618,7 @@ impl AlertmanagerState {
         message: &Message,
         group: Option<&GroupId>,
         memory: &mut Memory,
+        slot: &Slot<'_>,
     ) -> Result<String> {
         let Target { receiver, integration, reason, .. } = *target;
         let clients = self.clients_for(integration)?;
@@ -536,7 +634,7 @@ impl AlertmanagerState {
             self.add_acknowledge_url(setup, group, &mut message);
             message.extend_annotation_to_omitted(ACKNOWLEDGE_URL);
         }
-        integration.notify(&clients, &setup.templates, &message, memory).await
+        integration.notify(&clients, &setup.templates, &message, memory, &|bytes| slot.shrink_to(bytes)).await
     }
 
     /// Counts an attempt of `integration`, and returns the clients for it, both by the limits of this moment.

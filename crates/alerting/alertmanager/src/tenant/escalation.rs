@@ -114,7 +114,7 @@ impl AlertmanagerState {
         {
             return;
         }
-        let labels = selector(&setup.config.route, group, &message.group_labels).to_string();
+        let labels = selector(&setup.config.route, group, message).to_string();
         let mut parameters = vec![("receiver", group.receiver.as_str()), ("labels", labels.as_str())];
         if message.receiver != group.receiver {
             parameters.push(("by", &message.receiver));
@@ -131,15 +131,24 @@ impl AlertmanagerState {
     }
 }
 
-/// Returns matchers for the alerts of `group`, whose labels are shown as `labels`. They also match alerts that an earlier sibling or a
+/// Returns matchers for the alerts of `group`, as `message` shows them. They also match alerts that an earlier sibling or a
 /// child of its route takes.
-fn selector(root: &Route, group: &GroupId, labels: &Labels) -> Matchers {
+fn selector(root: &Route, group: &GroupId, message: &Message) -> Matchers {
+    let labels = &message.group_labels;
     let path = path_to(root, group).unwrap_or_default();
     let grouped_by = path.first().and_then(|route| route.group_by.as_ref()).into_iter().flatten();
     let absent = grouped_by.filter(|name| labels.get(name).is_none()).map(|name| (name.as_str(), ""));
     let equal = |(name, value): (&str, &str)| Matcher::new(name, MatchOp::Equal, value).ok();
     let of_routes = path.iter().flat_map(|route| &route.matchers.0);
-    let of_routes = of_routes.filter(|matcher| labels.get(&matcher.name).is_none()).cloned();
+    // The list of alerts compares names exactly, so it would not find the alerts that an alias has routed.
+    let is_by_alias = |name: &str| {
+        let mut all = message.alerts.iter().map(|alert| &alert.labels);
+        policy::alias(name)
+            .is_some_and(|alias| all.any(|own| own.get(name).is_none() && own.get(alias).is_some()))
+    };
+    let of_routes = of_routes
+        .filter(|matcher| labels.get(&matcher.name).is_none() && !is_by_alias(&matcher.name))
+        .cloned();
     Matchers(labels.iter().chain(absent).filter_map(equal).chain(of_routes).collect())
 }
 

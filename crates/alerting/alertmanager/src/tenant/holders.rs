@@ -1,7 +1,8 @@
 //! Up to three *holders* have the alerts of a tenant. Each sends a notification in its turn, unless another one has sent it.
 //!
-//! A holder tells the others of each success, and asks them for their knowledge before it sends. One working direction is enough.
+//! A holder tells the others of its claims and of each success, and asks them for their knowledge before it sends. One working direction is enough.
 
+use super::delivery::{ClaimList, RENEWAL_INTERVAL};
 use super::rule_alerts::displaces;
 use super::{Alertmanager, AlertmanagerState};
 use crate::alert::Alert;
@@ -92,6 +93,7 @@ pub struct Knowledge {
     pub is_whole: bool,
     pub(super) posted: Vec<Arc<Alert>>,
     pub(super) entries: Vec<SharedEntry>,
+    pub(super) claims: Option<ClaimList>,
     pub(super) now_ns: i64,
 }
 
@@ -140,6 +142,8 @@ impl AlertmanagerState {
             }
             Request::Tell(knowledge) => self.learn(knowledge),
             Request::Ask { since_ns } => {
+                // The claims come first, so that the entries have each notification whose claim has ended.
+                answer.claims = self.turn().map(|turn| self.claims.list(turn));
                 // The clock may have been set back since the last request.
                 let (state, since_ns) = (self.state.lock(), if since_ns > now_ns { 0 } else { since_ns });
                 let is_wanted =
@@ -153,7 +157,7 @@ impl AlertmanagerState {
     }
 
     /// Adds the knowledge of a peer or of the stored log. Blocks.
-    pub(super) fn learn(&self, Knowledge { groups, posted, entries, .. }: Knowledge) {
+    pub(super) fn learn(&self, Knowledge { groups, posted, entries, claims, .. }: Knowledge) {
         let (now_ns, limits) =
             (self.environment.clock.now_ns(), self.environment.quotas.limits(&self.tenant));
         let mut state = self.state.lock();
@@ -177,7 +181,23 @@ impl AlertmanagerState {
                 tracing::warn!(tenant = %self.tenant, %error, "the end of an alert is left to other nodes");
             }
         }
+        if let Some(claims) = claims {
+            self.claims.learn(claims);
+        }
         self.has_changed.notify_one();
+    }
+
+    /// Tells the peers of the claims of this holder while it has any. Never returns.
+    pub(super) async fn renew_claims(&self) {
+        let mut had_claims = false;
+        loop {
+            tokio::time::sleep(RENEWAL_INTERVAL).await;
+            let claims = self.turn().map(|turn| self.claims.list(turn));
+            let has_claims = claims.as_ref().is_some_and(|claims| !claims.is_empty());
+            if std::mem::replace(&mut had_claims, has_claims) || has_claims {
+                self.tell_peers(Knowledge { claims, ..Knowledge::default() });
+            }
+        }
     }
 
     /// Tells `knowledge` to the peers in the background. One that misses it asks for it later.

@@ -4,9 +4,9 @@
 use super::causes::AllWaiting;
 use super::recipients::Recipients;
 use super::startup::is_about_bucket;
-use super::{AlertmanagerState, Setup};
+use super::{AlertmanagerState, Setup, State};
 use crate::alert::Alert;
-use crate::dispatch::DueGroup;
+use crate::dispatch::{DueGroup, Lane};
 use crate::notification_log::{self, Notification};
 use crate::schedule::Override;
 use base::unit::MINUTE_NS;
@@ -31,25 +31,28 @@ const COPIES: u64 = 2;
 const RECEIVER_BYTES_MAX: u64 = 8 << 20;
 const TENANT_BYTES_MAX: u64 = 64 << 20;
 
-/// A receiver without any notification under way gets one of this size in any case, so that others cannot hold it up.
+/// A lane without any notification under way gets one of this size in any case, so that others cannot hold it up.
 const SMALL_BYTES_MAX: u64 = 128 << 10;
 
 /// Memory of the notifications under way.
 #[derive(Debug, Default)]
 pub(super) struct InFlight {
     by_receiver: HashMap<String, u64>,
+    /// Number of notifications.
+    by_lane: HashMap<Lane, usize>,
     bytes: u64,
     next_review_ns: i64,
 }
 
 impl InFlight {
-    /// Counts a notification of `bytes` to `receiver` if there is room for it.
-    fn admit(&mut self, receiver: &str, bytes: u64) -> bool {
+    /// Counts a notification of `bytes` in `lane` if there is room for it.
+    fn admit(&mut self, lane @ (receiver, _): &Lane, bytes: u64) -> bool {
         let own = self.by_receiver.get(receiver).copied().unwrap_or(0);
-        let has_room = (own == 0 && bytes <= SMALL_BYTES_MAX)
+        let has_room = (!self.by_lane.contains_key(lane) && bytes <= SMALL_BYTES_MAX)
             || (own < RECEIVER_BYTES_MAX && self.bytes < TENANT_BYTES_MAX);
         if has_room {
-            self.by_receiver.insert(receiver.to_owned(), own + bytes);
+            self.by_receiver.insert(receiver.clone(), own + bytes);
+            *self.by_lane.entry(lane.clone()).or_default() += 1;
             self.bytes += bytes;
         }
         has_room
@@ -59,17 +62,20 @@ impl InFlight {
 /// A notification that [`InFlight`] counts until this is dropped. One that gets room for retries drops it before it is sent.
 pub(super) struct Flight {
     shared: Arc<AlertmanagerState>,
-    receiver: String,
+    lane: Lane,
     bytes: u64,
 }
 
 impl Drop for Flight {
     fn drop(&mut self) {
         let mut in_flight = self.shared.in_flight.lock();
-        let own = in_flight.by_receiver.remove(&self.receiver).unwrap_or(self.bytes);
+        let own = in_flight.by_receiver.remove(&self.lane.0).unwrap_or(self.bytes);
+        if let Some(count @ 2..) = in_flight.by_lane.remove(&self.lane) {
+            in_flight.by_lane.insert(self.lane.clone(), count - 1);
+        }
         in_flight.bytes -= self.bytes;
         if own > self.bytes {
-            in_flight.by_receiver.insert(std::mem::take(&mut self.receiver), own - self.bytes);
+            in_flight.by_receiver.insert(std::mem::take(&mut self.lane.0), own - self.bytes);
         }
         self.shared.has_changed.notify_one();
     }
@@ -86,11 +92,17 @@ struct Round {
     forgotten: tokio::sync::watch::Receiver<()>,
 }
 
+impl State {
+    pub(super) fn has_due_work(&self, now_ns: i64) -> bool {
+        self.rule_groups.has_ungrouped_events()
+            || self.dispatcher.next_ns().is_some_and(|next_ns| next_ns <= now_ns)
+    }
+}
+
 impl AlertmanagerState {
     /// Begins the notification of all groups that are due and have room, and returns the time until the next one is due.
     pub(super) async fn notify_due(self: &Arc<Self>) -> Duration {
-        let next_ns = self.state.lock().dispatcher.next_ns();
-        if next_ns.is_some_and(|next_ns| next_ns <= self.environment.clock.now_ns()) {
+        if self.state.lock().has_due_work(self.environment.clock.now_ns()) {
             self.ask_peers().await;
         }
         let now_ns = self.environment.clock.now_ns();
@@ -142,9 +154,7 @@ impl AlertmanagerState {
                 );
             }
         }
-        state.regrouping.is_some()
-            || state.has_ended_alerts(now_ns)
-            || state.dispatcher.next_ns().is_some_and(|next_ns| next_ns <= now_ns)
+        state.regrouping.is_some() || state.has_ended_alerts(now_ns) || state.has_due_work(now_ns)
     }
 
     /// Does a part of the work, and returns whether there is more.
@@ -157,17 +167,15 @@ impl AlertmanagerState {
             parking_lot::MutexGuard::unlock_fair(state);
             return true;
         }
-        let mut admit = |receiver: &str, alerts_bytes: u64| {
+        let mut admit = |lane: &Lane, alerts_bytes: u64| {
             let bytes = JOB_BYTES + COPIES * alerts_bytes;
-            let has_room = self.in_flight.lock().admit(receiver, bytes);
-            flights.extend(has_room.then(|| Flight {
-                shared: self.clone(),
-                receiver: receiver.to_owned(),
-                bytes,
-            }));
+            let has_room = self.in_flight.lock().admit(lane, bytes);
+            flights.extend(has_room.then(|| Flight { shared: self.clone(), lane: lane.clone(), bytes }));
             has_room
         };
-        let (due, has_more) = state.dispatcher.take_some_due(now_ns, GROUPS_MAX, &mut admit);
+        state.take_up_events(now_ns);
+        let (mut due, has_more) = state.dispatcher.take_some_due(now_ns, GROUPS_MAX, &mut admit);
+        due.iter_mut().for_each(|group| self.prolong_events(&mut state, group, now_ns));
         let (setup, groups_bytes) = (state.setup().clone(), state.dispatcher.memory_bytes());
         state.log.allow_for_groups(groups_bytes);
         state.remove_ended(now_ns);
@@ -212,6 +220,7 @@ impl AlertmanagerState {
         let (is_muted, is_first) = (setup.is_muted(&group.route, now_ns), self.turn() == Some(0));
         let mut state = self.state.lock();
         if is_muted {
+            self.note_turns(&mut state, &group.id, &group.events);
             let open = state.open_alerts(&group.id);
             let unknown = group.alerts.iter().filter(|alert| !open.contains(&alert.fingerprint()));
             if unknown.clone().any(|alert| alert.is_resolved(now_ns)) {

@@ -2,14 +2,15 @@
 
 use super::holders::GroupFate;
 use super::{AlertmanagerState, State};
-use crate::alert::{Alert, CONFIRMATION_NS, NO_END_NS};
+use crate::alert::{Alert, CONFIRMATION_NS, NO_END_NS, Occurrence};
+use crate::dispatch::GroupId;
 use crate::notification_log::state_entries;
 use alert_state::{BuiltIn, Change, GroupState, Header, PostedAlert, Record, RuleId};
 use base::unit::{MINUTE_NS, SECOND_NS};
 use model::time::rfc3339;
 use model::{Labels, Limits};
 use quota::Charge;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -31,6 +32,10 @@ pub(super) struct RuleGroups {
     by_key: BTreeMap<String, HeldGroup>,
     /// Number of rules that fire with each set of labels. The alert ends with the last one.
     firing: HashMap<Labels, usize>,
+    /// The alerts about events that may await a turn. Their records decide.
+    events: HashMap<Labels, Vec<Occurrence>>,
+    /// Those of them whose end has become known since the last look at the groups.
+    ended_events: BTreeSet<Labels>,
     charge: Charge,
 }
 
@@ -44,7 +49,8 @@ struct HeldGroup {
 
 impl RuleGroups {
     pub fn new(charge: Charge) -> Self {
-        Self { by_key: BTreeMap::new(), firing: HashMap::new(), charge }
+        let (events, ended_events) = Default::default();
+        Self { by_key: BTreeMap::new(), firing: HashMap::new(), events, ended_events, charge }
     }
 
     pub fn is_empty(&self) -> bool {
@@ -76,6 +82,67 @@ impl RuleGroups {
         self.by_key.values().filter(move |group| group.learned_ns >= time_ns).map(|group| &group.state)
     }
 
+    /// The record of `event`, if it awaits a turn.
+    fn awaiting_record(&self, event: &Occurrence) -> Option<&Record> {
+        let record = self.get(&event.rule_group)?.rules.get(&event.place.0)?.alerts.get(&event.place.1)?;
+        Some(record).filter(|record| record.fired_ns == event.fired_ns && record.awaits_turn())
+    }
+
+    /// The alerts about events with `labels` that await their turn in `group`.
+    pub fn awaiting(&self, labels: &Labels, group: &GroupId) -> Vec<Occurrence> {
+        let awaits = |event: &&Occurrence| {
+            self.awaiting_record(event)
+                .is_some_and(|record| !record.turns.groups.contains(&group.stored_hash()))
+        };
+        self.events.get(labels).into_iter().flatten().filter(awaits).cloned().collect()
+    }
+
+    /// Notes that `event` has had its turn in `group`, which is one of `all` its groups. Returns the change for other copies.
+    pub fn note_turn(
+        &mut self,
+        event: &Occurrence,
+        group: &GroupId,
+        all: &[GroupId],
+        now_ns: i64,
+    ) -> Option<Record> {
+        self.awaiting_record(event)?;
+        let held = self.by_key.get_mut(&*event.rule_group)?;
+        let record = held.state.record_mut(event.place)?;
+        if !record.turns.groups.insert(group.stored_hash()) {
+            return None;
+        }
+        record.turns.is_complete = all.iter().all(|one| record.turns.groups.contains(&one.stored_hash()));
+        held.learned_ns = now_ns;
+        Some(Record { message: None, ..record.clone() })
+    }
+
+    pub fn has_ungrouped_events(&self) -> bool {
+        !self.ended_events.is_empty()
+    }
+
+    /// Takes the alerts about events whose end has become known since the last call, and that await a turn.
+    pub fn take_ended_events(&mut self, now_ns: i64) -> Vec<Alert> {
+        let ended = std::mem::take(&mut self.ended_events);
+        let events = ended.iter().filter_map(|labels| self.events.get(labels)).flatten();
+        let records =
+            events.filter_map(|event| self.awaiting_record(event)).filter(|record| record.has_ended);
+        records
+            .filter_map(|record| Some(alert_of(record, record.message.as_deref()?, false, now_ns)))
+            .collect()
+    }
+
+    /// Adds the alert of `change` in the group with `key` to `events` if it awaits a turn.
+    fn index_event(&mut self, key: &Arc<str>, Change { rule, id, after, .. }: &Change) {
+        let Some(message) = after.message.as_deref().filter(|_| after.awaits_turn()) else { return };
+        let (labels, place) = (alert_of(after, message, true, 0).labels, (*rule, *id));
+        if after.has_ended {
+            self.ended_events.insert(labels.clone());
+        }
+        let same_labels = self.events.entry(labels.clone()).or_default();
+        same_labels.retain(|other| other.place != place || other.rule_group != *key);
+        same_labels.push(Occurrence { labels, rule_group: key.clone(), place, fired_ns: after.fired_ns });
+    }
+
     /// Counts `change`. Returns the message of the alert that it ends, unless another rule fires with the same labels.
     fn count<'a>(&mut self, Change { before, after, .. }: &'a Change) -> Option<&'a PostedAlert> {
         if let Some(message) = firing_message(after) {
@@ -95,8 +162,15 @@ impl RuleGroups {
             group.state.date_back(now_ns.saturating_add(AHEAD_NS_MAX));
             group.state.prune(now_ns)
         });
+        let mut events = std::mem::take(&mut self.events);
+        events.retain(|_, same_labels| {
+            same_labels.retain(|event| self.awaiting_record(event).is_some());
+            !same_labels.is_empty()
+        });
+        self.ended_events.retain(|labels| events.contains_key(labels));
+        self.events = events;
         let count: usize = self.by_key.values().map(|group| 1 + group.state.records().count()).sum();
-        self.charge.set(count as u64 * RECORD_BYTES);
+        self.charge.set((count + self.events.len()) as u64 * RECORD_BYTES);
     }
 
     /// The groups whose evaluation is overdue, each with the time since the last one.
@@ -122,6 +196,7 @@ fn alert_of(record: &Record, message: &PostedAlert, fires: bool, now_ns: i64) ->
 impl State {
     /// Merges a `copy` of a group's state, and lets the alerts follow.
     pub(super) fn merge_group(&mut self, copy: GroupState, limits: &Limits, now_ns: i64) -> Vec<Change> {
+        let key = Arc::from(copy.header.key.as_str());
         let held = self.rule_groups.by_key.entry(copy.header.key.clone()).or_default();
         let is_newer = copy.header.evaluated_ns > held.state.header.evaluated_ns;
         let changes = held.state.merge(copy);
@@ -133,6 +208,7 @@ impl State {
         }
         let mut alerts = Vec::new();
         for change @ Change { after, .. } in &changes {
+            self.rule_groups.index_event(&key, change);
             let ended = self.rule_groups.count(change).map(|message| alert_of(after, message, false, now_ns));
             // A ruler of an earlier release may have continued the alert with messages that expire.
             let is_own =

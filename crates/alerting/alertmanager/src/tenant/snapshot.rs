@@ -121,7 +121,7 @@ impl AlertFilter {
 }
 
 impl State {
-    fn inhibited_by(&self, labels: &Labels, now_ns: i64) -> impl Iterator<Item = u64> {
+    pub(super) fn inhibited_by(&self, labels: &Labels, now_ns: i64) -> impl Iterator<Item = u64> {
         self.inhibitors.of(&self.setup().config.inhibit_rules, labels, now_ns)
     }
 }

@@ -57,8 +57,7 @@ pub(super) async fn settle(alertmanager: &Alertmanager) {
     let is_settled = || {
         let state = shared.state.lock();
         // The Alertmanager, its task and the function that restarts the task have the state, and each notification that is being sent.
-        state.dispatcher.next_ns().is_none_or(|next_ns| next_ns > clock.now_ns())
-            && Arc::strong_count(shared) == 3
+        !state.has_due_work(clock.now_ns()) && Arc::strong_count(shared) == 3
     };
     while !is_settled() {
         tokio::time::sleep(Duration::from_millis(1)).await;

@@ -7,6 +7,7 @@ fn rule(policy: Policy, rule_labels: &[&str]) -> Provenance {
         rule_labels: rule_labels.iter().map(ToString::to_string).collect(),
         plain_annotations: vec!["runbook".into()],
         series_annotations: vec!["summary".into()],
+        reports_events: false,
     }
 }
 

@@ -22,6 +22,7 @@ use model::time::rfc3339;
 use serde::Serialize;
 use serde_json::json;
 use serde_json::value::RawValue;
+use std::collections::BTreeMap;
 use std::fmt::Display;
 
 /// Alerts of a request that are kept between their check and their admission. Further ones are parsed twice, because a small
@@ -103,13 +104,29 @@ fn end_group(buffer: &mut Vec<u8>, group: &GroupStatus) -> base::Result<()> {
     Ok(())
 }
 
-/// `GET /api/v2/receivers`
-pub async fn receivers(State(context): State<Context>, tenants: Tenants) -> HttpResult {
+/// `GET /api/v2/receivers`. With `labels`, only those that would get the alert of a rule with these labels.
+pub async fn receivers(State(context): State<Context>, tenants: Tenants, params: Params) -> HttpResult {
     let setup = alertmanager(&context, &tenants).await?.setup();
     let policy = policy_of(&tenants)?;
     let access = ReceiverAccess::new(&setup, policy);
     let names = setup.config.receivers.keys().filter(|name| access.may_see(name));
-    Ok(json_response(&names.map(|name| json!({ "name": policy.hidden().mask_text(name) })).collect()))
+    let shown = |name: &String| json!({ "name": policy.hidden().mask_text(name) });
+    if params.get("labels").is_empty() {
+        return Ok(json_response(&names.map(shown).collect()));
+    }
+    let own: BTreeMap<String, String> = serde_json::from_str(params.get("labels")).map_err(|error| {
+        HttpError::bad_request(format!("parameter labels is no JSON object of texts: {error}"))
+    })?;
+    let mut labels = context.reloaded_config().ruler.external_labels.clone();
+    labels.extend(own);
+    let labels = Labels::from_pairs(labels.iter().map(|(name, value)| (name.as_str(), value.as_str())));
+    let routes = setup.config.route.matching(&labels);
+    let chosen = names.filter(|name| routes.iter().any(|route| route.receiver == **name)).map(|name| {
+        let mut receiver = shown(name);
+        receiver["discards"] = setup.discards(name).into();
+        receiver
+    });
+    Ok(json_response(&chosen.collect()))
 }
 
 /// `POST /api/v2/receivers/{name}/test`: sends a test alert and returns the result of each integration.

@@ -135,7 +135,7 @@ async fn notify(networks: &str, receiver: &str) -> Result<String> {
         Config::parse_as(&text, Author::Tenant, &mut |_| Ok(())).unwrap().integrations().unwrap();
     let (clients, templates) =
         (Clients::behind(Firewall::of_receivers(&limits)), Templates::parse(&BTreeMap::new()).unwrap());
-    integrations["r"][0].notify(&clients, &templates, &message(), &mut Memory::new()).await
+    integrations["r"][0].notify(&clients, &templates, &message(), &mut Memory::new(), &|_| ()).await
 }
 
 fn assert_blocked(notified: Result<String>, receiver: &str) {

@@ -16,7 +16,9 @@ fn mail(settings: &str, templates: &Templates) -> crate::smtp::Mail {
 }
 
 async fn outcome(receiver: &str) -> Result<String> {
-    integration(receiver).notify(&Clients::default(), &templates(), &message(), &mut Memory::new()).await
+    integration(receiver)
+        .notify(&Clients::default(), &templates(), &message(), &mut Memory::new(), &|_| ())
+        .await
 }
 
 #[tokio::test]

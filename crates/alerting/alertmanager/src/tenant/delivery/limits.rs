@@ -2,6 +2,7 @@
 //!
 //! This memory is not charged to the tenant's objects, because a tenant whose alerts fill its share must still be notified.
 
+use super::window::{Place, Window};
 use crate::notification_log::NotificationKey;
 use crate::receiver::Clients;
 use base::unit::SECOND_NS;
@@ -22,16 +23,16 @@ const RECEIVER_WAITING_BYTES_MAX: usize = 32 << 20;
 /// Memory that each receiver gets for small groups, however much the others have.
 const RECEIVER_WAITING_BYTES_MIN: usize = 64 << 10;
 
-/// Memory of the notifications that a tenant formats and sends at once. Each counts as at least 1 MiB.
+/// Memory of the notifications that a tenant formats and sends at once. Each counts as at least 1 MiB until it is formatted.
 const SENDING_KIB_MAX: u32 = 64 << 10;
+
+/// Memory of a connection that waits for its answer.
+const CONNECTION_KIB: usize = 96;
 
 /// Memory in KiB for formatting and sending the large notifications of all tenants. Small notifications do not use it, so they
 /// never wait for the slow receivers of another tenant.
 static LARGE_SENDING_KIB: Semaphore = Semaphore::const_new(128 << 10);
 const LARGE_KIB_MIN: u32 = 2 << 10;
-
-/// Notifications that one integration sends at once.
-const INTEGRATION_SENDING_MAX: usize = 16;
 
 /// Integrations that can send one small notification beyond [`SENDING_KIB_MAX`], so that those which hang do not delay the others.
 const FIRST_SENDINGS_MAX: usize = 64;
@@ -45,8 +46,10 @@ pub(in crate::tenant) struct DeliveryState {
     sending_kib: Semaphore,
     first_sendings: Semaphore,
     /// By receiver and integration.
-    turns: Semaphores<(String, String)>,
-    orders: Semaphores<NotificationKey>,
+    windows: Shared<(String, String), Window>,
+    /// By the address of a window, and by topic.
+    gates: Shared<(usize, u64), Semaphore>,
+    orders: Shared<NotificationKey, Semaphore>,
 }
 
 #[derive(Default)]
@@ -65,9 +68,10 @@ pub(super) struct Room<'a> {
 }
 
 /// The permission to format and send one notification.
-pub(super) struct Turn<'a> {
-    _of_integration: Option<OwnedSemaphorePermit>,
-    _memory: [Option<SemaphorePermit<'a>>; 2],
+pub(super) struct Slot<'a> {
+    pub place: Place,
+    of_tenant: Mutex<Option<SemaphorePermit<'a>>>,
+    _other_memory: [Option<SemaphorePermit<'a>>; 2],
 }
 
 impl Default for DeliveryState {
@@ -78,7 +82,8 @@ impl Default for DeliveryState {
             waiting: Mutex::default(),
             sending_kib: Semaphore::new(SENDING_KIB_MAX as usize),
             first_sendings: Semaphore::new(FIRST_SENDINGS_MAX),
-            turns: Mutex::default(),
+            windows: Mutex::default(),
+            gates: Mutex::default(),
             orders: Mutex::default(),
         }
     }
@@ -144,43 +149,56 @@ impl DeliveryState {
         is_due
     }
 
-    /// Waits until `integration` of `receiver` may send a notification that takes `bytes`.
-    pub(super) async fn turn(&self, receiver: &str, integration: &str, bytes: usize) -> Turn<'_> {
-        let turns =
-            semaphore(&self.turns, (receiver.to_owned(), integration.to_owned()), INTEGRATION_SENDING_MAX);
-        let of_integration = turns.clone().acquire_owned().await.ok();
+    /// The window of `integration` of `receiver`.
+    pub(super) fn window(&self, receiver: &str, integration: &str) -> Arc<Window> {
+        shared(&self.windows, (receiver.to_owned(), integration.to_owned()), Window::default)
+    }
+
+    /// Waits until the integration with `window` may send a notification about `topic` that takes `bytes`. Only one notification
+    /// of each topic is in the queue at a time, so the topics take turns, and a storm delays no other alert.
+    pub(super) async fn slot(&self, window: Arc<Window>, topic: u64, bytes: usize) -> Slot<'_> {
+        let gate = shared(&self.gates, (Arc::as_ptr(&window).addr(), topic), || Semaphore::new(1));
+        let _gate = gate.acquire().await;
+        let place = window.enter().await;
         let kib = u32::try_from(bytes >> 10).unwrap_or(u32::MAX).min(SENDING_KIB_MAX);
-        let is_first = turns.available_permits() + 1 == INTEGRATION_SENDING_MAX;
-        let reserved =
-            (is_first && kib < LARGE_KIB_MIN).then(|| self.first_sendings.try_acquire().ok()).flatten();
-        let of_tenant = match reserved {
-            Some(permit) => Some(permit),
-            None => self.sending_kib.acquire_many(kib).await.ok(),
-        };
-        let of_all = if kib >= LARGE_KIB_MIN { LARGE_SENDING_KIB.acquire_many(kib).await.ok() } else { None };
-        Turn { _of_integration: of_integration, _memory: [of_tenant, of_all] }
+        let is_small = kib < LARGE_KIB_MIN;
+        let reserved = (place.is_alone && is_small).then(|| self.first_sendings.try_acquire().ok()).flatten();
+        let of_tenant = if reserved.is_none() { self.sending_kib.acquire_many(kib).await.ok() } else { None };
+        let of_all = if is_small { None } else { LARGE_SENDING_KIB.acquire_many(kib).await.ok() };
+        Slot { place, of_tenant: Mutex::new(of_tenant), _other_memory: [reserved, of_all] }
     }
 
     /// Waits until earlier notifications of the same group to the same integration have ended.
     pub(super) async fn in_order(&self, key: &NotificationKey) -> Option<OwnedSemaphorePermit> {
-        semaphore(&self.orders, key.clone(), 1).acquire_owned().await.ok()
+        shared(&self.orders, key.clone(), || Semaphore::new(1)).acquire_owned().await.ok()
     }
 }
 
-/// Semaphores that exist while somebody uses them.
-type Semaphores<K> = Mutex<HashMap<K, Weak<Semaphore>>>;
+impl Slot<'_> {
+    /// Returns the memory for formatting, once the notification has become requests of `bytes`.
+    pub(super) fn shrink_to(&self, bytes: usize) {
+        if let Some(permit) = &mut *self.of_tenant.lock() {
+            // The alerts from which the requests were made stay in memory too.
+            let kept_kib = CONNECTION_KIB + 3 * bytes.div_ceil(1 << 10);
+            drop(permit.split(permit.num_permits().saturating_sub(kept_kib)));
+        }
+    }
+}
 
-fn semaphore<K: Hash + Eq>(all: &Semaphores<K>, key: K, permits: usize) -> Arc<Semaphore> {
+/// Values that exist while somebody uses them.
+type Shared<K, V> = Mutex<HashMap<K, Weak<V>>>;
+
+fn shared<K: Hash + Eq, V>(all: &Shared<K, V>, key: K, new: impl FnOnce() -> V) -> Arc<V> {
     let mut all = all.lock();
-    if let Some(semaphore) = all.get(&key).and_then(Weak::upgrade) {
-        return semaphore;
+    if let Some(value) = all.get(&key).and_then(Weak::upgrade) {
+        return value;
     }
     if all.len() == all.capacity() {
-        all.retain(|_, semaphore| semaphore.strong_count() > 0);
+        all.retain(|_, value| value.strong_count() > 0);
     }
-    let semaphore = Arc::new(Semaphore::new(permits));
-    all.insert(key, Arc::downgrade(&semaphore));
-    semaphore
+    let value = Arc::new(new());
+    all.insert(key, Arc::downgrade(&value));
+    value
 }
 
 /// Caps the bytes that one group is charged, so that a large group cannot block the other groups of its receiver.

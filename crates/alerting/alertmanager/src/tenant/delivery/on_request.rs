@@ -117,8 +117,8 @@ impl AlertmanagerState {
         let starts_ns = message.alerts.first().map_or(0, |alert| alert.starts_ns);
         let incident = &sha256_hex(&format!("{receiver}/{starts_ns}"));
         let target = Target { incident, ..Target::new(receiver, integration, Reason::Unknown) };
-        let latest = latest_start(Instant::now());
-        without_secrets(setup, self.attempt(setup, &target, message, None, &mut Memory::new(), latest).await)
+        let slot = self.wait_for_slot(&target, message, None, latest_start(Instant::now())).await?;
+        without_secrets(setup, self.attempt(setup, &target, message, None, &mut Memory::new(), slot).await)
     }
 }
 

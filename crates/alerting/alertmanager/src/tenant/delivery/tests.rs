@@ -131,6 +131,73 @@ async fn a_configuration_is_limited_and_charged() {
     assert_eq!(charged(), 0);
 }
 
+async fn slot<'a>(state: &'a DeliveryState, receiver: &str, integration: &str) -> Slot<'a> {
+    state.slot(state.window(receiver, integration), 0, 1 << 20).await
+}
+
+/// Sends `count` messages about `topic` to a service whose answer takes `answer`. Returns the longest time for an answer.
+async fn storm(state: &DeliveryState, topic: u64, count: usize, answer: &impl AsyncFn()) -> Duration {
+    let window = state.window("r", "webhook[0]");
+    let send = async |_| {
+        let slot = state.slot(window.clone(), topic, 1 << 20).await;
+        let began_at = Instant::now();
+        slot.shrink_to(2000);
+        answer().await;
+        slot.place.leave(true);
+        began_at.elapsed()
+    };
+    join_all((0..count).map(send)).await.into_iter().max().unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_storm_is_sent_as_fast_as_the_service_takes_it() {
+    let (state, began_at) = (DeliveryState::default(), Instant::now());
+    let in_parallel = async || tokio::time::sleep(Duration::from_millis(200)).await;
+    storm(&state, 0, 5000, &in_parallel).await;
+    assert!(began_at.elapsed() < Duration::from_secs(4), "{:?}", began_at.elapsed());
+
+    let worker = tokio::sync::Mutex::new(());
+    let one_by_one = async || {
+        let _worker = worker.lock().await;
+        in_parallel().await;
+    };
+    let slowest = storm(&state, 0, 1000, &one_by_one).await;
+    assert!(slowest < Duration::from_secs(15), "{slowest:?} comes too close to the timeout");
+}
+
+#[tokio::test(start_paused = true)]
+async fn another_alert_does_not_wait_behind_a_storm() {
+    let (state, answer) =
+        (DeliveryState::default(), async || tokio::time::sleep(Duration::from_secs(8)).await);
+    let other = async {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        tokio::time::timeout(Duration::from_secs(16), storm(&state, 1, 1, &answer)).await
+    };
+    assert!(tokio::join!(storm(&state, 0, 1000, &answer), other).1.is_ok());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_claim_ends_when_its_holder_falls_silent_or_its_integration_fails() {
+    let (state, first, second) = (DeliveryState::default(), Claims::default(), Claims::default());
+    let (key, window) = (NotificationKey::default(), state.window("r", "a"));
+    let (_sending, waiting) = (first.claim(&key, window.clone()), second.claim(&key, Arc::default()));
+    let waits_after = async |seconds, is_renewed: bool| {
+        tokio::time::sleep(Duration::from_secs(seconds)).await;
+        if is_renewed {
+            second.learn(first.list(0));
+        }
+        waiting.is_preceded(1)
+    };
+    let attempt = slot(&state, "r", "a").await;
+    assert!(waits_after(25, true).await && !waiting.is_preceded(0));
+    assert!(!waits_after(15, false).await, "the first holder is dead");
+    assert!(!waits_after(20, true).await, "the service never answers");
+    attempt.place.leave(true);
+    slot(&state, "r", "a").await.place.leave(false);
+    assert!(waits_after(1, true).await, "one failure among successes");
+    assert!(!waits_after(15, true).await, "only failures");
+}
+
 #[tokio::test]
 async fn a_receiver_that_is_down_leaves_room_for_the_others() {
     let state = DeliveryState::default();
@@ -142,10 +209,9 @@ async fn a_receiver_that_is_down_leaves_room_for_the_others() {
     drop((rooms, large));
     assert!(state.admit("down", 1 << 20).is_ok());
 
-    let turns = join_all((0..16).map(|_| state.turn("down", "webhook[0]", 1 << 20))).await;
-    let is_free = |receiver| {
-        futures_util::FutureExt::now_or_never(state.turn(receiver, "webhook[0]", 1 << 20)).is_some()
-    };
+    let turns = join_all((0..16).map(|_| slot(&state, "down", "webhook[0]"))).await;
+    let is_free =
+        |receiver| futures_util::FutureExt::now_or_never(slot(&state, receiver, "webhook[0]")).is_some();
     assert!(!is_free("down") && is_free("other"));
     drop(turns);
     assert!(is_free("down"));
@@ -180,9 +246,9 @@ async fn an_integration_that_hangs_keeps_no_group_from_a_healthy_one() {
 async fn integrations_that_take_all_memory_for_sending_delay_no_other_receiver() {
     let state = DeliveryState::default();
     let names = ["a", "b", "c", "d"].map(|name| [name; 16]).concat();
-    let _turns = join_all(names.iter().map(|name| state.turn("down", name, 1 << 20))).await;
+    let _turns = join_all(names.iter().map(|name| slot(&state, "down", name))).await;
     // Without `unconstrained`, the runtime's budget would make a free turn wait.
-    let turn = |receiver| tokio::task::unconstrained(state.turn(receiver, "a", 1 << 20));
+    let turn = |receiver| tokio::task::unconstrained(slot(&state, receiver, "a"));
     let is_free = |receiver| futures_util::FutureExt::now_or_never(turn(receiver));
     let rest: Vec<_> = std::iter::from_fn(|| is_free("slow")).collect();
     assert_eq!(rest.len(), 5, "the memory is used up");

@@ -17,7 +17,7 @@ use std::sync::OnceLock;
 pub(in crate::tenant) async fn report(alertmanager: &Alertmanager, firing: &[PostedAlert]) {
     let now_ns = alertmanager.shared.environment.clock.now_ns();
     let record = |alert: &PostedAlert| {
-        let provenance = Some(Provenance::opaque(Policy::unrestricted()).into());
+        let provenance = alert.provenance.clone().or(Some(Provenance::opaque(Policy::unrestricted()).into()));
         let message = Some(Arc::new(PostedAlert { provenance, ..alert.clone() }));
         (
             AlertId::of(&alert.labels),
@@ -37,7 +37,7 @@ pub(in crate::tenant) async fn report(alertmanager: &Alertmanager, firing: &[Pos
 }
 
 /// The receiver of each notification since the last call, with the severity and the status of its alerts.
-async fn sent(alertmanager: &Alertmanager, requests: &mut Requests) -> Vec<String> {
+pub(in crate::tenant) async fn sent(alertmanager: &Alertmanager, requests: &mut Requests) -> Vec<String> {
     alertmanager.ready().await;
     settle(alertmanager).await;
     let describe = |(_, body): (String, String)| {
@@ -105,6 +105,59 @@ async fn a_receiver_gets_one_message_if_either_holder_reaches_it_and_either_can_
         assert_eq!(sent(&holders[1], &mut requests).await, ["r page firing"], "{first_is_rejected} {caller}");
     };
     join_all([(false, 0), (false, 1), (true, 0), (true, 1)].map(run)).await;
+}
+
+/// Two holders, of which only the `callers` can call the other one.
+fn pair(config: &str, callers: &[u32]) -> Arc<OnceLock<[Alertmanager; 2]>> {
+    let both = Arc::<OnceLock<_>>::default();
+    let holder = |turn| {
+        start(&in_cluster(Pair { turn, can_call: callers.contains(&turn), both: both.clone() }), config)
+    };
+    both.get_or_init(|| [holder(0), holder(1)]);
+    both
+}
+
+#[tokio::test]
+async fn a_receiver_that_takes_longer_than_a_turn_gets_each_message_once() {
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    let run = async |caller: u32| {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let both = pair(&config(&format!("http://{}", listener.local_addr().unwrap())), &[caller]);
+        let holders = both.get().unwrap();
+        post(&holders[caller as usize], vec![PostedAlert { starts_ns: Some(START), ..posted("A", "page") }])
+            .await;
+        let (mut first, _) = listener.accept().await.unwrap();
+        let answer = async {
+            assert!(first.read(&mut [0; 1 << 16]).await.unwrap() > 0);
+            tokio::time::sleep(Duration::from_secs(20)).await;
+            first.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n").await.unwrap();
+            settle(&holders[1]).await;
+        };
+        tokio::select! {
+            () = answer => {}
+            _ = listener.accept() => panic!("the message is repeated if only holder {caller} can call"),
+        }
+    };
+    join_all([0, 1].map(run)).await;
+}
+
+#[tokio::test]
+async fn two_holders_send_a_short_event_once() {
+    let (url, mut requests) = server(&[]).await;
+    let both = pair(&config(&url).replace("group_wait: 0s", "group_wait: 30s"), &[0, 1]);
+    let holders = both.get().unwrap();
+    for firing in [&[crate::tenant::events::tests::event("A", START)][..], &[]] {
+        for holder in holders {
+            holder.ready().await;
+            report(holder, firing).await;
+        }
+        holders.iter().for_each(|holder| holder.shared.environment.clock.advance(S));
+    }
+    for expected in ["r page firing", "r page resolved", ""] {
+        holders.iter().for_each(pass_interval);
+        settle(&holders[0]).await;
+        assert_eq!(sent(&holders[1], &mut requests).await.concat(), expected);
+    }
 }
 
 #[tokio::test]

@@ -1,0 +1,128 @@
+//! An alert about an event can end before its group is due. It then stays firing in that group until it has had its *turn*: until
+//! it was notified, or found to be silenced, inhibited or muted. The turns are in the state of its rule group, so all holders and
+//! the next process know them.
+
+use super::holders::Knowledge;
+use super::{AlertmanagerState, State};
+use crate::alert::{Alert, NO_END_NS, Occurrence};
+use crate::dispatch::{DueGroup, GroupId};
+use crate::notification_log::{NotificationKey, state_entries};
+use crate::receiver::Integration;
+use crate::route::Route;
+use alert_state::GroupState;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Whether `alert` is a new event for an `integration` that was notified of its labels at `sent_ns`. Without `send_resolved`, the
+/// log lists an ended alert as firing for as long as others in its group fire.
+pub(super) fn is_new_event(alert: &Alert, integration: &Integration, route: &Route, sent_ns: i64) -> bool {
+    alert.is_about_event()
+        && !integration.sends_resolved
+        && alert.starts_ns > sent_ns.saturating_add(route.group_interval.ns())
+}
+
+impl State {
+    /// Returns the test whether an alert is about an event, and a recipient of `group` knows it as firing.
+    pub(super) fn known_events<'a>(&'a self, group: &'a DueGroup) -> impl Fn(&Alert) -> bool + use<'a> {
+        let mut open = Vec::new();
+        for receiver in self.log.recipients(&group.id) {
+            for integration in self.setup().receivers.get(receiver).into_iter().flatten() {
+                let Some(entry) = self.log.open(&group.id, receiver, &integration.name) else { continue };
+                let (receiver, name) = (receiver.to_owned(), integration.name.clone());
+                let key = NotificationKey { receiver, integration: name, group: group.id.to_string() };
+                open.extend((!self.log.is_unanswered(&key)).then_some((integration, entry)));
+            }
+        }
+        move |alert| {
+            alert.is_about_event()
+                && open.iter().any(|(integration, (sent_ns, firing))| {
+                    firing.binary_search(&alert.fingerprint()).is_ok()
+                        && !is_new_event(alert, integration, &group.route, *sent_ns)
+                })
+        }
+    }
+
+    /// Puts the events that this process has never seen firing, as after a restart, into the groups in which they await their turn.
+    pub(super) fn take_up_events(&mut self, now_ns: i64) {
+        let mut unseen = self.rule_groups.take_ended_events(now_ns);
+        unseen.retain(|alert| {
+            self.alerts
+                .get(&alert.labels)
+                .is_none_or(|own| own.is_resolved(now_ns) && own.ends_ns < alert.starts_ns)
+        });
+        let (setup, limits) = (self.setup().clone(), self.quotas.limits(&self.tenant));
+        self.admit_all(unseen.iter().map(|alert| (alert.clone(), false)).collect(), &limits, now_ns);
+        for alert in &unseen {
+            let Some(stored) = self.alerts.get(&alert.labels).cloned() else { continue };
+            for group in groups_of(&setup.config.route, &alert.labels) {
+                if self.rule_groups.awaiting(&alert.labels, &group).is_empty()
+                    && !self.open_alerts(&group).contains(&alert.fingerprint())
+                {
+                    self.dispatcher.remove_resolved(&group, std::slice::from_ref(&stored), now_ns);
+                }
+            }
+        }
+    }
+}
+
+fn groups_of(root: &Route, labels: &model::Labels) -> Vec<GroupId> {
+    root.matching(labels).into_iter().map(|route| GroupId::of(route, labels)).collect()
+}
+
+impl AlertmanagerState {
+    /// Lets the ended alerts of `group` that await their turn fire in this notification.
+    pub(super) fn prolong_events(self: &Arc<Self>, state: &mut State, group: &mut DueGroup, now_ns: i64) {
+        if !group.alerts.iter().any(|alert| alert.is_about_event()) {
+            return;
+        }
+        let (mut notified, mut due, mut prolonged) = (Vec::new(), Vec::new(), Vec::new());
+        let is_known = state.known_events(group);
+        for (at, alert) in group.alerts.iter().enumerate().filter(|(_, alert)| alert.is_about_event()) {
+            let events = state.rule_groups.awaiting(&alert.labels, &group.id);
+            // One recipient is enough, or an integration that is down would keep the incident open at the others.
+            if is_known(alert) {
+                notified.extend(events);
+                continue;
+            }
+            // The alert that has inhibited it may have ended with it.
+            let was_inhibited =
+                || state.inhibited_by(&alert.labels, alert.ends_ns.saturating_sub(1)).next().is_some();
+            if !events.is_empty() && alert.is_resolved(now_ns) && !was_inhibited() {
+                prolonged.push(at);
+            }
+            due.extend(events);
+        }
+        drop(is_known);
+        for at in prolonged {
+            Arc::make_mut(&mut group.alerts[at]).ends_ns = NO_END_NS;
+        }
+        // Without the routes and silences, nothing is sent.
+        if !self.lacks_documents() {
+            group.events = due;
+        }
+        self.note_turns(state, &group.id, &notified);
+    }
+
+    /// Stores that `events` have had their turn in `group`, and tells the peers.
+    pub(super) fn note_turns(self: &Arc<Self>, state: &mut State, group: &GroupId, events: &[Occurrence]) {
+        let (setup, now_ns) = (state.setup().clone(), self.environment.clock.now_ns());
+        let mut changes = BTreeMap::<&str, GroupState>::new();
+        for event in events {
+            let all = groups_of(&setup.config.route, &event.labels);
+            if let Some(record) = state.rule_groups.note_turn(event, group, &all, now_ns)
+                && let Some(held) = state.rule_groups.get(&event.rule_group)
+            {
+                let copy =
+                    changes.entry(&event.rule_group).or_insert_with(|| GroupState::new(held.header.clone()));
+                copy.rules.entry(event.place.0).or_default().alerts.insert(event.place.1, record);
+            }
+        }
+        if !changes.is_empty() {
+            self.log_later(changes.values().flat_map(|copy| state_entries(copy, copy.records())), now_ns);
+            self.tell_peers(Knowledge { groups: changes.into_values().collect(), ..Knowledge::default() });
+        }
+    }
+}
+
+#[cfg(test)]
+pub(super) mod tests;
