@@ -3,29 +3,32 @@
 mod past_alert;
 
 pub use past_alert::{EvidenceReader, PastAlert};
+pub use rules::analysis::EVIDENCE;
 
 use crate::service::page_url;
 use crate::service::shared_labels::SharedLabels;
 use base::Result;
-use base::unit::SECOND_NS;
+use base::unit::{MINUTE_NS, SECOND_NS};
 use model::labels::GoQuoted;
 use model::trace::TraceMatch;
 use model::{Labels, Matcher, PerSignal, ResultStream, Signal, TimeRange};
+use query::join::{Language, joined_queries};
 use query::logql::parse::ast::{Expr as LogExpr, MetricExpr, RangeAggregation};
+use query::promql::parse::ast::{Duration, Expr as PromExpr};
+use query::shared::join::label_of_attribute;
 use query::traceql::parse::ast::{Field, FirstStage, Intrinsic, MetricsAggregate};
 use rules::engines::{Engines, Scope};
-use rules::expand::ALERT_NAME;
-use rules::expression::{Expression, Syntax, plain_name};
-use rules::group::ParsedRule;
+use rules::expression::{Ambiguous, Expression, Syntax, operands, plain_name};
+use rules::sources::sources;
 
-/// Annotation with the lines or traces.
-pub const EVIDENCE: &str = "evidence";
-
-/// Annotation with the link to them.
+/// Annotation with the link to the lines or traces.
 pub const EVIDENCE_URL: &str = "evidence_url";
 
 /// Characters of a line that an annotation shows.
 const LINE_CHARS_MAX: usize = 500;
+
+/// Window of TraceQL metrics inside PromQL.
+const JOINED_WINDOW_NS: i64 = MINUTE_NS;
 
 /// Query for the rows behind an alert.
 #[derive(Clone, Debug, PartialEq)]
@@ -42,53 +45,70 @@ pub struct Question {
 }
 
 impl Question {
-    /// The evidence query for an alert of `rule` with `labels`. TraceQL metrics cover `interval_ns`. `None`
-    /// for rules on metrics.
-    pub fn new(rule: &ParsedRule, labels: &Labels, interval_ns: i64) -> Option<Self> {
-        Self::of_expression(&rule.expression, &Self::result_labels(rule, labels), labels, interval_ns)
-    }
-
-    /// The `labels` of an alert of `rule` that come from the result of its expression.
-    pub(crate) fn result_labels(rule: &ParsedRule, labels: &Labels) -> Labels {
-        // The other labels were set by the rule or its policy, so the rows need not have them.
-        let is_fixed = |name: &str| rule.provenance.policy.fixed_labels().any(|(fixed, _)| fixed == name);
-        let is_result = |(name, _): &(&str, &str)| {
-            *name != ALERT_NAME && !rule.definition.labels.contains_key(*name) && !is_fixed(name)
-        };
-        Labels::from_pairs(labels.iter().filter(is_result))
-    }
-
-    /// The query for the rows behind the result of `expression` with `labels`, whose alert has the labels `all`.
-    fn of_expression(
-        expression: &Expression,
-        labels: &Labels,
-        all: &Labels,
-        interval_ns: i64,
-    ) -> Option<Self> {
-        let Expression { text, syntax } = expression;
-        let added = Labels::from_pairs(all.iter().filter(|(name, _)| labels.get(name).is_none()));
-        let rule_labels = SharedLabels::new(&added, None);
-        let (signal, query, window_ns, streams) = match syntax {
-            Syntax::PromQl(_) => return None,
-            Syntax::LogQl => {
-                let Ok(LogExpr::Metric(expr)) = query::logql::parse(text) else { return None };
-                let range = first_range(&expr)?;
-                let filters = labels.iter().map(|(name, value)| format!(" | {name}={}", GoQuoted(value)));
-                let query = format!("{}{}", range.log, filters.collect::<String>());
-                (Signal::Line, query, range.range_ns, range.log.matchers.clone())
-            }
+    /// The query for the rows behind the `result` of `expression`, whose alert has `labels`. TraceQL metrics cover `interval_ns`.
+    /// `None` for an expression on metrics.
+    pub fn new(expression: &Expression, result: &Labels, labels: &Labels, interval_ns: i64) -> Option<Self> {
+        let added = Labels::from_pairs(labels.iter().filter(|(name, _)| result.get(name).is_none()));
+        let question = match &expression.syntax {
+            Syntax::LogQl => Self::about_lines(&expression.text, result)?,
             Syntax::TraceQl(expr) => {
                 let aggregate = *query::traceql::run::aggregates(expr).first()?;
-                let conditions = conditions(aggregate, labels);
-                let query = if conditions.is_empty() {
-                    aggregate.spans.to_string()
-                } else {
-                    format!("{} | {{ {} }}", aggregate.spans, conditions.join(" && "))
-                };
-                (Signal::Span, query, interval_ns, Vec::new())
+                Self::about_spans(aggregate, &|field| result.get(&plain_name(field)), interval_ns)
+            }
+            // Beside other sources, the labels of the result need not be those of the joined query.
+            Syntax::PromQl(_) if sources(expression).len() != 1 => return None,
+            Syntax::PromQl(expr) => {
+                let joined = joined_queries(Language::PromQl, &expression.text).ok()?.pop()?;
+                let inner = Self::about_joined(joined.language, &joined.text, result)?;
+                Self { window_ns: inner.window_ns.saturating_add(subquery_range_ns(expr)), ..inner }
             }
         };
-        Some(Self { signal, query, window_ns, streams, rule_labels })
+        Some(Self { rule_labels: SharedLabels::new(&added, None), ..question })
+    }
+
+    fn about_joined(language: Language, text: &str, result: &Labels) -> Option<Self> {
+        if language == Language::LogQl {
+            return Self::about_lines(text, result);
+        }
+        let Syntax::TraceQl(expr) = Expression::parse(text, Ambiguous::PromQl).ok()?.syntax else {
+            return None;
+        };
+        let aggregate = *query::traceql::run::aggregates(&expr).first()?;
+        Some(Self::about_spans(aggregate, &|field| result.get(&label_of_attribute(field)), JOINED_WINDOW_NS))
+    }
+
+    fn about_lines(text: &str, result: &Labels) -> Option<Self> {
+        let Ok(LogExpr::Metric(expr)) = query::logql::parse(text) else { return None };
+        let range = first_range(&expr)?;
+        let filters = result.iter().map(|(name, value)| format!(" | {name}={}", GoQuoted(value)));
+        Some(Self {
+            signal: Signal::Line,
+            query: format!("{}{}", range.log, filters.collect::<String>()),
+            window_ns: range.range_ns,
+            streams: range.log.matchers.clone(),
+            rule_labels: SharedLabels::default(),
+        })
+    }
+
+    /// `value` returns the value that the result has for a field.
+    fn about_spans<'a>(
+        aggregate: &MetricsAggregate,
+        value: &dyn Fn(&str) -> Option<&'a str>,
+        window_ns: i64,
+    ) -> Self {
+        let conditions = conditions(aggregate, value);
+        let query = if conditions.is_empty() {
+            aggregate.spans.to_string()
+        } else {
+            format!("{} | {{ {} }}", aggregate.spans, conditions.join(" && "))
+        };
+        Self {
+            signal: Signal::Span,
+            query,
+            window_ns,
+            streams: Vec::new(),
+            rule_labels: SharedLabels::default(),
+        }
     }
 
     /// Text about the newest `count` lines or slowest traces in `range`; empty without any.
@@ -149,14 +169,22 @@ fn first_range(expr: &MetricExpr) -> Option<&RangeAggregation> {
     }
 }
 
-/// Conditions on the fields by which spans are grouped, for the group with `labels`.
-fn conditions(aggregate: &MetricsAggregate, labels: &Labels) -> Vec<String> {
+/// The longest time by which the subqueries of `expr` reach back.
+fn subquery_range_ns(expr: &PromExpr) -> i64 {
+    let inner_ns = operands(expr).into_iter().map(subquery_range_ns).max().unwrap_or(0);
+    let PromExpr::Subquery(subquery) = expr else { return inner_ns };
+    let Duration::Fixed(range_ms) = subquery.range else { return inner_ns };
+    inner_ns.saturating_add(range_ms.saturating_mul(base::unit::MS_NS))
+}
+
+/// Conditions on the fields by which spans are grouped, for the group in which each field has its `value`.
+fn conditions<'a>(aggregate: &MetricsAggregate, value: &dyn Fn(&str) -> Option<&'a str>) -> Vec<String> {
     let FirstStage::Range { by, .. } = &aggregate.stage else { return Vec::new() };
     let texts =
         by.iter().filter(|field| matches!(field, Field::Attribute(_) | Field::Intrinsic(Intrinsic::Name)));
     let conditions = texts.filter_map(|field| {
         let name = field.to_string();
-        let value = labels.get(&plain_name(&name))?;
+        let value = value(&name)?;
         // Labels do not tell the type of the attribute.
         let is_number = value.parse::<f64>().is_ok() || matches!(value, "true" | "false");
         Some(if is_number {

@@ -7,20 +7,22 @@ use crate::service::graph::ServiceGraph;
 use crate::service::shared_labels::SharedLabels;
 use crate::service::{FailureTimes, Findings, Mention, Service, Subject, found};
 use crate::statement::Statement;
-use futures_util::FutureExt as _;
-use futures_util::future::join_all;
+use futures_util::{FutureExt as _, StreamExt as _, stream};
 use model::service::ServiceId;
 use model::{Labels, TimeRange};
-use rules::analysis::{Evaluation, Explanation, NewAlert};
+use rules::analysis::{Evaluation, Explanation, NO_EVIDENCE, NewAlert};
 use rules::evidence_reference::EvidenceReference;
-use rules::expression::Syntax;
 use rules::failure::ServiceFailure;
 use rules::group::ParsedRule;
 use std::collections::BTreeMap;
+use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 
-/// Maximum number of alerts of an evaluation that get evidence. When more begin at once, a few suffice.
-const ALERTS_MAX: usize = 10;
+/// Number of alerts whose evidence is searched at the same time.
+const SEARCHES_MAX: usize = 10;
+
+/// Time that must be left for a search that has had to wait for others.
+const SEARCH_TIME_MIN: Duration = Duration::from_secs(1);
 
 /// An alert that is being explained.
 struct Case<'a> {
@@ -28,6 +30,8 @@ struct Case<'a> {
     alert: &'a NewAlert,
     rule: &'a ParsedRule,
     service: Option<Service>,
+    /// `None` for a rule on metrics.
+    question: Option<Question>,
 }
 
 pub(crate) async fn explain(
@@ -37,11 +41,11 @@ pub(crate) async fn explain(
     deadline: Instant,
 ) -> Vec<Explanation> {
     let Evaluation { engines, scope, group, data_ns, .. } = evaluation;
-    let mut cases = Vec::from_iter(alerts.iter().map(|alert| Case {
-        evaluation,
-        alert,
-        rule: &group.rules[alert.rule],
-        service: None,
+    let mut cases = Vec::from_iter(alerts.iter().map(|alert| {
+        let (rule, result) = (&group.rules[alert.rule], alert.result_labels.as_ref());
+        let question =
+            result.and_then(|result| Question::new(&rule.expression, result, &alert.labels, scope.window_ns));
+        Case { evaluation, alert, rule, service: None, question }
     }));
     let halftime = deadline - deadline.duration_since(Instant::now()) / 2;
     let (graph, services) = tokio::join!(
@@ -49,7 +53,7 @@ pub(crate) async fn explain(
         timeout_at(halftime, find_services(&mut cases)),
     );
     let (graph, ()) = (found("calls", graph), found("service", services));
-    let wanted = if evaluation.evidence_rows > 0 { ALERTS_MAX } else { 0 };
+    let wanted = if evaluation.evidence_rows > 0 { cases.len() } else { 0 };
     let needs_diagnosis = cases.iter().any(|case| {
         case.single_service().is_some()
             && (wanted > 0 || Statement::of(&case.rule.expression) == Statement::Fails)
@@ -62,9 +66,17 @@ pub(crate) async fn explain(
         }
     };
     let diagnosis = diagnosis.boxed().shared();
-    let searches =
-        cases.iter().take(wanted).map(|case| case.evidence(analyzer, diagnosis.clone(), &graph, deadline));
-    let mut evidence = join_all(searches).await.into_iter();
+    let mut searches = Vec::with_capacity(wanted);
+    for (at, case) in cases.iter().enumerate().take(wanted) {
+        let (diagnosis, graph) = (diagnosis.clone(), &graph);
+        searches.push(async move {
+            if at >= SEARCHES_MAX && Instant::now() + SEARCH_TIME_MIN > deadline {
+                return case.note_of_omission();
+            }
+            Box::pin(case.evidence(analyzer, diagnosis, graph, deadline)).await
+        });
+    }
+    let mut evidence = stream::iter(searches).buffered(SEARCHES_MAX).collect::<Vec<_>>().await.into_iter();
     let diagnosis = diagnosis.await;
     let explanations = cases.iter().map(|case| {
         let texts = evidence.next().unwrap_or_default();
@@ -112,15 +124,19 @@ impl Case<'_> {
     fn reference(&self, texts: &[(String, String)]) -> EvidenceReference {
         let group = &self.evaluation.group;
         let is_federated = group.source_tenants.iter().any(|source| *source != group.key.tenant);
-        let (query, by) = match self.rule.expression.syntax {
-            Syntax::PromQl(_) => (String::new(), Labels::default()),
-            _ => (self.rule.expression.text.clone(), Question::result_labels(self.rule, &self.alert.labels)),
+        // The history has only the labels of the alert, so it cannot find the rows of a result whose labels the rule has replaced.
+        let is_kept = |(name, value): (&str, &str)| self.alert.labels.get(name) == Some(value);
+        let (query, by) = match &self.alert.result_labels {
+            Some(result) if self.question.is_some() && result.iter().all(is_kept) => {
+                (self.rule.expression.text.clone(), result.clone())
+            }
+            _ => (String::new(), Labels::default()),
         };
         EvidenceReference {
             query,
             by: by.iter().map(|(name, _)| name.to_owned()).collect(),
-            start_ns: self.alert.active_ns,
-            end_ns: self.evaluation.data_ns,
+            start_ns: self.alert.active_ns.min(self.alert.data_ns),
+            end_ns: self.alert.data_ns,
             interval_ns: self.evaluation.scope.window_ns,
             trace_ids: EvidenceReference::cited_traces(texts.iter()),
             tenants: if is_federated { group.source_tenants.clone() } else { Vec::new() },
@@ -201,16 +217,33 @@ impl Case<'_> {
         Ok(narrowing.contradicted_label(engines, scope, &cause, range).await?.is_none())
     }
 
+    fn range_of(&self, question: &Question) -> TimeRange {
+        let NewAlert { active_ns, data_ns, .. } = *self.alert;
+        TimeRange::new(active_ns.min(data_ns).saturating_sub(question.window_ns), data_ns.saturating_add(1))
+    }
+
+    /// The annotations of an alert for whose search no time is left. They have the link to its evidence.
+    fn note_of_omission(&self) -> Vec<(String, String)> {
+        let url = &self.evaluation.external_url;
+        let rows = match (&self.alert.error, &self.question, &self.service) {
+            (Some(error), ..) => (error.evidence.clone(), error.url.clone()),
+            (_, Some(question), _) => (NO_EVIDENCE.to_owned(), question.url(url, self.range_of(question))),
+            (.., Some(service)) => {
+                (NO_EVIDENCE.to_owned(), Findings::default().url(service, self.times(), url))
+            }
+            _ => Default::default(),
+        };
+        evidence::annotations(Default::default(), rows)
+    }
+
     /// The rows that the expression has counted, or the new error, with a link.
     async fn rows(&self) -> base::Result<(String, String)> {
         if let Some(error) = &self.alert.error {
             return Ok((error.evidence.clone(), error.url.clone()));
         }
-        let Evaluation { engines, scope, data_ns, external_url, evidence_rows, .. } = self.evaluation;
-        let Some(question) = Question::new(self.rule, &self.alert.labels, scope.window_ns) else {
-            return Ok(Default::default());
-        };
-        let range = TimeRange::new(self.alert.active_ns - question.window_ns, data_ns.saturating_add(1));
+        let Evaluation { engines, scope, external_url, evidence_rows, .. } = self.evaluation;
+        let Some(question) = &self.question else { return Ok(Default::default()) };
+        let range = self.range_of(question);
         let text = question.answer(engines, scope, range, *evidence_rows).await?;
         Ok((text, question.url(external_url, range)))
     }

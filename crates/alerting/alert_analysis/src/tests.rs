@@ -126,6 +126,39 @@ async fn alerts_carry_the_newest_lines() {
 }
 
 #[tokio::test]
+async fn each_alert_quotes_the_lines_of_its_result_whatever_labels_the_rule_sets() {
+    for (label, prefix) in [("{{ $labels.team }}", ""), ("team-{{ $labels.team }}", "team-")] {
+        let mut fixture = Fixture::new();
+        fixture.limits.max_query_series = 2000;
+        let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, 0);
+        let texts = Vec::from_iter((0..1010).map(|team| format!("team={team} denied")));
+        let rows = (0..).zip(&texts).map(|(at, text)| RowRef {
+            ts_ns: START * S + at,
+            body: text.as_bytes(),
+            metadata: LabelsRef::EMPTY,
+        });
+        batch.add_rows(Labels::from_pairs([("job", "gateway")]).as_ref(), rows);
+        fixture.store.append(batch.build()).await.unwrap();
+        let expr = "sum by (team) (count_over_time({job=\"gateway\"} | logfmt [5m])) > 0";
+        let rule = serde_json::json!({"alert": "Denied", "expr": expr, "labels": {"team": label}});
+        fixture.evaluate(&serde_json::json!({"name": "g", "rules": [rule]}).to_string()).await;
+        let (messages, mut quotes) = (std::mem::take(&mut *fixture.inbox.0.lock()), 0);
+        assert_eq!(messages.len(), texts.len());
+        for message in messages {
+            let team = message.texts.labels.get("team").unwrap().strip_prefix(prefix).unwrap();
+            let (_, evidence) =
+                message.texts.annotations.iter().find(|(name, _)| name == "evidence").unwrap();
+            if evidence != rules::analysis::NO_EVIDENCE {
+                assert_eq!(evidence.lines().last(), Some(&*format!("team={team} denied")));
+                assert_eq!(evidence.matches("denied").count(), 1, "{evidence}");
+                quotes += 1;
+            }
+        }
+        assert!(quotes >= 10, "{quotes}");
+    }
+}
+
+#[tokio::test]
 async fn alerts_on_metrics_say_why_their_service_fails() {
     let fixture = Fixture::new();
     for (client, server) in [("user", "shop"), ("shop", "payment")] {

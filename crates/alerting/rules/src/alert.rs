@@ -254,7 +254,7 @@ impl AlertTracker {
         for (labels, record) in
             std::mem::take(&mut self.recorded).into_iter().filter(|(_, record)| record.kept_ns.is_some())
         {
-            let texts = AlertTexts { labels: labels.clone(), annotations: Default::default() };
+            let texts = AlertTexts::new(labels.clone(), Default::default());
             self.alerts.entry(labels).or_insert(Alert::new(texts, &Record { seen_ns: ts_ns, ..record }));
         }
         Ok(self.active().count())
@@ -399,14 +399,14 @@ impl Alert {
         provenance: &Arc<Provenance>,
     ) -> AlertMessage {
         AlertMessage {
-            texts: AlertTexts {
-                labels: self.texts.labels.clone(),
-                annotations: if self.evidence.is_empty() {
+            texts: AlertTexts::new(
+                self.texts.labels.clone(),
+                if self.evidence.is_empty() {
                     self.texts.annotations.clone()
                 } else {
                     self.annotations().cloned().collect()
                 },
-            },
+            ),
             starts_ns: self.fired_ns.unwrap_or(self.active_ns),
             ends_ns: self.resolved_ns.unwrap_or(valid_until_ns),
             generator_url: generator_url.to_owned(),
@@ -429,7 +429,8 @@ impl Alert {
         let causes = named + self.failure.as_ref().map_or(0, ServiceFailure::bytes);
         let texts = annotation_bytes(&self.texts.annotations) + annotation_bytes(&self.evidence);
         let reference = self.reference.as_deref().map_or(0, EvidenceReference::bytes);
-        alert_bytes(&self.texts.labels) + reference + ANNOTATION_COPIES * (texts + causes)
+        let result = self.texts.result_labels.as_ref().map_or(0, |labels| labels.bytes().len());
+        alert_bytes(&self.texts.labels) + result + reference + ANNOTATION_COPIES * (texts + causes)
     }
 
     /// Takes the evaluations before `ts_ns` that have not seen the alert out of `for` and `keep_firing_for`.

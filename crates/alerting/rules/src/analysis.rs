@@ -15,6 +15,12 @@ use tokio::time::Instant;
 /// Label with the id of a new error.
 pub const ERROR_ID: &str = "error_id";
 
+/// Annotation with the lines or traces behind an alert.
+pub const EVIDENCE: &str = "evidence";
+
+/// Its text if there was no time to search for them.
+pub const NO_EVIDENCE: &str = "no evidence was collected, because too many alerts began at once";
+
 /// Source of all facts about alerts that do not come from their expressions.
 pub trait Analysis: Deployments {
     /// Returns one explanation for each of `alerts`, with the parts that are found before `deadline`.
@@ -62,8 +68,12 @@ pub struct NewAlert {
     /// Position of its rule in the group.
     pub rule: usize,
     pub labels: Labels,
+    /// See [`AlertTexts::result_labels`](crate::expand::AlertTexts::result_labels).
+    pub result_labels: Option<Labels>,
     /// Time of the data in which its expression began to hold.
     pub active_ns: i64,
+    /// Time of the data in which its result was found. The rows behind it lie before this time.
+    pub data_ns: i64,
     /// The new error that it is about.
     pub error: Option<NewError>,
 }

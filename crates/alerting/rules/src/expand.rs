@@ -89,6 +89,17 @@ pub struct AlertTexts {
     pub labels: Labels,
     /// Annotations in the order of their names.
     pub annotations: Annotations,
+    /// Labels of the query's result, before the rule has added or replaced any. They select the logs or spans behind the alert.
+    /// `None` for a rule on metrics, and until an evaluation of this process finds the alert.
+    #[serde(skip)]
+    pub result_labels: Option<Labels>,
+}
+
+impl AlertTexts {
+    /// Texts that no result of a query is known for.
+    pub fn new(labels: Labels, annotations: Annotations) -> Self {
+        Self { labels, annotations, result_labels: None }
+    }
 }
 
 /// Names and texts of annotations. The state of an alert, its status and its messages share them.

@@ -176,7 +176,7 @@ pub fn all_selectors(expr: &PromExpr, condition: &mut impl FnMut(&Selector) -> b
 }
 
 /// The expressions directly below `expr`, from left to right.
-pub(crate) fn operands(expr: &PromExpr) -> Vec<&PromExpr> {
+pub fn operands(expr: &PromExpr) -> Vec<&PromExpr> {
     match expr {
         PromExpr::Number(_) | PromExpr::String(_) | PromExpr::Selector(_) | PromExpr::Range(_) => Vec::new(),
         PromExpr::Subquery(subquery) => vec![&subquery.expr],

@@ -75,7 +75,7 @@ pub(crate) fn alert_periods_within(
             if !current.contains_key(&labels) {
                 memory.grow(alert_bytes(&labels) as u64)?;
             }
-            found.push((AlertTexts { labels, annotations: [].into() }, 0.0));
+            found.push((AlertTexts::new(labels, [].into()), 0.0));
         }
         drop(expander);
         queries.take_missing();

@@ -177,7 +177,7 @@ impl AlertSink for AlertDistributor {
 
 fn built_in_message(alert: PostedAlert, url: &str, time_ns: Range<i64>) -> AlertMessage {
     AlertMessage {
-        texts: AlertTexts { labels: alert.labels, annotations: annotation_list(&alert.annotations) },
+        texts: AlertTexts::new(alert.labels, annotation_list(&alert.annotations)),
         // The clock may have been set back.
         starts_ns: time_ns.start.min(time_ns.end),
         ends_ns: time_ns.end,

@@ -89,7 +89,7 @@ fn alert(service: &str, starts_ns: i64, annotations: &[(&str, &str)]) -> AlertMe
     let annotations =
         annotations.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned())).collect();
     AlertMessage {
-        texts: AlertTexts { labels, annotations },
+        texts: AlertTexts::new(labels, annotations),
         starts_ns,
         ends_ns: i64::MAX,
         generator_url: rules::expand::result_url("http://host", "up == 0"),

@@ -88,9 +88,8 @@ impl PastAlert {
             let by = Labels::from_pairs(
                 labels.iter().filter(|(name, _)| reference.by.iter().any(|one| one == name)),
             );
-            let question = expression
-                .as_ref()
-                .and_then(|one| Question::of_expression(one, &by, &labels, reference.interval_ns));
+            let question =
+                expression.as_ref().and_then(|one| Question::new(one, &by, &labels, reference.interval_ns));
             if let Some(question) = question {
                 let start_ns = reference.start_ns.saturating_sub(question.window_ns);
                 let range = TimeRange::new(start_ns, reference.end_ns + 1);

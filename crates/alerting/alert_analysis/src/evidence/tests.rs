@@ -1,24 +1,10 @@
 use super::*;
-use model::Tenant;
-use rules::group::{Group, GroupKey, Origin};
 
-fn question(expr: &str, labels: &[(&str, &str)]) -> Option<String> {
-    let rule = serde_json::json!({"alert": "A", "expr": expr, "labels": {"severity": "page"}});
-    let group = serde_json::json!({"name": "g", "rules": [rule]}).to_string();
-    let key = GroupKey {
-        tenant: Tenant::single(),
-        origin: Origin::File,
-        namespace: String::new(),
-        name: "g".to_owned(),
-    };
-    let group = Group::new(
-        key,
-        rules::file::parse_group(&group).unwrap(),
-        rules::group::GroupDefaults::every(SECOND_NS),
-    )
-    .unwrap();
-    let labels = labels.iter().copied().chain([("alertname", "A"), ("severity", "page")]);
-    Question::new(&group.rules[0], &Labels::from_pairs(labels), SECOND_NS).map(|question| question.query)
+fn question(expr: &str, result: &[(&str, &str)]) -> Option<String> {
+    let labels = Labels::from_pairs(result.iter().copied().chain([("alertname", "A"), ("severity", "page")]));
+    let (expression, result) =
+        (Expression::parse(expr, Ambiguous::LogQl).unwrap(), Labels::from_pairs(result.iter().copied()));
+    Question::new(&expression, &result, &labels, SECOND_NS).map(|question| question.query)
 }
 
 #[test]
@@ -34,6 +20,11 @@ fn questions_select_the_rows_of_one_alert() {
             "{ status = error } | rate() by (resource.service.name, span.code) > 1",
             &[("resource_service_name", "shop"), ("span_code", "500")],
             "{ status = error } | { resource.service.name = \"shop\" && (span.code = \"500\" || span.code = 500) }",
+        ),
+        (
+            "sum_over_time(traceql({ status = error } | count_over_time() by (resource.service.name))[5m:1m]) > 0",
+            &[("service_name", "shop")],
+            "{ status = error } | { resource.service.name = \"shop\" }",
         ),
     ] {
         let query = question(expr, labels).unwrap();

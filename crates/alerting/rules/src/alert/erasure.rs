@@ -67,7 +67,7 @@ impl Alert {
         let eraser =
             AlertEraser::new(self.missed(known, tenant), &self.texts.labels, self.reading.as_ref()?)?;
         let annotations = eraser.annotations(&annotation_set(self.texts.annotations.iter()), plain);
-        let texts = AlertTexts { labels: eraser.labels(), annotations: annotation_list(&annotations) };
+        let texts = AlertTexts::new(eraser.labels(), annotation_list(&annotations));
         Some(Self {
             texts,
             evidence: Vec::new(),
@@ -107,10 +107,7 @@ impl AlertMessage {
         let plain = self.provenance.as_ref().map_or(&[][..], |rule| &rule.plain_annotations);
         let annotations = eraser.annotations(&annotation_set(self.texts.annotations.iter()), plain);
         eraser.deleted_labels().is_empty().then(|| Self {
-            texts: AlertTexts {
-                labels: self.texts.labels.clone(),
-                annotations: annotation_list(&annotations),
-            },
+            texts: AlertTexts::new(self.texts.labels.clone(), annotation_list(&annotations)),
             generator_url: eraser.url(&self.generator_url),
             ..self.clone()
         })

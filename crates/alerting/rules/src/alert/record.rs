@@ -92,7 +92,7 @@ impl Alert {
             value,
             reading,
             failure: message.failure.clone(),
-            ..Self::new(AlertTexts { labels, annotations }, record)
+            ..Self::new(AlertTexts::new(labels, annotations), record)
         })
     }
 
@@ -103,7 +103,7 @@ impl Alert {
             fired_ns: self.fired_ns,
             kept_ns: self.keep_firing_since_ns,
             has_ended: self.resolved_ns.is_some(),
-            message: None,
+            ..Record::default()
         }
     }
 

@@ -3,7 +3,7 @@ use super::*;
 const S: i64 = 1_000_000_000;
 
 fn texts(instance: &str) -> AlertTexts {
-    AlertTexts { labels: Labels::from_pairs([("instance", instance)]), annotations: [].into() }
+    AlertTexts::new(Labels::from_pairs([("instance", instance)]), [].into())
 }
 
 /// State of each alert after an evaluation that found `instances`.

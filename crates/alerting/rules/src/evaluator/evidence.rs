@@ -1,7 +1,7 @@
 //! Asks the analysis about alerts that begin to fire. They are sent whether it answers or not.
 
 use super::GroupEvaluator;
-use crate::analysis::{Evaluation, NewAlert};
+use crate::analysis::{EVIDENCE, Evaluation, NO_EVIDENCE, NewAlert};
 use base::{Error, Result};
 use std::sync::Arc;
 use std::time::Duration;
@@ -34,7 +34,7 @@ pub(super) async fn isolated<T: Send + 'static>(
 impl GroupEvaluator {
     /// Adds evidence and causes to the alerts that begin to fire at `ts_ns`. Returns whether the analysis has answered.
     pub(super) async fn add_evidence(&mut self, ts_ns: i64) -> bool {
-        let alerts = self.new_alerts(ts_ns);
+        let alerts = Vec::from_iter(self.new_alerts(ts_ns).take(ALERTS_MAX));
         let Some(analysis) = self.environment.analysis.clone().filter(|_| !alerts.is_empty()) else {
             return false;
         };
@@ -51,12 +51,21 @@ impl GroupEvaluator {
                 return false;
             }
         };
+        let mut has_evidence = vec![false; self.rules.len()];
         for (new, found) in explained {
+            has_evidence[new.rule] |= !found.evidence.is_empty();
             if let Some(alert) =
                 self.rules.get_mut(new.rule).and_then(|state| state.alerts.get_mut(&new.labels))
             {
                 (alert.evidence, alert.reference) = (found.evidence, found.reference.map(Arc::new));
                 (alert.failure, alert.causes) = (found.failure, found.causes);
+            }
+        }
+        let left_out = self.new_alerts(ts_ns).skip(ALERTS_MAX).filter(|_| self.environment.evidence > 0);
+        let expects_evidence = |at: usize| has_evidence[at] || self.group.rules[at].reads_logs_or_spans;
+        for new in Vec::from_iter(left_out.filter(|new| expects_evidence(new.rule))) {
+            if let Some(alert) = self.rules[new.rule].alerts.get_mut(&new.labels) {
+                alert.evidence = vec![(EVIDENCE.to_owned(), NO_EVIDENCE.to_owned())];
             }
         }
         true
@@ -73,15 +82,15 @@ impl GroupEvaluator {
         }
     }
 
-    fn new_alerts(&self, ts_ns: i64) -> Vec<NewAlert> {
-        let offset_ns = ts_ns - self.data_ns(ts_ns);
-        let alerts = self.rules.iter().enumerate().flat_map(|(rule, state)| {
+    fn new_alerts(&self, ts_ns: i64) -> impl Iterator<Item = NewAlert> {
+        let data_ns = self.data_ns(ts_ns);
+        self.rules.iter().enumerate().flat_map(move |(rule, state)| {
             state.alerts.new_firing().map(move |alert| {
-                let labels = alert.texts.labels.clone();
+                let (labels, result_labels) = (alert.texts.labels.clone(), alert.texts.result_labels.clone());
                 let error = state.new_errors.as_ref().and_then(|errors| errors.of_alert(&labels)).cloned();
-                NewAlert { rule, labels, active_ns: alert.active_ns - offset_ns, error }
+                let active_ns = alert.active_ns - (ts_ns - data_ns);
+                NewAlert { rule, labels, result_labels, active_ns, data_ns, error }
             })
-        });
-        alerts.take(ALERTS_MAX).collect()
+        })
     }
 }

@@ -81,6 +81,7 @@ struct Expansion<'a> {
     evaluator: &'a GroupEvaluator,
     templates: Arc<AlertTemplates>,
     samples: Arc<Vec<ResultSample>>,
+    keeps_result_labels: bool,
     ts_ns: i64,
     size: Limit,
     queries: QueryResults,
@@ -123,6 +124,7 @@ impl GroupEvaluator {
             evaluator: self,
             templates,
             samples: Arc::new(samples),
+            keeps_result_labels: rule.reads_logs_or_spans,
             ts_ns,
             size: limit!(limits.ruler_max_alert_size_bytes, bytes),
             queries: QueryResults::default(),
@@ -202,10 +204,12 @@ impl Expansion<'_> {
                     if slow > 0 { "their templates are too slow; simplify them".to_owned() } else { reason };
                 expanded.truncated = Some((before + long + slow, reason));
             }
-            let texts = labels.iter().skip(from).zip(annotations);
-            expanded.texts.extend(
-                texts.map(|(labels, (annotations, _))| AlertTexts { labels: labels.clone(), annotations }),
-            );
+            let texts = labels.iter().zip(self.samples.iter()).skip(from).zip(annotations);
+            expanded.texts.extend(texts.map(|((labels, sample), (annotations, _))| AlertTexts {
+                labels: labels.clone(),
+                annotations,
+                result_labels: self.keeps_result_labels.then(|| sample.labels.clone()),
+            }));
         }
         Ok(expanded)
     }

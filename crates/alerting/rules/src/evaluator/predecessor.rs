@@ -145,7 +145,7 @@ impl GroupEvaluator {
         let expanded = self.expand(rule, labels.iter().map(sample).collect(), ts_ns, &mut memory).await;
         // An alert without annotations is better than one that is resolved.
         let mut annotations = expanded.unwrap_or_default().texts.into_iter().map(|texts| texts.annotations);
-        let texts = |labels| AlertTexts { labels, annotations: annotations.next().unwrap_or_default() };
+        let texts = |labels| AlertTexts::new(labels, annotations.next().unwrap_or_default());
         labels.into_iter().map(texts).collect()
     }
 }

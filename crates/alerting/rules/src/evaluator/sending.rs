@@ -57,10 +57,7 @@ impl GroupEvaluator {
         let labels =
             Vec::from_iter(rule.map(|rule| ("rule", rule)).into_iter().chain([(RULE_GROUP, group.as_str())]));
         let alert = kind.alert(&labels, summary, description);
-        AlertTexts {
-            labels: self.group.own_labels(alert.labels),
-            annotations: annotation_list(&alert.annotations),
-        }
+        AlertTexts::new(self.group.own_labels(alert.labels), annotation_list(&alert.annotations))
     }
 
     /// Sends the state after the evaluation for `ts_ns`, with the messages that are due.

@@ -44,7 +44,7 @@ async fn next(requests: &mut mpsc::UnboundedReceiver<String>) -> String {
 
 fn message(name: &str) -> AlertMessage {
     let labels = Labels::from_pairs([("alertname", name), ("replica", "1")]);
-    let texts = AlertTexts { labels, annotations: [("summary".to_owned(), "Down".to_owned())].into() };
+    let texts = AlertTexts::new(labels, [("summary".to_owned(), "Down".to_owned())].into());
     AlertMessage {
         texts,
         starts_ns: 0,

@@ -2,7 +2,7 @@ use super::*;
 use crate::expand::AlertTexts;
 
 fn alert(tenant: &str, name: &str, ends_ns: i64) -> Arc<QueuedAlert> {
-    let texts = AlertTexts { labels: Labels::from_pairs([("alertname", name)]), annotations: [].into() };
+    let texts = AlertTexts::new(Labels::from_pairs([("alertname", name)]), [].into());
     let message = AlertMessage {
         texts,
         starts_ns: 0,
