@@ -211,8 +211,40 @@ test('alerts are silenced one by one, and Home counts the others', async () => {
   await home.getByText('1 alert is firing').waitFor()
 
   await card.getByRole('button', { name: 'Silence DiskFull' }).click()
+  const matchers = () => card.getByRole('list', { name: 'Matchers' }).getByRole('listitem').allTextContents()
+  await expect.poll(matchers).toEqual(['alertname="DiskFull"', 'host="b"', 'team="b-team"'])
+  await card.getByLabel('Whole rule').check()
+  await expect.poll(matchers).toEqual(['alertname="DiskFull"'])
   await card.getByRole('button', { name: 'for 1 hour' }).click()
   await card.getByText('silenced by web').waitFor()
   await expect.poll(active).toEqual([])
+  expectNoErrors(page)
+})
+
+test('many alerts are grouped and filtered by a label, and many rules are listed by group', async () => {
+  const server = await startServer()
+  const headers = { 'Content-Type': 'application/json' }
+  const alerts = Array.from({ length: 300 }, (_, at) => ({
+    labels: { alertname: 'PodDown', pod: `pod-${at}`, namespace: at < 200 ? 'shop' : 'bank' },
+  }))
+  await fetch(`${server.url}/alertmanager/api/v2/alerts`, { method: 'POST', headers, body: JSON.stringify(alerts) })
+  for (const name of ['disks', 'hosts']) {
+    const rules = Array.from({ length: 30 }, (_, at) => ({ alert: `${name}${at}`, expr: 'absent_metric > 0' }))
+    const body = JSON.stringify({ name, rules })
+    await fetch(`${server.url}/prometheus/config/v1/rules/web`, { method: 'POST', headers, body })
+  }
+
+  const page = await openPage(`${server.url}/ui/alerts`)
+  await page.getByLabel('Group by').selectOption('namespace')
+  await page.getByRole('button', { name: 'namespace=shop 1 rule 200 firing' }).waitFor()
+  await page.getByLabel('Filter by label').fill('namespace=bank')
+  await expect.poll(() => page.locator(CARDS).count()).toBe(1)
+  await page.getByRole('button', { name: 'Silence PodDown' }).click()
+  await page.getByRole('button', { name: 'for 1 hour' }).click()
+  await page.getByRole('button', { name: 'Firing 200', exact: true }).waitFor()
+
+  await page.getByRole('button', { name: 'Rules 60' }).click()
+  await page.getByRole('button', { name: 'hosts in web 30 rules' }).click()
+  await expect.poll(() => page.locator(CARDS).count()).toBe(30)
   expectNoErrors(page)
 })

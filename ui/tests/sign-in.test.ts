@@ -147,6 +147,7 @@ test('an editor creates dashboards, rules and silences in the team’s folder an
   // Other nodes list a new rule only after they have polled the bucket, so the page refreshes itself.
   await visit(page, 'alerts?view=all&new=1&refresh=2s&q=up == 0')
   await page.getByLabel('Name', { exact: true }).fill('ShopDown')
+  await page.getByText('No route leads these labels to a receiver of yours.').waitFor()
   await button(page, 'Save').click()
   await page.getByText('Evaluated with the permissions of shop-editor').waitFor()
 

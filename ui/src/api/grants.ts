@@ -18,7 +18,7 @@ export interface Grant extends AccessPolicy {
   /** `*` stands for all tenants. */
   tenant: string
   /** Service tokens have no role. */
-  role: 'viewer' | 'editor' | 'admin' | null
+  role: 'viewer' | 'responder' | 'editor' | 'admin' | null
   permissions: string[]
   /** Paths of dashboard folders and rule namespaces; empty for all. */
   folders: string[]

@@ -102,6 +102,14 @@ export const previewRouting = (config?: ManagerText, labels?: Labels, signal?: A
     { method: 'POST', headers: JSON_BODY, body: JSON.stringify({ config, labels }), signal },
   )
 
+/** The receivers that would get the alert of a rule with these labels, as far as the caller may see them. */
+export const fetchReceiversOf = (labels: Labels, signal?: AbortSignal) =>
+  getJson<Pick<Receiver, 'name' | 'discards'>[]>(
+    'alertmanager/api/v2/receivers',
+    { labels: JSON.stringify(labels) },
+    { signal },
+  )
+
 export interface TestResult {
   integration: string
   status: 'ok' | 'failed'

@@ -1,8 +1,10 @@
 // The folders in which a user can save rules, and the access policies with which those rules run.
 
+import { unquoted } from '../language/tokens'
 import { documentName } from '../state/documentName'
 import type { RuleGroup } from './alerts'
 import { isUnrestricted, type AccessPolicy, type RuleFolder } from './grants'
+import type { Labels } from './series'
 
 const isSameList = (one: string[], other: string[]) =>
   one.length === other.length && one.every((item) => other.includes(item))
@@ -11,6 +13,19 @@ export const isSamePolicy = (one: AccessPolicy, other: AccessPolicy): boolean =>
   isSameList(one.selectors, other.selectors) && isSameList(one.hidden, other.hidden)
 
 export const policyOf = ({ owner }: Pick<RuleGroup, 'owner'>): AccessPolicy => owner ?? { selectors: [], hidden: [] }
+
+/** The labels that all alerts under `policy` have, because each of its selectors demands the same value. */
+export function fixedLabelsOf({ selectors }: AccessPolicy): Labels {
+  const [first, ...others] = selectors.map((selector) => {
+    const matchers = [...selector.matchAll(/(\w+)\s*(=~|!~|!=|=)\s*("(?:[^"\\]|\\.)*")/g)]
+    return new Map(
+      matchers.flatMap(([, name = '', op, value = '']) => (op === '=' ? [[name, unquoted(value)] as const] : [])),
+    )
+  })
+  return Object.fromEntries(
+    [...(first ?? [])].filter(([name, value]) => others.every((one) => one.get(name) === value)),
+  )
+}
 
 /** Whether `policy` surely permits all streams of `other`. */
 export const coversStreams = (policy: AccessPolicy, other: AccessPolicy): boolean =>

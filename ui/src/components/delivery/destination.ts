@@ -22,7 +22,20 @@ function parseMatcher(text: string) {
   }
 }
 
-export function destinationOf(root: RouteNode, labels: Labels): Destination {
+/** Labels that routes also find under OpenTelemetry's name, and the other way round. */
+const ALIASED = ['namespace', 'cluster', 'pod', 'container']
+
+function withAliases(labels: Labels): Labels {
+  const added = ALIASED.flatMap((name) => {
+    const names = [name, `k8s_${name}_name`]
+    const value = names.map((one) => labels[one]).find(Boolean)
+    return value ? names.map((one) => [one, value] as const) : []
+  })
+  return { ...Object.fromEntries(added), ...labels }
+}
+
+export function destinationOf(root: RouteNode, own: Labels): Destination {
+  const labels = withAliases(own)
   const dependsOn = new Set<string>()
   function receiversOf(node: RouteNode): string[] {
     const matchers = node.matchers.map(parseMatcher)

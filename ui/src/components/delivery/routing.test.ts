@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import type { RouteNode } from '../../api/routing'
+import { destinationOf } from './destination'
 import { intervalText, isMuted, labelsOf, labelsText, timingText } from './routing'
 
 test('labels are read as people type them', () => {
@@ -8,6 +9,13 @@ test('labels are read as people type them', () => {
   expect(labelsOf(labelsText(labels))).toEqual(labels)
   expect(labelsOf('  ')).toEqual({})
   for (const wrong of ['severity', 'a="b', '=b', 'a b=c']) expect(() => labelsOf(wrong)).toThrow('severity=page')
+})
+
+test('a route finds a missing label under its alias, as on the server', () => {
+  const shop = { matchers: ['namespace="shop"'], receiver: 'shop', routes: [] }
+  const root = { matchers: [], receiver: 'default', routes: [shop] } as unknown as RouteNode
+  expect(destinationOf(root, { k8s_namespace_name: 'shop' }).receivers).toEqual(['shop'])
+  expect(destinationOf(root, { k8s_namespace_name: 'shop', namespace: 'bank' }).receivers).toEqual(['default'])
 })
 
 test('intervals and timing are words', () => {

@@ -4,6 +4,7 @@
   import { asApiError } from '../../api/client'
   import { fetchManagedAlerts, fetchManagerConfig, type ManagedAlert } from '../../api/routing'
   import { session } from '../../api/session.svelte'
+  import CutNote from '../../components/CutNote.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import Icon from '../../components/Icon.svelte'
   import AlertOffers from '../../components/integrations/AlertOffers.svelte'
@@ -13,6 +14,7 @@
   import { go, href, route } from '../../state/route.svelte'
   import Acknowledge from './Acknowledge.svelte'
   import { withCausesFirst } from './causes'
+  import ListSection from './ListSection.svelte'
   import Manager from './Manager.svelte'
   import Noise from './Noise.svelte'
   import Notifications from './Notifications.svelte'
@@ -21,10 +23,15 @@
   import RuleEditor from './RuleEditor.svelte'
   import { rulesOf, unsilenced, withPostedAlerts, type FoundRule } from '../../api/alertRules'
   import { stateRank, titlesOf } from './rule'
+  import { alertsOf, byGroup, byLabel, filtered, filterOf, type Section } from './sections'
   import SilenceEditor from './SilenceEditor.svelte'
   import SilenceList from './SilenceList.svelte'
   import { SUGGESTIONS, type RuleDraft } from './suggestions'
   import Tabs from './Tabs.svelte'
+
+  /** Cards up to which all sections are open, and values of a label that get a section. */
+  const OPEN_CARDS_MAX = 50
+  const VALUES_MAX = 200
 
   let wanted = $state('')
   let draft = $state.raw<RuleDraft | undefined>()
@@ -38,7 +45,6 @@
   const rules = $derived(rulesOf(groups.data ?? []))
   const ruleTexts = $derived(JSON.stringify(rules.map(({ definition }) => definition)))
   const listed = $derived(withPostedAlerts(rules, groups.data || groups.error ? (managed.data ?? []) : []))
-  const titles = $derived(titlesOf(listed))
   const alerting = $derived(listed.filter(({ rule }) => rule.type === 'alerting' && rule.state !== 'inactive'))
   const active = $derived((silences.data ?? []).filter((silence) => silence.status.state !== 'expired'))
   const counts = $derived({
@@ -56,13 +62,37 @@
   )
   const problems = $derived([...(config.data?.problems ?? []), ...(config.data?.onCallProblems ?? [])])
   const isOverRules = $derived(view === 'active' || view === 'all')
+  const filter = $derived.by(() => {
+    try {
+      return { matchers: view === 'active' ? filterOf(route.get('filter')) : [], fault: '' }
+    } catch (error) {
+      return { matchers: [], fault: (error as Error).message }
+    }
+  })
   const shown = $derived(
-    (view === 'active' ? alerting : rules)
+    (view === 'active' ? filtered(alerting, filter.matchers) : rules)
       .filter(({ rule, group }) =>
         `${rule.name} ${group?.name ?? ''} ${rule.query}`.toLowerCase().includes(wanted.toLowerCase()),
       )
       .toSorted((a, b) => stateRank(a.rule) - stateRank(b.rule)),
   )
+  const by = $derived(view === 'active' ? route.get('by') : '')
+  const labelNames = $derived([...new Set([by, ...alertsOf(alerting).flatMap(({ labels }) => Object.keys(labels))])])
+  const allSections = $derived.by((): Section[] => {
+    if (view !== 'active') return byGroup(shown)
+    if (by) return byLabel(shown, by)
+    return shown.length > 0 ? [{ key: '', title: '', scope: [], rules: shown }] : []
+  })
+  const sections = $derived(by ? allSections.slice(0, VALUES_MAX) : allSections)
+  const cards = $derived(sections.flatMap((section) => section.rules))
+  const titles = $derived(titlesOf(by ? cards : listed))
+  /** Each card searches these for each of its alerts, so those without an inhibition or acknowledgement are left out. */
+  const notable = $derived.by(() => {
+    const inhibitors = new Set((managed.data ?? []).flatMap(({ status }) => status.inhibitedBy))
+    return (managed.data ?? []).filter(
+      (one) => one.acknowledgement || one.status.inhibitedBy.length > 0 || inhibitors.has(one.fingerprint),
+    )
+  })
 
   async function unsilence(id: string): Promise<void> {
     try {
@@ -95,6 +125,26 @@
     <Tabs {view} {counts}>
       {#if isOverRules}
         <input class="input" type="search" placeholder="Find a rule" aria-label="Find a rule" bind:value={wanted} />
+      {/if}
+      {#if view === 'active'}
+        <input
+          class="input"
+          type="search"
+          placeholder="Filter: namespace=shop"
+          aria-label="Filter by label"
+          value={route.get('filter')}
+          oninput={(event) => go({ view, filter: event.currentTarget.value || null }, { replace: true })}
+        />
+        <select
+          class="input"
+          aria-label="Group by"
+          value={by}
+          onchange={(event) => go({ view, by: event.currentTarget.value || null })}
+        >
+          {#each new Set(['', ...labelNames.toSorted()]) as name (name)}
+            <option value={name}>{name ? `By ${name}` : 'By rule'}</option>
+          {/each}
+        </select>
       {/if}
       <span class="gap"></span>
       {#if view === 'silences' && session.can('silences')}
@@ -131,22 +181,30 @@
         }}
       />
     {/if}
-    {#each withCausesFirst(shown, managed.data ?? []) as { found, isEffect } (found.key)}
-      <RuleCard
-        {found}
-        title={titles.get(found.key) ?? ''}
-        {isEffect}
-        silences={active}
-        managed={managed.data ?? []}
-        edit={(copy) => (editedRule = found.group && { found, copy })}
-        config={config.data}
-        unsilence={(id) => void unsilence(id)}
-        changed={() => groups.again()}
-        silenced={() => silences.again()}
-      />
+    {#if filter.fault}<p class="level-warn problem" role="status">{filter.fault}</p>{/if}
+    {#each sections as section (section.key)}
+      {@const hasOpenCard = section.rules.some(({ key }) => key === route.get('alert'))}
+      <ListSection {section} isOpenAtFirst={cards.length <= OPEN_CARDS_MAX || sections.length === 1 || hasOpenCard}>
+        {#each withCausesFirst(section.rules, notable) as { found, isEffect } (found.key)}
+          <RuleCard
+            {found}
+            title={titles.get(found.key) ?? ''}
+            {isEffect}
+            silences={active}
+            scope={[...filter.matchers, ...section.scope]}
+            managed={notable}
+            edit={(copy) => (editedRule = found.group && { found, copy })}
+            config={config.data}
+            unsilence={(id) => void unsilence(id)}
+            changed={() => groups.again()}
+            silenced={() => silences.again()}
+          />
+        {/each}
+      </ListSection>
     {:else}
       {#if groups.data}
-        {#if rules.length > 0 || wanted}
+        {#if filter.matchers.length > 0}<p class="none">No alert matches the filter.</p>
+        {:else if rules.length > 0 || wanted}
           <p class="none">{wanted ? 'No rule matches the search.' : 'No alerts are firing.'}</p>
         {:else if !session.can('rules')}<p class="none">There are no rules that you can see.</p>
         {:else}
@@ -163,6 +221,7 @@
         {/if}
       {/if}
     {/each}
+    {#if by}<CutNote max={VALUES_MAX} total={allSections.length} what="values" hint="Filter to find the others." />{/if}
     <!-- Rules for hosts are often the first ones, and say nothing of the application. -->
     {#if rules.length > 0 && !wanted && session.can('rules') && !rules.some(({ rule }) => rule.condition?.language === 'logql')}
       <div class="first">
@@ -224,6 +283,9 @@
   input {
     flex: 1 1 100px;
     max-width: 280px;
+  }
+  select {
+    max-width: 200px;
   }
   .problem {
     margin-bottom: 8px;

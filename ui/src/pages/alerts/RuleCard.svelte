@@ -1,6 +1,13 @@
 <!-- A rule with its alerts, one by one, and what can be done with it. -->
 <script lang="ts">
-  import { changeRule, type ActiveAlert, type GroupAddress, type RuleDefinition, type Silence } from '../../api/alerts'
+  import {
+    changeRule,
+    type ActiveAlert,
+    type GroupAddress,
+    type RuleDefinition,
+    type Silence,
+    type SilenceMatcher,
+  } from '../../api/alerts'
   import { asApiError } from '../../api/client'
   import { NEW_ERRORS } from '../../api/errors'
   import type { ManagedAlert, ManagerConfig } from '../../api/routing'
@@ -17,7 +24,7 @@
   import { HOUR_MS } from './lengths'
   import RuleChart from './RuleChart.svelte'
   import SentTo from '../../components/delivery/SentTo.svelte'
-  import { endOf } from './silence'
+  import { endOf, equalMatchers } from './silence'
   import SilenceMenu from './SilenceMenu.svelte'
   import { labelsText as pairsText } from '../../components/delivery/routing'
   import { judged, type JudgedAlert, type ListedRule } from '../../api/alertRules'
@@ -30,6 +37,8 @@
     title: string
     /** Whether the card stands below that of the alert which inhibits it. */
     isEffect: boolean
+    /** The conditions by which the alerts of the card were chosen among those of the rule. */
+    scope: SilenceMatcher[]
     config: ManagerConfig | undefined
     silences: Silence[]
     /** The alerts that the Alertmanager knows. */
@@ -40,7 +49,7 @@
     changed: () => void
     silenced: () => void
   }
-  let { found, title, isEffect, config, silences, managed, edit, unsilence, changed, silenced }: Props = $props()
+  let { found, title, isEffect, scope, config, silences, managed, edit, unsilence, changed, silenced }: Props = $props()
 
   /** Alerts that are shown of a rule that is not open. */
   const SHOWN_MAX = 5
@@ -96,8 +105,9 @@
   /** The notifications about alerts with these labels. */
   const notificationsUrl = (labels: Labels) => href('alerts', { view: 'notifications', labels: pairsText(labels) })
 
-  function acknowledgeUrl(labels: Labels): string {
-    const matchers = Object.entries(labels).map(([name, value]) => ({ name, value, isRegex: false }))
+  /** The page for the alert with `labels`, or for all alerts of the card. */
+  function acknowledgeUrl(labels?: Labels): string {
+    const matchers = labels ? equalMatchers(labels) : [...equalMatchers(commonLabels(rule)), ...scope]
     return href('alerts', { view: 'acknowledge', labels: `{${matchersText(matchers)}}` })
   }
 
@@ -152,13 +162,14 @@
     {#if main?.value}<AlertValue {rule} alert={main} />{/if}
     {#if group}<a class="button small" href={exploreUrl(alerts[0]?.alert)}>Explore</a>{/if}
     {#if isFiring && (canSilence || takers.every(Boolean))}
-      <a class="button small" href={acknowledgeUrl(commonLabels(rule))}>
+      <a class="button small" href={acknowledgeUrl()}>
         {takers.every(Boolean) ? `Acknowledged by ${[...new Set(takers)].join(', ')}` : 'Acknowledge'}
       </a>
     {/if}
     {#if mutedBy && canSilence}<button class="button small" onclick={() => unsilence(mutedBy.id)}>Unsilence</button>
     {:else if alerts.length > 0 && canSilence}
-      <SilenceMenu label="Silence {rule.name}" labels={commonLabels(rule)} done={silenced} />
+      {@const open = alerts.flatMap(({ alert, silence }) => (silence ? [] : [alert.labels]))}
+      <SilenceMenu label="Silence {rule.name}" alerts={open} rule={commonLabels(rule)} done={silenced} />
     {/if}
     <Menu label="More about {rule.name}" align="right" small>
       {#snippet button()}<Icon name="more" size={14} />{/snippet}
@@ -255,7 +266,7 @@
               Unsilence
             </button>
           {:else if alerts.length > 1 && canSilence}
-            <SilenceMenu label="Silence only {labelsText(alert)}" labels={alert.labels} done={silenced} />
+            <SilenceMenu label="Silence only {labelsText(alert)}" alerts={[alert.labels]} done={silenced} />
           {/if}
         </li>
       {/each}

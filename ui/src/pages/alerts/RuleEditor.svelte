@@ -7,7 +7,14 @@
   import { expandRateInterval } from '../../api/prometheus'
   import { query as ask } from '../../api/query.svelte'
   import type { ManagerConfig } from '../../api/routing'
-  import { defaultFolder, groupNameFor, isSamePolicy, namespaceIn, policyOf } from '../../api/ruleFolders'
+  import {
+    defaultFolder,
+    fixedLabelsOf,
+    groupNameFor,
+    isSamePolicy,
+    namespaceIn,
+    policyOf,
+  } from '../../api/ruleFolders'
   import { session } from '../../api/session.svelte'
   import Dialog from '../../components/Dialog.svelte'
   import Editor from '../../components/Editor.svelte'
@@ -27,6 +34,7 @@
   import ReceiverChoice from '../../components/delivery/ReceiverChoice.svelte'
   import { DURATION } from '../../components/delivery/routing'
   import type { RuleDraft } from './suggestions'
+  import TeamDestination from './TeamDestination.svelte'
   import { unitOfRule } from './value'
 
   interface Props {
@@ -114,7 +122,7 @@
   let fault = $state('')
   const fixedLabels = $derived.by(() => {
     try {
-      return commonLabels({ name, labels: written().labels ?? {} })
+      return { ...(policy && fixedLabelsOf(policy)), ...commonLabels({ name, labels: written().labels ?? {} }) }
     } catch {
       // A line is half typed.
       return undefined
@@ -232,6 +240,7 @@
   </div>
   {#if config && !isRecorded}
     <ReceiverChoice {config} labels={fixedLabels} bind:receiver bind:this={receiverChoice} />
+  {:else if fixedLabels && !isRecorded && !session.readsAllData}<TeamDestination labels={fixedLabels} />
   {/if}
   {#if !isRecorded}
     <label>

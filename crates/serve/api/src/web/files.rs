@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-7f13d78d5fe0";
+pub const VERSION: &str = "v-2efe704e32db";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[

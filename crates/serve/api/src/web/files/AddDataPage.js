@@ -1,1 +1,1 @@
-import{Gn as e,jn as t,kn as n,rr as r}from"./app.js";import i from"./AddData.js";var a=t(`<div class="page svelte-13jd5av"><!></div>`);function o(t){var o=a(),s=e(o);i(s,{}),r(o),n(t,o)}export{o as default};
+import{An as e,Kn as t,Mn as n,ir as r}from"./app.js";import i from"./AddData.js";var a=n(`<div class="page svelte-13jd5av"><!></div>`);function o(n){var o=a(),s=t(o);i(s,{}),r(o),e(n,o)}export{o as default};

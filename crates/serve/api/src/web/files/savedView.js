@@ -1,1 +1,1 @@
-import{Ot as e,Q as t,U as n,jt as r}from"./app.js";import{i}from"./documents.js";async function a(a){try{let{content:t}=await i(`view`,a);e(`${r}ui/${t.address}`)}catch(e){n.show(`The view could not be opened: ${t(e).message}`)}}export{a as t};
+import{G as e,I as t,Mt as n,kt as r}from"./app.js";import{i}from"./documents.js";async function a(a){try{let{content:e}=await i(`view`,a);r(`${n}ui/${e.address}`)}catch(n){t.show(`The view could not be opened: ${e(n).message}`)}}export{a as t};
