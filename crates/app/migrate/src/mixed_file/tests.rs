@@ -65,3 +65,21 @@ fn a_size_limit_in_a_section_of_trefoil_ends_only_the_default_retention_period()
         assert_eq!(period.ns(), days * base::unit::DAY_NS, "{text}");
     }
 }
+
+#[test]
+fn the_settings_of_alerting_work_in_both_styles() {
+    let settings = "global: {evaluation_interval: 15s}, alertmanager: {fallback_config_file: am.yml}";
+    for (other, port) in
+        [("scrape_configs: []", 9090), ("common: {path_prefix: data}", 3100), ("trefoil: {}", 3100)]
+    {
+        let LoadedConfig { config, warnings, .. } = load_text(&format!("{{{settings}, {other}}}"), None, &[]);
+        assert_eq!(config.server.http_listen_port, port);
+        assert_eq!(config.ruler.evaluation_interval.ns(), 15 * base::unit::SECOND_NS, "{other}");
+        assert_eq!(config.alertmanager.fallback_config_file, "am.yml", "{other}");
+        assert!(!warnings.iter().any(|warning| warning.contains("unknown key")), "{warnings:?}");
+    }
+    let misspelt = config::yaml::parse("{global: {}, alertmanager: {alertmanagers: [{}]}}").unwrap();
+    assert!(
+        crate::effect::check(&crate::product::translate(Product::Prometheus, &misspelt).effects).is_err()
+    );
+}

@@ -135,6 +135,8 @@ pub const OTHER_KEYS: &Table<'_> = &[
     ("ruler.evaluation", not_needed("rules are evaluated in this process")),
     ("ruler.remote_write.config_refresh_period", NOT_NEEDED),
     ("ruler.remote_write.client", used_as("ruler.remote_write.clients.default")),
+    ("global.evaluation_interval", used_as("ruler.evaluation_interval")),
+    ("global.rule_query_offset", used_as("limits_config.ruler_evaluation_delay_duration")),
     ("ruler.wal", OWN_METRICS),
     ("ruler.wal_cleaner", OWN_METRICS),
     ("ruler.for_grace_period", ignored("restored alerts fire as soon as `for` has passed")),

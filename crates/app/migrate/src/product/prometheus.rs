@@ -23,8 +23,7 @@ pub const KEYS: &Table<'_> = &[
     (
         "alertmanager",
         refused(
-            "Prometheus has no such key; to use the built-in Alertmanager with a file of Prometheus, remove the key and pass \
-             --set alertmanager.fallback_config_file=FILE",
+            "this section configures the built-in Alertmanager; name other Alertmanagers in alerting.alertmanagers",
         ),
     ),
     ("remote_write", used_as("remote_write")),
@@ -69,7 +68,13 @@ pub const RETENTION_OFF: &str = "metrics are kept forever, not for Prometheus' d
 /// Removes the sections that only Trefoil has from `file`, and returns them.
 pub fn take_own_sections(file: &mut Value) -> Value {
     let names = Config::SETTINGS.iter().map(|setting| setting.name);
-    let own = names.filter(|name| KEYS.iter().all(|(key, _)| key != name));
+    // A section `alerting` under the wrong name would send no alert.
+    let is_alerting = |keys: &serde_json::Map<String, Value>| {
+        ["alertmanagers", "static_configs"].iter().any(|key| keys.contains_key(*key))
+    };
+    let is_built_in = file["alertmanager"].as_object().is_some_and(|keys| !is_alerting(keys));
+    let own = names
+        .filter(|name| KEYS.iter().all(|(key, _)| key != name) || (*name == "alertmanager" && is_built_in));
     Value::Object(own.filter_map(|name| Some((name.to_owned(), tree::take(file, name)?))).collect())
 }
 
