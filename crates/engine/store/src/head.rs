@@ -53,6 +53,8 @@ const SHARDS: usize = 16;
 
 /// Streams that a query can look at without a compute thread.
 const QUICK_STREAMS: usize = 256;
+/// Series of a metric whose labels are matched in about the time that waking a compute thread and the caller takes.
+const QUICK_METRIC_STREAMS: usize = 2048;
 /// Label names or values that a query can list without a compute thread.
 pub const QUICK_TEXTS: usize = 1024;
 
@@ -283,7 +285,7 @@ impl Head {
             return None;
         }
         let read = self.lists.try_lock()?;
-        if !self.has_few_new_streams(&read) || !read.lists.has_few(matchers, QUICK_STREAMS) {
+        if !self.has_few_new_streams(&read) || !read.lists.has_few(matchers, QUICK_METRIC_STREAMS) {
             return None;
         }
         let ids = self.with_lists(read, |lists| lists.matching(matchers));

@@ -46,7 +46,7 @@ use crate::head::Head;
 use crate::key_index::{RowConditions, find_blocks};
 use base::{ByteBudget, Error, Lease, Result};
 pub use estimate::estimate;
-use futures_util::{StreamExt as _, TryStreamExt as _};
+use futures_util::{FutureExt as _, StreamExt as _, TryStreamExt as _};
 use model::select::held_bytes;
 use model::{
     Deletion, Deletions, Run, RunStats, RunStream, ScanStats, Selection, Stream, StreamQuery, StreamStats,
@@ -54,6 +54,7 @@ use model::{
 pub use read_order::ReadOrder;
 pub use row_hash::hash_bodies;
 pub use row_sources::{RowSource, row_sources};
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use stream_table::StreamTable;
 use tokio::sync::mpsc;
@@ -81,7 +82,8 @@ pub fn select(engine: Arc<Engine>, selection: Selection, deletions: Deletions) -
         None => deletions,
     };
     let (sender, receiver) = mpsc::channel(QUEUED_RUNS);
-    let scan = ::task::spawn_job("scan", async move {
+    let may_be_short = selection.signal == model::Signal::Sample;
+    let mut scan = Box::pin(async move {
         let errors = sender.clone();
         // Other nodes and the cache of results count without deletions.
         let pieces =
@@ -96,7 +98,14 @@ pub fn select(engine: Arc<Engine>, selection: Selection, deletions: Deletions) -
             let _ = errors.send(Err(error)).await;
         }
     });
-    let runs = RunReceiver { receiver, runs: Vec::new().into_iter(), scan: Some(scan) };
+    // A few recent series are read without waiting for anything, in less time than a task would take to wake another thread.
+    let begun = may_be_short.then(|| AssertUnwindSafe(scan.as_mut()).catch_unwind().now_or_never()).flatten();
+    let scan = match begun {
+        None => Some(::task::spawn_job("scan", scan)),
+        Some(Ok(())) => None,
+        Some(Err(_)) => return Box::pin(futures_util::stream::iter([Err(Error::bug("a scan panicked"))])),
+    };
+    let runs = RunReceiver { receiver, runs: Vec::new().into_iter(), scan };
     Box::pin(futures_util::stream::unfold(runs, |mut runs| async move {
         let next = runs.next().await?;
         Some((next, runs))

@@ -209,7 +209,9 @@ impl QueryRun<'_> {
         let (query, memory) = (self.query.clone(), OperandMemory::new(self.fetcher.budget.lease(0)?));
         let samples_max = self.fetcher.samples_max;
         let sample_steps = data.samples().saturating_mul(u64::from(evaluation.steps.count()));
-        let is_short = is_simple(&evaluation.expr)
+        // Matching costs more for each sample than a function does. Nearly all rules are such small instant queries.
+        let allows_operators = evaluation.steps.count() == 1 && data.samples() <= SHORT_JOB_SAMPLES;
+        let is_short = is_simple(&evaluation.expr, allows_operators)
             && !data.has_sharded_calls()
             && sample_steps <= SHORT_JOB_SAMPLE_STEPS;
         let evaluate = move || {
@@ -242,13 +244,17 @@ impl QueryRun<'_> {
     }
 }
 
-/// Whether an expression is a selector, or a function or an aggregation of one. The time for it depends on the number of samples and
-/// steps alone.
-fn is_simple(expr: &Expr) -> bool {
+/// Whether an expression has only selectors, functions, aggregations and, if allowed, operators. The time for it depends on the number
+/// of samples and steps alone.
+fn is_simple(expr: &Expr, allows_operators: bool) -> bool {
+    let is_simple = |inner: &Expr| is_simple(inner, allows_operators);
     match expr {
         Expr::Selector(_) | Expr::Range(_) | Expr::Number(_) => true,
         Expr::Aggregation(aggregation) => is_simple(&aggregation.inner),
         Expr::Call(call) => call.args.iter().all(is_simple),
+        Expr::Paren(paren) => is_simple(&paren.expr),
+        Expr::Unary(unary) => is_simple(&unary.expr),
+        Expr::Binary(binary) => allows_operators && is_simple(&binary.left) && is_simple(&binary.right),
         _ => false,
     }
 }
