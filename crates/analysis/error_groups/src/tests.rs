@@ -412,6 +412,39 @@ async fn filters_find_errors_beyond_the_limits_of_the_list() {
     assert!(list.errors.len() == 500 && list.errors.iter().any(|group| group.message == "rare"));
 }
 
+/// A store whose rows have all arrived just now.
+struct AllLate(Arc<dyn Select>);
+
+impl Select for AllLate {
+    fn select(&self, selection: model::Selection) -> model::RunStream {
+        self.0.select(selection)
+    }
+
+    fn streams(&self, query: model::StreamQuery) -> BoxFuture<'_, Result<Vec<model::StreamStats>>> {
+        self.0.streams(model::StreamQuery { arrived_within_ns: None, ..query })
+    }
+}
+
+#[tokio::test]
+async fn an_error_is_new_for_fifteen_minutes_after_its_late_arrival() {
+    let (mut world, mut watch, none) = (World::new(), Watch::default(), Marks::new());
+    world.line("shop", ago(2000), "daily", &[]).await;
+    world.line("shop", ago(100), "fine", &[("detected_level", "info")]).await;
+    assert_eq!(world.news(&mut watch, &none, ago(1)).await, [""; 0]);
+    for (minutes, line) in [(60, "daily"), (60, "once"), (60, "lasting"), (1, "lasting")] {
+        world.line("shop", ago(minutes), line, &[]).await;
+    }
+    let prompt = world.reader.stores.logs.clone();
+    world.reader.stores.logs = Arc::new(AllLate(prompt.clone()));
+    let mut news = world.news(&mut watch, &none, ago(0)).await;
+    assert_eq!(world.news(&mut Watch::default(), &none, ago(0)).await, news, "after a restart");
+    world.reader.stores.logs = prompt;
+    assert_eq!(world.news(&mut watch, &none, ago(-14)).await, news);
+    assert_eq!(world.news(&mut watch, &none, ago(-16)).await, [""; 0]);
+    news.sort();
+    assert_eq!(news, ["new lasting", "new once"]);
+}
+
 #[tokio::test]
 async fn news_are_new_or_returned_errors() {
     let (world, mut watch, none) = (World::new(), Watch::default(), Marks::new());

@@ -1,6 +1,6 @@
 //! Finds errors that are new or have returned, for an alert.
 //!
-//! A call reads only the last minutes. It looks further back only for groups that it has not seen before, so a [`Watch`] that is
+//! A call reads only the last minutes, and the times of rows that have arrived late. It looks further back only for groups that it has not seen before, so a [`Watch`] that is
 //! lost in a restart finds the same errors again.
 
 use crate::group::GroupStats;
@@ -10,12 +10,16 @@ use crate::{Aliases, Query, Reader, Request};
 use base::Result;
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, MS_NS, SECOND_NS};
 use model::service::ServiceId;
-use model::{BoxFuture, TimeRange};
+use model::{BoxFuture, Signal, StreamQuery, TimeRange};
 use std::collections::{BTreeMap, HashMap};
 
 /// Time for which a new or regressed error is reported.
 const NEWS_NS: i64 = 15 * MINUTE_NS;
-/// Time that is read again, for data that arrives late.
+/// Age of late rows beyond which they are history, such as that of an import.
+const LATE_NS_MAX: i64 = DAY_NS;
+/// Late rows that lie closer together are read as one range, because each range costs a look-back.
+const LATE_GAP_NS: i64 = HOUR_NS;
+/// Time that is read again, so that the usual delays cost no further read.
 const OVERLAP_NS: i64 = 2 * MINUTE_NS;
 /// Data newer than this is not read yet, because an exception in a log line must be matched with its span, which arrives later.
 const DELAY_NS: i64 = 15 * SECOND_NS;
@@ -69,11 +73,25 @@ struct KnownError {
     regressed_mark_ms: Option<i64>,
 }
 
+/// One read of a call.
+#[derive(Clone, Copy)]
+struct Pass {
+    range: TimeRange,
+    /// Time before the range in which the watch has seen every error.
+    watched_ns: i64,
+    is_late: bool,
+    now_ns: i64,
+}
+
 /// The errors of one tenant that earlier calls of [`Reader::news`] have seen.
 #[derive(Debug, Default)]
 pub struct Watch {
     /// The time that was read without a gap.
     read: Option<TimeRange>,
+    /// Time of the newest look for late rows.
+    asked_ns: Option<i64>,
+    /// Times at which errors were found in late rows, by their ids. Such news last from then on.
+    arrived_ms: HashMap<String, i64>,
     /// Errors that were seen, by the id that their group had at that time.
     known: HashMap<String, KnownError>,
     news: BTreeMap<String, News>,
@@ -129,12 +147,14 @@ impl Watch {
     }
 
     fn forget(&mut self, marks: &Marks, now_ns: i64) {
-        self.news.retain(|_, news| {
+        let oldest_ms = now_ns.saturating_sub(NEWS_NS) / MS_NS;
+        self.arrived_ms.retain(|_, arrived_ms| *arrived_ms > oldest_ms);
+        self.news.retain(|id, news| {
             let is_open = match marks::of_error(marks, &news.aliases) {
                 Some(mark) => mark.state == MarkState::Resolved && mark.time_ms < news.since_ms,
                 None => news.reason == Reason::New,
             };
-            is_open && news.since_ms > now_ns.saturating_sub(NEWS_NS) / MS_NS
+            is_open && (news.since_ms > oldest_ms || self.arrived_ms.contains_key(id))
         });
         let mut oldest_ns = now_ns.saturating_sub(KNOWN_NS);
         if self.known.len() > KNOWN_MAX {
@@ -152,7 +172,7 @@ fn regressed_mark_ms(group: &GroupStats) -> Option<i64> {
 }
 
 impl Reader {
-    /// The errors that have begun or returned within 15 minutes before `now_ns`, without ignored ones. Call it each minute.
+    /// The errors that have begun, returned or arrived within 15 minutes before `now_ns`, without ignored ones. Call it each minute.
     ///
     /// # Errors
     /// The errors of [`Reader::list`]. The next call then reads the same time again.
@@ -171,45 +191,105 @@ impl Reader {
             let (oldest_ns, end_ns) = (now_ns.saturating_sub(NEWS_NS), now_ns.saturating_sub(DELAY_NS));
             let read = watch.read.filter(|read| (oldest_ns..=end_ns).contains(&read.end_ns));
             let start_ns = read.map_or(oldest_ns, |read| read.end_ns.saturating_sub(OVERLAP_NS));
-            let range = TimeRange::new(start_ns, end_ns);
-            let mut collector = self.collect(&Request::new(range), marks, None).await?;
-            let seen: Vec<(String, Option<i64>)> =
-                collector.groups.values().map(|group| (group.id.clone(), regressed_mark_ms(group))).collect();
-            collector.groups.retain(|_, group| {
-                let known = watch.known(group);
-                let has_returned = regressed_mark_ms(group)
-                    .is_some_and(|ms| known.is_none_or(|known| known.regressed_mark_ms != Some(ms)));
-                let may_be_open = group.mark.is_none() || marks::inherited(marks, &group.aliases).is_some();
-                group.count > 0 && (has_returned || (known.is_none() && may_be_open))
-            });
-            let (mut collector, history) = self.look_back(collector, LOOK_BACK_PATIENCE_NS).await?;
-            // Continuing without a look-back would record the groups as known, and their alerts would be lost.
-            if let Some(error) = collector.look_back_failure.take_if(|_| history.covered_ns == 0) {
-                return Err(error);
-            }
-            watch.settled = collector.settle_former_marks(history.look_back);
-            watch.notes = collector.notes();
-            watch.forget(marks, now_ns);
             let read_since_ns = read.map_or(start_ns, |read| read.start_ns);
             let watched_ns = start_ns.saturating_sub(read_since_ns).min(KNOWN_NS);
-            for group in
-                collector.groups.values().filter(|group| group.mark.is_none() || group.returned_ns.is_some())
+            (watch.notes, watch.settled) = Default::default();
+            let recent = Pass { range: TimeRange::new(start_ns, end_ns), watched_ns, is_late: false, now_ns };
+            let mut seen = Box::pin(self.find_news(watch, marks, recent)).await?;
+            // Late rows can make a recent error look old. So they are looked for afterwards, and before that error counts as known.
+            let asked_ns = self.clock.now_ns();
+            let within_ns =
+                watch.asked_ns.map_or(NEWS_NS, |earlier_ns| (asked_ns - earlier_ns).max(0) + DELAY_NS);
+            for range in self
+                .late_ranges(TimeRange::new(now_ns.saturating_sub(LATE_NS_MAX), start_ns), within_ns)
+                .await?
             {
-                if let Some(returned_ns) = group.returned_ns {
-                    watch.add(group, Reason::Regressed, returned_ns, 0);
-                } else if history.is_new(group, &collector) {
-                    watch.add(group, Reason::New, group.first.ts_ns, history.covered_ns.max(watched_ns));
-                } else if watched_ns >= HOUR_NS && history.has_begun(group, range) {
-                    // The service has too many errors to look back, but this watch has seen each of them when it occurred.
-                    watch.add(group, Reason::New, group.first.ts_ns, watched_ns);
-                }
+                let late = Pass { range, watched_ns: 0, is_late: true, now_ns };
+                let earlier = Box::pin(self.find_news(watch, marks, late)).await?;
+                // An occurrence from before a resolution must not undo the note of its regression.
+                seen.splice(
+                    ..0,
+                    earlier.into_iter().filter(|(id, ms)| ms.is_some() || !watch.known.contains_key(id)),
+                );
             }
             for (id, regressed_mark_ms) in seen {
                 watch.known.insert(id, KnownError { seen_ns: now_ns, regressed_mark_ms });
             }
-            watch.read = Some(TimeRange::new(read_since_ns, end_ns));
+            (watch.read, watch.asked_ns) = (Some(TimeRange::new(read_since_ns, end_ns)), Some(asked_ns));
             watch.forget(marks, now_ns);
             Ok(watch.news.values().cloned().collect())
         })
+    }
+
+    /// Adds the news of one range to `watch`. Returns the id of each error in it, with the resolution after which it has returned.
+    async fn find_news(
+        &self,
+        watch: &mut Watch,
+        marks: &Marks,
+        pass: Pass,
+    ) -> Result<Vec<(String, Option<i64>)>> {
+        let Pass { range, watched_ns, is_late, now_ns } = pass;
+        let mut collector = self.collect(&Request::new(range), marks, None).await?;
+        let seen =
+            collector.groups.values().map(|group| (group.id.clone(), regressed_mark_ms(group))).collect();
+        collector.groups.retain(|_, group| {
+            let known = watch.known(group);
+            let has_returned = regressed_mark_ms(group)
+                .is_some_and(|ms| known.is_none_or(|known| known.regressed_mark_ms != Some(ms)));
+            let may_be_open = group.mark.is_none() || marks::inherited(marks, &group.aliases).is_some();
+            group.count > 0 && (has_returned || (known.is_none() && may_be_open))
+        });
+        let (mut collector, history) = self.look_back(collector, LOOK_BACK_PATIENCE_NS).await?;
+        // Continuing without a look-back would record the groups as known, and their alerts would be lost.
+        if let Some(error) = collector.look_back_failure.take_if(|_| history.covered_ns == 0) {
+            return Err(error);
+        }
+        watch.settled.extend(collector.settle_former_marks(history.look_back));
+        let notes = Vec::from_iter(collector.notes().into_iter().filter(|note| !watch.notes.contains(note)));
+        watch.notes.extend(notes);
+        watch.forget(marks, now_ns);
+        for group in
+            collector.groups.values().filter(|group| group.mark.is_none() || group.returned_ns.is_some())
+        {
+            if let Some(returned_ns) = group.returned_ns {
+                watch.add(group, Reason::Regressed, returned_ns, 0);
+            } else if history.is_new(group, &collector) {
+                watch.add(group, Reason::New, group.first.ts_ns, history.covered_ns.max(watched_ns));
+            } else if watched_ns >= HOUR_NS && history.has_begun(group, range) {
+                // The service has too many errors to look back, but this watch has seen each of them when it occurred.
+                watch.add(group, Reason::New, group.first.ts_ns, watched_ns);
+            }
+            if is_late {
+                watch.arrived_ms.insert(group.id.clone(), now_ns / MS_NS);
+            }
+        }
+        Ok(seen)
+    }
+
+    /// The parts of `range` with log lines or spans that have arrived within the last `within_ns`.
+    async fn late_ranges(&self, range: TimeRange, within_ns: i64) -> Result<Vec<TimeRange>> {
+        let mut ranges = Vec::new();
+        for tenant in &self.tenants {
+            for signal in [Signal::Line, Signal::Span] {
+                let all = StreamQuery::new(tenant.clone(), signal, range, self.memory.clone());
+                let late = self.stores[signal]
+                    .streams(StreamQuery { arrived_within_ns: Some(within_ns), ..all })
+                    .await?;
+                let runs = late.iter().flat_map(|stats| &stats.runs);
+                ranges.extend(runs.map(|run| {
+                    (run.min_ns.max(range.start_ns), run.max_ns.saturating_add(1).min(range.end_ns))
+                }));
+            }
+        }
+        ranges.retain(|(start_ns, end_ns)| start_ns < end_ns);
+        ranges.sort_unstable();
+        ranges.dedup_by(|next, kept| {
+            let is_near = next.0 <= kept.1 + LATE_GAP_NS;
+            if is_near {
+                kept.1 = kept.1.max(next.1);
+            }
+            is_near
+        });
+        Ok(ranges.into_iter().map(|(start_ns, end_ns)| TimeRange::new(start_ns, end_ns)).collect())
     }
 }
