@@ -32,6 +32,8 @@ export interface Integration {
   /** Names the exporter or SDK from which the metrics come. */
   description: string
   isRecognised: boolean
+  /** Whether its alerts read metrics that are computed for all services, and that have no history. */
+  isForAllServices: boolean
   /** Name of its dashboard. */
   dashboard: string | null
   alerts: OfferedAlert[]

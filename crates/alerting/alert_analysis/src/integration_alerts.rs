@@ -26,9 +26,16 @@ pub fn rule(alert: &Alert, threshold: Option<f64>, names: &StoredNames) -> Rule 
         alert: alert.name.clone(),
         expr: alert.expression(threshold, names),
         hold: alert.pending_period,
-        labels: [("severity".to_owned(), alert.severity.clone())].into(),
+        keep_firing_for: alert.keep_firing_for,
+        labels: alert
+            .labels
+            .clone()
+            .into_iter()
+            .chain([("severity".to_owned(), alert.severity.clone())])
+            .collect(),
         annotations: annotations
             .map(|(name, text)| (name.to_owned(), alert.text(text.trim(), threshold)))
+            .chain(alert.annotations.clone())
             .collect(),
         ..Rule::default()
     }

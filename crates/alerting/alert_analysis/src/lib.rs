@@ -2,6 +2,7 @@
 //! this crate.
 
 mod analyzer;
+mod computed;
 pub mod evidence;
 mod explanation;
 pub mod integration_alerts;

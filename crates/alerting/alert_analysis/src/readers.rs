@@ -15,27 +15,29 @@ use std::time::Duration;
 const MARKS_TIMEOUT: Duration = Duration::from_millis(500);
 
 impl Analyzer {
-    pub(crate) async fn diagnose(
-        &self,
-        engines: &Engines,
-        scope: &Scope,
-        range: TimeRange,
-    ) -> Result<Diagnosis> {
+    pub(crate) fn reader(&self, engines: &Engines, scope: &Scope) -> diagnosis_reader::Reader {
         let error_groups::Reader { stores, pool, clock, tenants, limits, memory, .. } =
             error_reader(engines, scope);
         let (integrations, is_restricted) = (self.integrations.clone(), !engines.policy().is_unrestricted());
         let of_tenants =
             |lookup: &ChangeLookup| tenants.iter().flat_map(|tenant| lookup(tenant, is_restricted)).collect();
         let changes = self.changes.as_ref().map(of_tenants).unwrap_or_default();
-        let reader =
-            diagnosis_reader::Reader { stores, pool, clock, tenants, limits, memory, integrations, changes };
+        diagnosis_reader::Reader { stores, pool, clock, tenants, limits, memory, integrations, changes }
+    }
+
+    pub(crate) async fn diagnose(
+        &self,
+        engines: &Engines,
+        scope: &Scope,
+        range: TimeRange,
+    ) -> Result<Diagnosis> {
         let request = diagnosis_reader::Request {
             range,
             environment: String::new(),
             namespace: String::new(),
             expected: self.marks_in_time(engines, scope, Subject::Finding).await.into_keys().collect(),
         };
-        reader.diagnose(&request).await
+        self.reader(engines, scope).diagnose(&request).await
     }
 
     /// The errors of `service` in `range`, whatever their state.

@@ -29,7 +29,7 @@ use tokio::time::{Instant, timeout_at};
 use versions::VersionChange;
 
 /// Longest time since the beginning of a failure that is looked at, and time before it for comparison.
-const WINDOW_NS: i64 = 15 * MINUTE_NS;
+pub(crate) const WINDOW_NS: i64 = 15 * MINUTE_NS;
 
 /// Time before the expression of an alert began to hold in which the failure began: it covers a window.
 const LEAD_NS: i64 = 2 * MINUTE_NS;

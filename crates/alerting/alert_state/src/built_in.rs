@@ -14,6 +14,7 @@ pub struct BuiltIn {
 impl BuiltIn {
     pub const GROUP_FROZEN: Self = Self { name: "RuleGroupFrozen", severity: "critical" };
     pub const GROUP_NOT_EVALUATED: Self = Self { name: "RuleGroupNotEvaluated", severity: "critical" };
+    pub const RULE_FAILING: Self = Self { name: "RuleFailing", severity: "critical" };
     pub const RULE_BLIND: Self = Self { name: "RuleBlind", severity: "warning" };
     pub const UNDELIVERED: Self = Self { name: "TrefoilAlertsUndelivered", severity: "warning" };
     pub const DISK_RUNNING_OUT: Self = Self { name: "TrefoilDiskRunningOut", severity: "warning" };

@@ -1,7 +1,10 @@
 //! Query engines of the three languages, behind one interface for rules.
 
+mod computed;
 mod missing_data;
 mod rows;
+
+pub use computed::ComputedMetrics;
 
 use crate::expand::ResultSample;
 use crate::expression::{Expression, Syntax, plain_name};
@@ -58,6 +61,7 @@ pub struct Engines {
     policy: Policy,
     pseudonym_key: PseudonymKey,
     recorder: Option<ReadRecorder>,
+    computed: Option<Arc<dyn ComputedMetrics>>,
 }
 
 #[derive(Clone, Debug)]
@@ -85,6 +89,7 @@ impl Engines {
             policy: Policy::unrestricted(),
             pseudonym_key: PseudonymKey::default(),
             recorder: None,
+            computed: None,
         }
     }
 
@@ -196,9 +201,10 @@ impl Engines {
         time_ns: i64,
     ) -> BoxFuture<'a, Result<Vec<ResultSample>>> {
         Box::pin(async move {
-            let limits = self.limits(scope);
-            let engines = self.for_evaluation(&limits);
+            let limits = self.rule_limits(scope, expression);
             let evaluation = async {
+                let computing = self.computing(scope, expression, time_ns).await?;
+                let engines = computing.as_ref().unwrap_or(self).for_evaluation(&limits);
                 match &expression.syntax {
                     Syntax::PromQl(expr) => {
                         let query = self.promql_query(scope, expression, expr, Steps::instant(time_ns));
@@ -239,7 +245,8 @@ impl Engines {
         steps: Steps,
     ) -> BoxFuture<'a, Result<Vec<MetricSeries>>> {
         Box::pin(async move {
-            let limits = self.limits(scope);
+            self.check_is_stored(expression)?;
+            let limits = self.rule_limits(scope, expression);
             let engines = self.for_evaluation(&limits);
             let with_values = |series: Series| MetricSeries {
                 labels: series.labels,
@@ -325,6 +332,16 @@ impl Engines {
     pub fn limits(&self, scope: &Scope) -> Arc<Limits> {
         let all = scope.tenants.iter().map(|tenant| self.limits_of(tenant));
         all.reduce(|strictest, other| Arc::new(strictest.combined(&other))).unwrap_or_default()
+    }
+
+    /// The limits for `expression`. `max_query_series` protects clients from large responses, and rules have their own limits.
+    fn rule_limits(&self, scope: &Scope, expression: &Expression) -> Arc<Limits> {
+        let limits = self.limits(scope);
+        match expression.syntax {
+            // PromQL ignores that limit, also in its joins.
+            Syntax::PromQl(_) => limits,
+            _ => Arc::new(Limits { max_query_series: 0, ..Limits::clone(&limits) }),
+        }
     }
 
     pub fn limits_of(&self, tenant: &Tenant) -> Arc<Limits> {

@@ -6,6 +6,7 @@ mod erasure;
 mod estimate;
 mod evidence;
 mod expansion;
+mod failing;
 mod freeze;
 mod history;
 mod inputs;
@@ -137,6 +138,8 @@ pub struct GroupEvaluator {
     announced: BTreeSet<Labels>,
     /// The alert about frozen rules.
     frozen_alert: AlertTracker,
+    /// The alerts about rules that fail.
+    failing_alerts: AlertTracker,
     blind: BlindRules,
     /// The newest reading of rows; `None` before the first one.
     reading: Option<Arc<Reading>>,
@@ -208,6 +211,7 @@ impl GroupEvaluator {
             follows_gap: false,
             announced: BTreeSet::new(),
             frozen_alert: AlertTracker::default(),
+            failing_alerts: AlertTracker::default(),
             blind: BlindRules::default(),
             reading: None,
         };
@@ -289,6 +293,7 @@ impl GroupEvaluator {
         self.recorder = previous.recorder;
         // The checks quote data of the earlier policy.
         if previous.group.definition.policy() == self.group.definition.policy() {
+            self.failing_alerts = previous.failing_alerts;
             self.blind = previous.blind.carried_over(&previous.group, &self.group);
         }
         if self.interval_ns == previous.interval_ns {
@@ -379,7 +384,9 @@ impl GroupEvaluator {
             let cause =
                 frozen.and_then(|(rule, status)| Some((rule.definition.name(), status.error.as_deref()?)));
             self.update_frozen_alert(cause, ts_ns);
-            if let Err(error) = stored.and(self.write_results(ts_ns).await) {
+            let stored = stored.and(self.write_results(ts_ns).await);
+            self.update_failing_alerts(&statuses, stored.as_ref().err(), ts_ns);
+            if let Err(error) = stored {
                 tracing::warn!(%error, group = %group.key, "the results of rules were not stored");
                 for status in statuses.iter_mut().filter(|status| status.error.is_none()) {
                     status.error = Some(error.to_string());

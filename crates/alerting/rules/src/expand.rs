@@ -176,7 +176,12 @@ pub fn result_url(external_url: &str, expression: &str) -> String {
 
 /// Relative URL of the page in the UI that shows the result of `expression`.
 pub fn application_page(expression: &str, ambiguous: Ambiguous) -> String {
-    let page = match Expression::parse(expression, ambiguous).map(|parsed| parsed.syntax) {
+    let parsed = Expression::parse(expression, ambiguous);
+    // Queries find no computed metrics. The home page has the findings and the requests of all services.
+    if parsed.as_ref().is_ok_and(|parsed| !crate::computed::Computation::of(parsed).is_empty()) {
+        return "ui/".to_owned();
+    }
+    let page = match parsed.map(|parsed| parsed.syntax) {
         Ok(Syntax::LogQl) => "logs",
         Ok(Syntax::TraceQl(_)) => "traces",
         Ok(Syntax::PromQl(_)) | Err(_) => "metrics",

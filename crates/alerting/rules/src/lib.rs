@@ -7,6 +7,7 @@
 pub mod alert;
 pub mod analysis;
 pub mod blind;
+pub mod computed;
 pub mod engines;
 pub mod evaluator;
 pub mod evidence_reference;

@@ -6,6 +6,7 @@ use crate::file::{GroupSize, RuleGroup};
 use crate::group::{Group, GroupDefaults, GroupKey, GroupSource, GroupStatus, Origin};
 use crate::schedule::Schedule;
 use crate::sli::{REQUEST_RATE, SpanSli};
+use crate::source::UnknownFiles;
 use base::{Lease, Pool, Result};
 use model::{BoxFuture, Tenant};
 use parking_lot::Mutex;
@@ -57,6 +58,17 @@ pub trait OtherRulers: Send + Sync {
         memory: &'a mut Lease,
         completeness: model::Completeness,
     ) -> BoxFuture<'a, Result<Vec<(GroupKey, GroupStatus)>>>;
+
+    /// The groups with `keys`, which are in rule files that only other rulers have. The rest is as in [`OtherRulers::statuses`].
+    ///
+    /// # Errors
+    /// A rejection by `memory` or by `completeness`.
+    fn file_groups<'a>(
+        &'a self,
+        keys: Vec<GroupKey>,
+        memory: &'a mut Lease,
+        completeness: model::Completeness,
+    ) -> BoxFuture<'a, Result<Vec<Arc<Group>>>>;
 }
 
 /// Evaluates groups of rules.
@@ -64,6 +76,7 @@ pub struct Ruler {
     environment: Arc<Environment>,
     assignment: Option<Arc<dyn Assignment>>,
     is_loaded: Mutex<BTreeMap<GroupSource, bool>>,
+    unknown_files: Mutex<UnknownFiles>,
     defaults: GroupDefaults,
     /// Threads for replays, for which the evaluation of rules must not wait.
     pub(crate) replay_pool: Pool,
@@ -97,6 +110,7 @@ impl Ruler {
             environment: Arc::new(environment),
             assignment: None,
             is_loaded: Mutex::default(),
+            unknown_files: Mutex::default(),
             defaults,
             replay_pool,
             groups: Mutex::default(),
@@ -283,9 +297,15 @@ impl Ruler {
         self.is_loaded.lock().insert(source, is_loaded);
     }
 
+    /// Notes the rule files whose groups do not count as removed, although this ruler lacks them.
+    pub fn set_unknown_files(&self, files: UnknownFiles) {
+        *self.unknown_files.lock() = files;
+    }
+
     pub fn ability(&self, key: &GroupKey) -> Ability {
         let Some(group) = self.groups.lock().get(key).map(|task| task.group.clone()) else {
-            let is_loading = self.is_loaded.lock().get(&key.source()) == Some(&false);
+            let is_loading = self.is_loaded.lock().get(&key.source()) == Some(&false)
+                || self.unknown_files.lock().may_have(key);
             return if is_loading { Ability::Loading } else { Ability::Lacking };
         };
         let (status, interval_ns) =

@@ -5,7 +5,7 @@ mod watch;
 pub use watch::{CHECK_INTERVAL, FileWatch, Trigger};
 
 use crate::file::{RuleGroup, error_budgets, parse_file};
-use crate::group::{GroupKey, Origin};
+use crate::group::{GroupKey, GroupSource, Origin};
 use base::{Error, Result};
 use model::Tenant;
 use model::path_pattern::{entries, file_name, matching_files};
@@ -13,7 +13,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use xxhash_rust::xxh3::Xxh3;
 
 const FILE_BYTES_MAX: u64 = 64 << 20;
 
@@ -35,86 +34,114 @@ impl RuleFiles {
     /// Reads and parses all groups. Waits for the disk.
     ///
     /// # Errors
-    /// A file that cannot be read, and all errors in the first invalid file.
+    /// The errors of all files that cannot be loaded.
     pub fn read(&self) -> Result<Vec<(GroupKey, RuleGroup)>> {
-        self.texts()?.parse()
+        let loaded = FileWatch::default().check(self, Trigger::Reload).unwrap_or_default();
+        if loaded.errors.is_empty() {
+            Ok(loaded.groups)
+        } else {
+            Err(Error::invalid(loaded.errors.join("\n")))
+        }
     }
 
-    /// Reads all files. Waits for the disk.
-    ///
-    /// # Errors
-    /// A file that cannot be read.
-    pub fn texts(&self) -> Result<RuleTexts> {
-        let mut texts = Vec::new();
-        for pattern in &self.patterns {
-            for path in matching_files(pattern)? {
-                texts.push(RuleText::read(&path, &Tenant::single())?);
-            }
-        }
+    /// Reads all files. A pattern or folder that cannot be listed counts as a file that cannot be read. Waits for the disk.
+    fn texts(&self) -> Vec<(FileId, Content)> {
+        let single = Some(Tenant::single());
+        let mut places = Vec::from_iter(
+            self.patterns
+                .iter()
+                .map(|pattern| (single.clone(), PathBuf::from(pattern), matching_files(pattern))),
+        );
         // Loki's examples name a directory that need not exist.
-        let directory = self.tenant_directory.as_ref().filter(|directory| directory.exists());
-        let folders = directory.map_or(Ok(Vec::new()), |directory| entries(directory))?;
-        for folder in folders.into_iter().filter(|path| path.is_dir()) {
-            let tenant = Tenant::new(&file_name(&folder))?;
-            for path in entries(&folder)?.into_iter().filter(|path| path.is_file()) {
-                texts.push(RuleText::read(&path, &tenant)?);
+        if let Some(directory) = self.tenant_directory.as_ref().filter(|directory| directory.exists()) {
+            match entries(directory) {
+                Ok(folders) => {
+                    places.extend(folders.into_iter().filter(|path| path.is_dir()).map(list_folder))
+                }
+                Err(error) => places.push((None, directory.clone(), Err(error))),
             }
         }
-        Ok(RuleTexts(texts))
+        let mut texts = Vec::new();
+        for (tenant, place, paths) in places {
+            let id = |path: &Path| FileId { tenant: tenant.clone(), name: path.display().to_string() };
+            match paths {
+                Ok(paths) => texts.extend(paths.iter().map(|path| (id(path), read_file(path)))),
+                Err(error) => texts.push((id(&place), Err(error.to_string()))),
+            }
+        }
+        texts
     }
 }
 
-/// Contents of all rule files.
-#[derive(Debug)]
-pub struct RuleTexts(Vec<RuleText>);
-
-#[derive(Debug)]
-struct RuleText {
+/// A rule file, or a place whose files cannot be listed.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct FileId {
+    /// `None` for a place that may have the files of any tenant.
+    tenant: Option<Tenant>,
     /// Path as text.
     name: String,
-    tenant: Tenant,
-    text: Arc<str>,
 }
 
-impl RuleTexts {
-    /// Hash of names, tenants and contents. Parsing many rules takes much longer.
-    pub fn hash(&self) -> u64 {
-        let mut hash = Xxh3::new();
-        for RuleText { name, tenant, text } in &self.0 {
-            for part in [name.as_str(), tenant.as_str(), text] {
-                hash.update(&(part.len() as u64).to_le_bytes());
-                hash.update(part.as_bytes());
-            }
-        }
-        hash.digest()
-    }
+/// The text of a file, or the reason why it cannot be read.
+type Content = std::result::Result<Arc<str>, String>;
 
-    /// Parses all groups.
-    ///
-    /// # Errors
-    /// All errors in the first invalid file.
-    pub fn parse(&self) -> Result<Vec<(GroupKey, RuleGroup)>> {
-        let (mut groups, mut keys) = (Vec::new(), BTreeSet::new());
-        for RuleText { name, tenant, text } in &self.0 {
-            let file = parse_file(text).map_err(|errors| {
-                let errors: Vec<_> = errors.iter().map(|error| format!("{name}:{error}")).collect();
-                Error::invalid(format!("invalid rule file: {}", errors.join("\n")))
-            })?;
-            let namespace = file.namespace.as_ref().unwrap_or(name);
-            for group in file.groups {
-                let key = GroupKey::new(tenant, Origin::File, namespace, &group.name);
-                if !keys.insert(key.clone()) {
-                    return Err(Error::invalid(format!(
-                        "{name}: the group {:?} exists in the namespace {namespace:?} already",
-                        key.name
-                    )));
-                }
-                groups.push((key, group));
-            }
-        }
-        warn_of_shared_budgets(&groups);
-        Ok(groups)
+/// The rules of all files. A file that cannot be loaded contributes its last valid groups.
+#[derive(Debug, Default)]
+pub struct LoadedFiles {
+    pub groups: Vec<(GroupKey, RuleGroup)>,
+    /// One text for each file that cannot be loaded.
+    pub errors: Vec<String>,
+    pub unknown: UnknownFiles,
+}
+
+/// The files that have not been valid since the start. Their groups may have firing alerts, and must not count as removed.
+#[derive(Debug, Default)]
+pub struct UnknownFiles {
+    files: Vec<(FileId, Content)>,
+    /// Paths of the files whose groups are known.
+    known: BTreeSet<String>,
+}
+
+impl UnknownFiles {
+    /// Whether the group `key` may be in one of these files. Its namespace is the path of its file, or is written in that file.
+    pub(crate) fn may_have(&self, key: &GroupKey) -> bool {
+        let namespace = &key.namespace;
+        let may_have = |(id, content): &(FileId, Content)| {
+            id.tenant.as_ref().is_none_or(|tenant| *tenant == key.tenant)
+                && (id.name == *namespace
+                    || content.as_ref().ok().is_none_or(|text| text.contains(namespace)))
+        };
+        key.source() == GroupSource::Files
+            && !self.known.contains(namespace)
+            && self.files.iter().any(may_have)
     }
+}
+
+/// The tenant of `folder`, the folder, and its files.
+fn list_folder(folder: PathBuf) -> (Option<Tenant>, PathBuf, Result<Vec<PathBuf>>) {
+    let tenant = Tenant::new(&file_name(&folder));
+    let own = tenant.as_ref().ok().cloned();
+    let paths = tenant.and_then(|_| entries(&folder));
+    (own, folder, paths.map(|paths| paths.into_iter().filter(|path| path.is_file()).collect()))
+}
+
+fn read_file(path: &Path) -> Content {
+    if fs::metadata(path).is_ok_and(|metadata| metadata.len() > FILE_BYTES_MAX) {
+        return Err(format!("the rule file {} is larger than {FILE_BYTES_MAX} bytes", path.display()));
+    }
+    read_text(path).map(Arc::from).map_err(|error| error.to_string())
+}
+
+/// The groups of a file, or all its errors.
+fn parse(id: &FileId, content: &Content) -> std::result::Result<Vec<(GroupKey, RuleGroup)>, String> {
+    let (name, tenant) = (&id.name, id.tenant.clone().unwrap_or_else(Tenant::single));
+    let file = parse_file(&content.clone()?).map_err(|errors| {
+        let errors: Vec<_> = errors.iter().map(|error| format!("{name}:{error}")).collect();
+        format!("invalid rule file: {}", errors.join("\n"))
+    })?;
+    let namespace = file.namespace.as_ref().unwrap_or(name);
+    let with_key = |group: RuleGroup| (GroupKey::new(&tenant, Origin::File, namespace, &group.name), group);
+    Ok(file.groups.into_iter().map(with_key).collect())
 }
 
 /// Such SLOs still load, because their alerts work and a rejected file would stop all its rules.
@@ -127,16 +154,6 @@ fn warn_of_shared_budgets(groups: &[(GroupKey, RuleGroup)]) {
                 tracing::warn!(slo, %group, %other, "two SLOs share one error budget; give each its own name");
             }
         }
-    }
-}
-
-impl RuleText {
-    fn read(path: &Path, tenant: &Tenant) -> Result<Self> {
-        let name = path.display().to_string();
-        if fs::metadata(path).is_ok_and(|metadata| metadata.len() > FILE_BYTES_MAX) {
-            return Err(Error::limit(format!("the rule file {name} is larger than {FILE_BYTES_MAX} bytes")));
-        }
-        Ok(Self { name, tenant: tenant.clone(), text: read_text(path)?.into() })
     }
 }
 

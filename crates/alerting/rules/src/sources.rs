@@ -1,5 +1,6 @@
 //! The rows that an expression reads.
 
+use crate::computed::{Computation, WINDOW_NS};
 use crate::expression::{Expression, Syntax, operands};
 use base::unit::MS_NS;
 use model::{Matcher, Signal};
@@ -64,6 +65,9 @@ fn add_samples(expr: &PromExpr, outer_ns: Option<i64>, sources: &mut Vec<Source>
         range_ns,
     };
     match expr {
+        PromExpr::Selector(selector) if Computation::of_metric(&selector.name).is_some() => {
+            sources.push(series(&selector.matchers, Some(WINDOW_NS)));
+        }
         PromExpr::Selector(selector) => {
             sources.push(series(&selector.matchers, outer_ns.map(|ns| ns.saturating_add(LOOKBACK_NS))));
         }

@@ -259,6 +259,15 @@ pub fn application_lines() -> Result<Vec<Matcher>> {
 
 impl Inventory {
     pub async fn read(context: &Context<'_>, request: &Request) -> Result<Self> {
+        let inventory = Box::pin(Self::read_without_guesses(context, request)).await?;
+        Ok(Self {
+            unknown_counters: Box::pin(unknown_counters::find(context, &inventory)).await?,
+            ..inventory
+        })
+    }
+
+    /// Reads all but [`Self::unknown_counters`].
+    pub async fn read_without_guesses(context: &Context<'_>, request: &Request) -> Result<Self> {
         let infos = vec![Matcher::new("__name__", MatchOp::Regex, &format!("{INFO_METRICS}|{UP}"))?];
         let (traces, logs, metrics) = futures_util::future::join3(
             context.streams(Signal::Span, Vec::new()),
@@ -288,7 +297,6 @@ impl Inventory {
         let merge = move || Meanings::merged(catalog.iter().map(|one| &one.meanings));
         inventory.meanings = Arc::new(context.reader.pool.run(merge).await?);
         inventory.named_metrics = inventory.meanings.metric_names();
-        inventory.unknown_counters = Box::pin(unknown_counters::find(context, &inventory)).await?;
         for (values, what) in
             [(&mut inventory.environments, "environments"), (&mut inventory.namespaces, "namespaces")]
         {

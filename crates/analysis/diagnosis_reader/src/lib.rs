@@ -15,6 +15,7 @@ pub mod namesakes;
 mod overview;
 pub mod own_changes;
 mod requests;
+pub mod service_requests;
 mod spans;
 pub mod version_labels;
 pub mod versions;

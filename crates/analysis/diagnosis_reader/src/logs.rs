@@ -11,6 +11,7 @@ mod estimate;
 mod levels;
 mod meaning;
 mod messages;
+pub mod outcomes;
 mod records;
 mod requests;
 mod sample;

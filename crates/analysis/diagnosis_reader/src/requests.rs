@@ -88,6 +88,17 @@ impl MetricTraffic {
     }
 }
 
+/// The requests that one metric counts, whatever others say of the same services.
+pub async fn of_meaning(
+    context: &Context<'_>,
+    inventory: &Inventory,
+    meaning: &meanings::Requests,
+) -> Result<Vec<Requests>> {
+    let mut traffic = MetricTraffic::default();
+    traffic.add_requests(context, inventory, vec![meaning]).await?;
+    Ok(traffic.requests)
+}
+
 /// Gives `instances` the requests that were `counted` for them, and adds those that it lacks.
 pub fn join_instances(instances: &mut Vec<Instance>, counted: Vec<Instance>) {
     let key = |one: &Instance| (one.service.clone(), one.name.clone());

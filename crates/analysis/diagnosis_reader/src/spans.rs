@@ -11,8 +11,11 @@ use crate::requests::MetricTraffic;
 use base::unit::MINUTE_NS;
 use base::{ErrorKind, Result};
 use collector::{Collector, SPAN_BYTES};
-use diagnosis::observations::{Aggregates, Grid, Instance, Message, Requests, Series, Span, Weight};
+use diagnosis::observations::{
+    Aggregates, Grid, Instance, Message, Requests, Series, Span, SpanKind, Weight,
+};
 use model::{Matcher, Selection, Signal, TimeRange};
+use std::collections::BTreeMap;
 
 /// Maximum number of spans that are read without sampling, as estimated from the index.
 const SPANS_MAX: usize = 300_000;
@@ -57,6 +60,34 @@ pub async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<(Traff
         );
     }
     Ok((traffic, exceptions))
+}
+
+/// Counts the spans for whose kind `is_request` holds, in a grid of one step. Of many traces, a sample is read.
+pub async fn read_requests(
+    context: &Context<'_>,
+    inventory: &Inventory,
+    is_request: &(dyn Fn(SpanKind) -> bool + Sync),
+) -> Result<Vec<Requests>> {
+    let Some(streams) = streams(context, inventory).await?.filter(|streams| grid::total(&streams.rows) > 0.0)
+    else {
+        return Ok(Vec::new());
+    };
+    let thinning = (grid::total(&streams.rows) / streams.spans_max as f64).ceil().max(1.0);
+    let collector = Collector::new(context, inventory, streams.spans_max * 3 / 2, thinning as u64)?;
+    let collector = context.scan(streams.selection(context, context.range)?, collector).await?;
+    let mut sums = BTreeMap::<_, [f64; 3]>::new();
+    for span in collector.finish(context).await?.0.iter().filter(|span| is_request(span.kind)) {
+        let own = [1.0, f64::from(span.is_failed), span.duration_ns as f64 / 1e9];
+        grid::add(
+            sums.entry(span.source.service.clone()).or_default(),
+            &own.map(|value| value * span.weight.0 * thinning),
+        );
+    }
+    let requests = sums.into_iter().map(|(service, sums)| {
+        let [count, failed, seconds] = sums.map(|sum| vec![sum]);
+        Requests { service, count, failed, seconds, ..Requests::default() }
+    });
+    Ok(requests.collect())
 }
 
 async fn read_grid(

@@ -88,7 +88,10 @@ impl Catalog {
 
     /// Whether `integrations.enable_alerts` names `integration`.
     pub fn enables_alerts_of(&self, integration: &Integration) -> bool {
-        self.0.enabled_alerts.iter().any(|name| name == ALL || *name == integration.name)
+        self.0
+            .enabled_alerts
+            .iter()
+            .any(|name| (name == ALL && !integration.only_by_name) || *name == integration.name)
     }
 
     pub(crate) fn recognising_names(&self) -> &OnceLock<Option<Matcher>> {

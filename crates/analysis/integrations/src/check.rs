@@ -30,7 +30,7 @@ pub fn problems(integration: &Integration) -> Vec<String> {
         problems.add("the name", format!("{name:?} must be {rule}; rename the file"));
     }
     problems.require_text("title", title);
-    let needs_selector = dashboard.is_some() || !alerts.is_empty();
+    let needs_selector = dashboard.is_some() || !(alerts.is_empty() || integration.for_all_services);
     problems.count("recognised_by", recognised_by.len(), usize::from(needs_selector), SELECTORS_MAX);
     for (at, selector) in recognised_by.iter().enumerate() {
         problems.selector(&format!("recognised_by[{at}]"), selector);

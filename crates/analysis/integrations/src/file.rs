@@ -3,6 +3,7 @@
 use crate::meanings::Meanings;
 use base::unit::Period;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -16,6 +17,12 @@ pub struct Integration {
     /// Series selectors of PromQL. The integration is recognised if the reader may see a series that one of them selects.
     #[serde(default)]
     pub recognised_by: Vec<String>,
+    /// Whether it is recognised by any service with logs, metrics or spans, instead of by selectors.
+    #[serde(default)]
+    pub for_all_services: bool,
+    /// Whether `integrations.enable_alerts` must name it, because `all` leaves it out.
+    #[serde(default)]
+    pub only_by_name: bool,
     pub dashboard: Option<Dashboard>,
     #[serde(default)]
     pub alerts: Vec<Alert>,
@@ -121,7 +128,7 @@ pub struct Query {
     pub alert: Option<String>,
 }
 
-/// An alerting rule. Its labels are `severity`, and its annotations `summary` and `description`.
+/// An alerting rule, with the label `severity` and the annotations `summary` and `description`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Alert {
@@ -133,7 +140,14 @@ pub struct Alert {
     pub threshold: Option<Threshold>,
     #[serde(default, rename = "for")]
     pub pending_period: Period,
+    #[serde(default)]
+    pub keep_firing_for: Period,
     pub severity: String,
+    /// Further labels and annotations, as in a rule.
+    #[serde(default)]
+    pub labels: BTreeMap<String, String>,
+    #[serde(default)]
+    pub annotations: BTreeMap<String, String>,
     /// Templates, as in a rule.
     pub summary: String,
     #[serde(default)]

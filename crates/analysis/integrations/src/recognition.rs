@@ -4,7 +4,9 @@ use crate::stored_names::variants_matcher;
 use crate::{Catalog, Integration, StoredNames, query};
 use base::unit::{DAY_NS, HOUR_NS};
 use base::{ByteBudget, Result};
-use model::{Completeness, Limits, MatchOp, Matcher, Select, Signal, StreamQuery, Tenant, TimeRange};
+use model::{
+    Completeness, Limits, MatchOp, Matcher, PerSignal, Select, Signal, StreamQuery, Tenant, TimeRange,
+};
 use promql_syntax::ast::METRIC_NAME;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -14,11 +16,19 @@ const LOOKBACK_NS: i64 = 7 * DAY_NS;
 /// Time after the present in which samples count, for senders whose clocks are ahead.
 const AHEAD_NS: i64 = HOUR_NS;
 
-/// The metrics of one tenant, as one reader sees them.
+/// Labels of which one shows that a service sends data.
+const SERVICE_LABELS: [(Signal, &str); 4] = [
+    (Signal::Sample, "job"),
+    (Signal::Sample, "service"),
+    (Signal::Line, "service_name"),
+    (Signal::Span, "resource.service.name"),
+];
+
+/// The data of one tenant, as one reader sees it.
 #[derive(Clone)]
 pub struct Recogniser {
-    /// The store of metrics, under the policy of the reader.
-    pub store: Arc<dyn Select>,
+    /// The stores, under the policy of the reader.
+    pub stores: PerSignal<Arc<dyn Select>>,
     pub tenant: Tenant,
     pub limits: Arc<Limits>,
     pub now_ns: i64,
@@ -37,9 +47,11 @@ impl Recogniser {
         });
         // Without the matcher, which may be too large for a regular expression, all names are read.
         let stored = self.names(Vec::from_iter(matcher.clone())).await?;
-        let mut recognised = Vec::new();
+        let (mut recognised, has_services) = (Vec::new(), self.has_services().await?);
         for integration in catalog.iter().collect::<Vec<_>>() {
-            if self.selector_among(integration, &stored).await?.is_some() {
+            if (integration.for_all_services && has_services)
+                || self.selector_among(integration, &stored).await?.is_some()
+            {
                 recognised.push(integration);
             }
         }
@@ -97,8 +109,26 @@ impl Recogniser {
         self.names(Vec::from_iter(variants_matcher(written).ok())).await
     }
 
+    async fn has_services(&self) -> Result<bool> {
+        for (signal, label) in SERVICE_LABELS {
+            if !self.values(signal, label, Vec::new()).await?.is_empty() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// The names of the metrics with a series that matches.
     async fn names(&self, matchers: Vec<Matcher>) -> Result<Vec<String>> {
+        self.values(Signal::Sample, METRIC_NAME, matchers).await
+    }
+
+    async fn values(
+        &self,
+        signal: Signal,
+        label: &'static str,
+        matchers: Vec<Matcher>,
+    ) -> Result<Vec<String>> {
         let lookback_ns = match self.limits.max_query_lookback.ns() {
             0 => LOOKBACK_NS,
             limit_ns => limit_ns.min(LOOKBACK_NS),
@@ -108,9 +138,9 @@ impl Recogniser {
         let query = StreamQuery {
             matchers,
             completeness: self.completeness.clone(),
-            ..StreamQuery::new(self.tenant.clone(), Signal::Sample, range, self.memory.clone())
+            ..StreamQuery::new(self.tenant.clone(), signal, range, self.memory.clone())
         };
-        self.store.label_values(query, METRIC_NAME).await
+        self.stores[signal].label_values(query, label).await
     }
 }
 

@@ -8,7 +8,7 @@ mod cluster;
 mod exceptions;
 mod formats;
 mod request;
-mod story;
+pub mod story;
 
 pub use cluster::{ORIGIN_METRIC, node_of};
 pub use story::{Moment, Pod};

@@ -1,6 +1,8 @@
 //! The failure of the shop as those see it who are on call: its rows go to a server whose time is simulated, the rules of the demo are
 //! evaluated, and a receiver gets the notifications.
 
+mod built_in;
+
 use super::sender::{DemoSender, RULES, shop_samples};
 use super::shop::{Activity, Shop};
 use alertmanager::AlertmanagerService;
@@ -16,7 +18,7 @@ use rules::engines::Engines;
 use rules::evaluator::{AlertSink, Environment, GroupEvaluator};
 use rules::expand::External;
 use rules::expression::Ambiguous;
-use rules::file::parse_group;
+use rules::file::{RuleGroup, parse_group};
 use rules::group::GroupDefaults;
 use rules::{Group, GroupKey, Origin};
 use serde_json::Value;
@@ -76,11 +78,22 @@ async fn with_stopped_timers<T>(work: impl Future<Output = T>) -> T {
     output
 }
 
-/// The notifications about new alerts while the payments of the shop fail once.
-async fn first_messages(rules: &str) -> Vec<Value> {
+/// The shop, and a server with a receiver.
+struct World {
+    shop: Shop,
+    sender: DemoSender,
+    span_metrics: Arc<SpanMetrics>,
+    context: Context,
+    environment: Environment,
+    alertmanager: Arc<AlertmanagerService>,
+    bodies: mpsc::UnboundedReceiver<Value>,
+}
+
+/// The world at `start_s` after the first start of the demo.
+async fn world_at(start_s: i64) -> World {
     let (store, pool) = (Arc::new(MemoryStore::new()), Pool::new(2).unwrap());
-    let clock = Clock::manual((ORIGIN_S + RUN_S.start) * SECOND_NS);
-    let (url, mut bodies) = webhook().await;
+    let clock = Clock::manual((ORIGIN_S + start_s) * SECOND_NS);
+    let (url, bodies) = webhook().await;
     let alertmanager = AlertmanagerEnvironment {
         append: store.clone(),
         select: store.clone(),
@@ -101,7 +114,7 @@ async fn first_messages(rules: &str) -> Vec<Value> {
     let span_metrics = SpanMetrics::new(store.clone(), limits.clone(), clock.clone(), registry, None);
     let span_metrics = Arc::new(span_metrics);
     context = context.with(|parts| parts.services.span_metrics = Some(span_metrics.clone()));
-    let server = api::Server::bind(context).await.unwrap();
+    let server = api::Server::bind(context.clone()).await.unwrap();
     let (_, address) = *server.addresses().iter().find(|(name, _)| *name == "http").unwrap();
     tokio::spawn(server.run(std::future::pending()));
     let sender = DemoSender::new(&format!("http://{address}"), None).unwrap();
@@ -109,7 +122,8 @@ async fn first_messages(rules: &str) -> Vec<Value> {
     let select = store.clone();
     let stores = PerSignal::new(|_| -> Arc<dyn Select> { select.clone() });
     let environment = Environment {
-        engines: Engines::new(stores, limits, pool.clone(), clock.clone()),
+        engines: Engines::new(stores, limits, pool.clone(), clock.clone())
+            .with_computed_metrics(Arc::new(alert_analysis::Analyzer::default())),
         append: store.clone(),
         logs: Some(store),
         sink: Arc::new(Inbox(alertmanager.clone())),
@@ -126,35 +140,54 @@ async fn first_messages(rules: &str) -> Vec<Value> {
         analysis: Some(Arc::new(alert_analysis::Analyzer::default())),
         stops: Default::default(),
     };
-    let key = GroupKey {
-        tenant: Tenant::single(),
-        origin: Origin::PrometheusApi,
-        namespace: "demo".to_owned(),
-        name: "shop".to_owned(),
-    };
-    let defaults = GroupDefaults { interval_ns: MINUTE_NS, ambiguous: Ambiguous::PromQl };
-    let group = Arc::new(Group::new(key, parse_group(rules).unwrap(), defaults).unwrap());
-    let mut evaluator = GroupEvaluator::new(Arc::new(environment), group.clone(), None);
+    World { shop: Shop::new(ORIGIN_S), sender, span_metrics, context, environment, alertmanager, bodies }
+}
 
-    let mut shop = Shop::new(ORIGIN_S);
-    for second in RUN_S.step_by(STEP_S as usize).map(|second| ORIGIN_S + second) {
-        let mut activity = Activity::default();
-        (second..second + STEP_S).for_each(|second| shop.run_second(second, &mut activity));
-        clock.advance(STEP_S * SECOND_NS);
-        sender.send(&activity, &shop_samples(&shop, second + STEP_S)).await;
-        span_metrics.flush().await;
-        with_stopped_timers(evaluator.evaluate(clock.now_ns())).await;
+fn evaluator_of(environment: Environment, rules: RuleGroup) -> (Arc<Group>, GroupEvaluator) {
+    let key = GroupKey::new(&Tenant::single(), Origin::PrometheusApi, "demo", "shop");
+    let defaults = GroupDefaults { interval_ns: MINUTE_NS, ambiguous: Ambiguous::PromQl };
+    let group = Arc::new(Group::new(key, rules, defaults).unwrap());
+    (group.clone(), GroupEvaluator::new(Arc::new(environment), group, None))
+}
+
+impl World {
+    async fn run_shop(&mut self, seconds: i64) {
+        let (start_s, mut activity) = (self.environment.clock.now_ns() / SECOND_NS, Activity::default());
+        (start_s..start_s + seconds).for_each(|second| self.shop.run_second(second, &mut activity));
+        self.environment.clock.advance(seconds * SECOND_NS);
+        self.sender.send(&activity, &shop_samples(&self.shop, start_s + seconds)).await;
+        self.span_metrics.flush().await;
+    }
+
+    async fn evaluate(&self, (group, evaluator): &mut (Arc<Group>, GroupEvaluator)) {
+        with_stopped_timers(evaluator.evaluate(self.environment.clock.now_ns())).await;
         let errors: Vec<_> = group.status().rules.into_iter().filter_map(|rule| rule.error).collect();
         assert!(errors.is_empty(), "{errors:?}");
-        // Wakes the Alertmanager, which does not know of the simulated time.
-        alertmanager.put(&Tenant::single(), Vec::new()).unwrap();
-        tokio::time::sleep(Duration::from_millis(50)).await;
     }
-    let messages = std::iter::from_fn(|| bodies.try_recv().ok());
-    let is_first = |message: &Value| {
-        ["first notification", "new alerts added"].contains(&message["notification_reason"].as_str().unwrap())
-    };
-    messages.filter(is_first).collect()
+
+    /// The notifications about new alerts since the previous call.
+    async fn first_messages(&mut self) -> Vec<Value> {
+        // Wakes the Alertmanager, which does not know of the simulated time.
+        self.alertmanager.put(&Tenant::single(), Vec::new()).unwrap();
+        tokio::time::sleep(Duration::from_millis(50)).await;
+        let is_first = |message: &Value| {
+            ["first notification", "new alerts added"]
+                .contains(&message["notification_reason"].as_str().unwrap())
+        };
+        std::iter::from_fn(|| self.bodies.try_recv().ok()).filter(is_first).collect()
+    }
+}
+
+/// The notifications about new alerts while the payments of the shop fail once.
+async fn first_messages(rules: &str) -> Vec<Value> {
+    let (mut world, mut messages) = (world_at(RUN_S.start).await, Vec::new());
+    let mut evaluator = evaluator_of(world.environment.clone(), parse_group(rules).unwrap());
+    for _ in RUN_S.step_by(STEP_S as usize) {
+        world.run_shop(STEP_S).await;
+        world.evaluate(&mut evaluator).await;
+        messages.extend(world.first_messages().await);
+    }
+    messages
 }
 
 #[tokio::test]

@@ -5,7 +5,7 @@ use alert_analysis::integration_alerts::{apply_setting, default_group};
 use anyhow::{Context as _, Result};
 use config::Config;
 use integrations::Catalog;
-use model::Tenant;
+use model::{Signal, Tenant};
 use rules::Ruler;
 use rules::store::RuleStore;
 use std::collections::BTreeSet;
@@ -46,7 +46,9 @@ pub async fn follow(ruler: Arc<Ruler>, catalog: Catalog, store: Option<Arc<RuleS
 
 /// All nodes must derive the same groups, so the tenants are those that all of them know.
 async fn apply_to_all(ruler: &Arc<Ruler>, catalog: &Catalog, stores: &Stores) {
-    let mut tenants = BTreeSet::from_iter(stores.shared().metrics.tenants_with_blocks());
+    let shared = stores.shared();
+    let mut tenants =
+        BTreeSet::from_iter(Signal::ALL.into_iter().flat_map(|signal| shared[signal].tenants_with_blocks()));
     tenants.extend(ruler.tenants().into_iter().chain([Tenant::single()]));
     let mut failures = Vec::new();
     for tenant in tenants {

@@ -119,7 +119,7 @@ impl Reloader {
     async fn reload_on_signal(self: Arc<Self>, audit: Option<Arc<AuditLog>>) {
         let Ok(mut hangups) = signal(SignalKind::hangup()) else { return };
         while hangups.recv().await.is_some() {
-            // An error is in the log, and has changed nothing.
+            // An error is in the log.
             if let (Ok(()), Some(audit)) = (self.reload().await, &audit) {
                 let details = "reloaded the configuration after SIGHUP".to_owned();
                 audit.write(AuditEntry { kind: "server", details, ..AuditEntry::default() }).await;
@@ -138,11 +138,11 @@ impl Reloader {
         (state.is_successful, state.time_ns) = (is_successful, now_ns);
     }
 
-    fn apply(&self) -> anyhow::Result<()> {
+    /// Returns the places of the rule files that are now in force.
+    fn apply(&self) -> anyhow::Result<RuleFiles> {
         let config = self.installation.load()?.config;
         check_access_unchanged(&self.state.lock().config, &config)?;
         let files = rule_files(&config);
-        files.read()?;
         let ReloadedParts { scraper, forwarder, rule_files, routes, alert_labels } = &self.parts;
         routes.reload()?;
         if config.remote_write != self.state.lock().config.remote_write {
@@ -150,7 +150,7 @@ impl Reloader {
         }
         scraper.apply(&config.global, &config.scrape_configs)?;
         forwarder.apply(&config.global, &config.remote_write)?;
-        rule_files.send_replace(files);
+        rule_files.send_replace(files.clone());
         alert_labels.set(&config.ruler.external_labels);
         let config = Arc::new(config);
         let old = std::mem::replace(&mut self.state.lock().config, config.clone());
@@ -158,7 +158,7 @@ impl Reloader {
             tracing::warn!("{warning}");
             self.warnings.set(&RESTART_NEEDED, "", true);
         }
-        Ok(())
+        Ok(files)
     }
 }
 
@@ -199,9 +199,14 @@ impl Lifecycle for Reloader {
             let result = self.apply();
             self.report(result.is_ok());
             match result {
-                Ok(()) => {
+                Ok(files) => {
                     tracing::info!("reloaded the configuration");
-                    Ok(())
+                    // The ruler reports such a file in the status until it is repaired, which needs no further reload.
+                    task::run_blocking(move || files.read()).await.map(drop).map_err(|error| {
+                        Error::invalid(format!(
+                            "everything was reloaded except for these rule files: {error}"
+                        ))
+                    })
                 }
                 Err(error) => {
                     let error = error_text::with_causes(&error);

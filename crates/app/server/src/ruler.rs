@@ -7,29 +7,28 @@ use crate::kubernetes::ClusterObjects;
 use crate::remote_write;
 use crate::stores::Stores;
 use alert_analysis::Analyzer;
-use anyhow::{Context as _, Result};
+use anyhow::Result;
 use api::context::{RuleServices, SignalStore};
 use base::{ByteBudget, Clock, Pool, Warning};
 use bucket::Bucket;
 use config::Config;
 use model::{PerSignal, TenantLimits};
+use rules::Ruler;
 use rules::engines::Engines;
 use rules::evaluator::{AlertSink, Environment, Predecessor};
 use rules::expand::External;
 use rules::expression::Ambiguous;
-use rules::file::RuleGroup;
 use rules::group::{GroupDefaults, GroupSource};
 use rules::ruler::Assignment;
 use rules::shares::Shares;
-use rules::source::{CHECK_INTERVAL, FileWatch, RuleFiles, RuleTexts, Trigger};
-use rules::{GroupKey, Ruler};
+use rules::source::{CHECK_INTERVAL, FileWatch, LoadedFiles, RuleFiles, Trigger};
 use std::sync::Arc;
 use store::Phase;
 use tenant_state::{Documents, StateKind};
 use tokio::sync::watch;
 
 static INVALID_FILE: Warning = Warning {
-    cause: "a rule file cannot be loaded, so the previous rules of all files stay in force",
+    cause: "a rule file cannot be loaded, so its rules are outdated or do not run",
     fix: "correct the file that the log names",
 };
 
@@ -86,11 +85,10 @@ pub struct RulerParts<'a> {
 /// Creates the ruler. It begins when the stores are ready, and looks for changed rules from then on.
 ///
 /// # Errors
-/// A rule file that cannot be read or is invalid, and invalid settings of Alertmanagers.
+/// Invalid settings of remote write.
 pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
     let config = parts.config.clone();
     let files = parts.files.clone();
-    files.borrow().read().context("cannot load the rules")?;
     let (sink, notifier) = (parts.distributor.clone(), parts.distributor.notifier.clone());
     let sink = crate::detail::DetailOfAlerts::new(parts.detail.clone(), parts.clock.clone(), sink);
     let ambiguous = Ambiguous::preferring(config.ruler.prefer_promql);
@@ -132,9 +130,8 @@ pub fn start(parts: &RulerParts<'_>) -> Result<RuleServices> {
         if let Some(store) = store {
             task::spawn_restarting("rule_store", move || follow_store(store.clone(), stores.clone()));
         }
-        let mut is_first = true;
         task::spawn_restarting("rule_files", move || {
-            watch_files(files.clone(), ruler.clone(), registry.clone(), std::mem::take(&mut is_first))
+            watch_files(files.clone(), ruler.clone(), registry.clone())
         });
     });
     Ok(services)
@@ -162,14 +159,15 @@ fn environment(parts: &RulerParts<'_>, sink: Arc<dyn AlertSink>) -> Result<Envir
         engines = engines
             .with_recorder(Arc::new(move |store, policy| recorder.wrap(store, usage::Reader::Rule, policy)));
     }
-    let analyzer = Analyzer::new(
+    let analyzer = Arc::new(Analyzer::new(
         parts.marks.clone(),
         parts.integrations.clone(),
         parts.own_changes.lookup(),
         parts.error_cache.clone(),
-    );
+    ));
     Ok(Environment {
         engines: engines
+            .with_computed_metrics(analyzer.clone())
             .with_memory(parts.query_memory.clone())
             .with_lookback(parts.config.querier.lookback_delta.ns()),
         append,
@@ -187,7 +185,7 @@ fn environment(parts: &RulerParts<'_>, sink: Arc<dyn AlertSink>) -> Result<Envir
         outage_tolerance_ns: ruler.for_outage_tolerance.ns(),
         registry: parts.registry.clone(),
         evidence: ruler.alert_evidence,
-        analysis: Some(Arc::new(analyzer)),
+        analysis: Some(analyzer),
         stops: parts.stops.clone(),
         predecessor: parts.predecessor.clone(),
     })
@@ -204,50 +202,28 @@ async fn follow_store(store: Arc<rules::store::RuleStore>, stores: Stores) {
     store.follow(&|| Box::pin(stores.read_new_blocks())).await;
 }
 
-/// Gives the rules in files to the ruler whenever they change. While a file is invalid, the last valid rules stay.
+/// Gives the rules in files to the ruler whenever they change.
 async fn watch_files(
     mut places: watch::Receiver<RuleFiles>,
     ruler: Arc<Ruler>,
     registry: base::metrics::Registry,
-    is_first: bool,
 ) {
     let is_loaded = registry.gauge(&crate::lifecycle::SUCCESSFUL, &[]);
-    // On the first run the ruler has no rules from files yet. After a restart of this task, it is unknown which rules it has.
-    let (mut current, mut known_hash, mut last_error) = (is_first.then(Vec::new), None, None);
-    let (mut file_watch, mut trigger) = (FileWatch::default(), Trigger::Reload);
+    let (mut file_watch, mut trigger, mut has_errors) = (FileWatch::default(), Trigger::Reload, false);
     loop {
-        let files = places.borrow_and_update().clone();
-        let changed;
-        (file_watch, changed) = task::run_blocking(move || {
-            let texts = file_watch.check(&files, trigger);
-            (file_watch, texts.and_then(|texts| parse_changed(&texts, known_hash)))
+        let (files, ruler) = (places.borrow_and_update().clone(), ruler.clone());
+        let errors;
+        (file_watch, errors) = task::run_blocking(move || {
+            let errors = file_watch.check(&files, trigger).map(|loaded| apply_files(&ruler, loaded));
+            (file_watch, errors)
         })
         .await;
-        match changed {
-            Ok(None) => {}
-            Ok(Some((hash, groups))) => {
-                known_hash = Some(hash);
-                last_error.take().inspect(|_| is_loaded.set(1.0));
-                if current.as_ref() != Some(&groups) {
-                    tracing::info!(groups = groups.len(), "loaded the rule files");
-                    let (ruler, wanted) = (ruler.clone(), groups.clone());
-                    let is_in_file = |key: &GroupKey| key.source() == GroupSource::Files;
-                    task::run_blocking(move || ruler.set_groups(is_in_file, wanted)).await;
-                    current = Some(groups);
-                }
-                ruler.set_loaded(GroupSource::Files, true);
-            }
-            Err(error) => {
-                let error = error.to_string();
-                known_hash = None;
-                is_loaded.set(0.0);
-                if last_error.as_ref() != Some(&error) {
-                    tracing::error!(%error, "cannot load the rule files; the previous rules stay in force");
-                    last_error = Some(error);
-                }
-            }
+        let had_errors = has_errors;
+        has_errors = errors.map_or(has_errors, |count| count > 0);
+        if has_errors || had_errors {
+            is_loaded.set(f64::from(u8::from(!has_errors)));
         }
-        registry.warnings().set(&INVALID_FILE, "", last_error.is_some());
+        registry.warnings().set(&INVALID_FILE, "", has_errors);
         trigger = match tokio::time::timeout(CHECK_INTERVAL, places.changed()).await {
             Ok(Ok(())) => Trigger::Reload,
             // At shutdown there are no more changes.
@@ -257,11 +233,17 @@ async fn watch_files(
     }
 }
 
-/// Groups with the hash of the files in which they stand.
-type HashedGroups = (u64, Vec<(GroupKey, RuleGroup)>);
-
-/// Groups in `texts`; `None` if the hash is still `known_hash`.
-fn parse_changed(texts: &RuleTexts, known_hash: Option<u64>) -> base::Result<Option<HashedGroups>> {
-    let hash = texts.hash();
-    if known_hash == Some(hash) { Ok(None) } else { texts.parse().map(|groups| Some((hash, groups))) }
+/// Replaces the groups of files, and returns the number of errors.
+fn apply_files(ruler: &Ruler, LoadedFiles { groups, errors, unknown }: LoadedFiles) -> usize {
+    for error in &errors {
+        tracing::error!(error, "cannot load a rule file; only its last valid rules run");
+    }
+    if !groups.is_empty() {
+        tracing::info!(groups = groups.len(), "loaded the rule files");
+    }
+    // In the other order, a group of a repaired file would count as removed for a moment.
+    ruler.set_groups(|key| key.source() == GroupSource::Files, groups);
+    ruler.set_unknown_files(unknown);
+    ruler.set_loaded(GroupSource::Files, true);
+    errors.len()
 }

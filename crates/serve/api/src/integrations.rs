@@ -10,17 +10,19 @@ use crate::missing_data::MissingData;
 use crate::tenant::Tenants;
 use ::integrations::Recogniser;
 use base::{Error, Result};
-use model::Signal;
+use model::PerSignal;
 use std::time::Duration;
 
 /// Time for one look at the indexes. A list of dashboards waits for it.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Looks at the metrics that the caller may see.
+/// Looks at the data that the caller may see.
 pub fn recogniser(context: &Context, tenants: &Tenants, missing: &MissingData) -> HttpResult<Recogniser> {
     let tenant = tenants.single()?;
     Ok(Recogniser {
-        store: context.stores()[Signal::Sample].select(tenants.policy(tenant), context.pool()),
+        stores: PerSignal::new(|signal| {
+            context.stores()[signal].select(tenants.policy(tenant), context.pool())
+        }),
         tenant: tenant.clone(),
         limits: context.limits()(tenant),
         now_ns: context.clock().now_ns(),

@@ -57,7 +57,7 @@ fn server(receiver: &Receiver) -> Server {
     server
 }
 
-/// Makes the file `rules` invalid after the start, because a server does not start with such a file.
+/// Makes the file `rules` invalid after the start.
 async fn start_and_break(server: &mut Server, rules: &Path) {
     std::fs::write(rules, "groups: []").unwrap();
     server.start().await;
@@ -192,6 +192,38 @@ async fn an_earlier_installation_is_offered_the_alerts_and_the_shipped_rules_pag
 }
 
 /// Three nodes with the rule files in `directory`.
+#[tokio::test]
+async fn a_broken_rule_file_stops_only_itself_at_a_start_and_resolves_nothing() {
+    let (clock, mut receiver) = (TestClock::start(), Receiver::start().await);
+    let mut server = server(&receiver);
+    let files = ["a.yaml", "b.yaml"].map(|name| server.dir().join(name));
+    let rules = |alert: &str| format!("groups: [{{name: g, rules: [{{alert: {alert}, expr: vector(1)}}]}}]");
+    std::fs::write(&files[0], rules("First")).unwrap();
+    std::fs::write(&files[1], "groups: []").unwrap();
+    server.change_config(|config| {
+        (config["auth_enabled"], config["rule_files"]) = (json!(false), json!(files))
+    });
+    server.start().await;
+    clock.advance_in_steps(2 * MINUTE, STEP).await;
+    receiver.expect_one("firing First", "");
+
+    server.terminate().await;
+    std::fs::write(&files[0], "groups: [").unwrap();
+    std::fs::write(&files[1], rules("Second")).unwrap();
+    server.start().await;
+    clock.advance_in_steps(12 * MINUTE, STEP).await;
+    let mut alerts = Vec::from_iter(
+        receiver.take().iter().map(|line| line.split(' ').take(2).collect::<Vec<_>>().join(" ")),
+    );
+    alerts.sort();
+    assert_eq!(alerts, ["firing RuleGroupNotEvaluated", "firing Second", "firing TrefoilNeedsAttention"]);
+
+    std::fs::write(&files[0], rules("First")).unwrap();
+    clock.advance_in_steps(7 * MINUTE, STEP).await;
+    let alerts = receiver.take();
+    assert!(alerts.iter().all(|line| line.starts_with("resolved") && !line.contains("First")), "{alerts:#?}");
+}
+
 async fn start_cluster(directory: &Path, receiver: &Receiver) -> [Server; 3] {
     let ports = free_ports::<3>();
     let join = ports.map(|port| format!("127.0.0.1:{port}"));
@@ -233,6 +265,24 @@ async fn a_cluster_pages_once_for_a_problem_of_all_nodes_also_across_a_rollout()
 }
 
 /// Only real processes can be killed, so the simulation checks the page that follows.
+#[tokio::test]
+async fn each_node_lists_the_rules_of_a_file_that_only_one_has() {
+    let (clock, receiver) = (TestClock::start(), Receiver::start().await);
+    let directory = tempfile::tempdir().unwrap();
+    let mut nodes = start_cluster(directory.path(), &receiver).await;
+    let file = nodes[2].dir().join("own.yaml");
+    std::fs::write(&file, "groups: [{name: own, rules: [{alert: Own, expr: vector(1)}]}]").unwrap();
+    nodes[2].terminate().await;
+    nodes[2].change_config(|config| config["rule_files"] = json!([file]));
+    nodes[2].start().await;
+    clock.advance_in_steps(2 * MINUTE, STEP).await;
+    for node in &nodes {
+        let rules = node.get_as("fake", "/prometheus/api/v1/rules").await.unwrap();
+        let rule = &rules["data"]["groups"][0]["rules"][0];
+        assert_eq!((&rule["name"], &rule["state"]), (&json!("Own"), &json!("firing")), "{rules}");
+    }
+}
+
 #[tokio::test]
 async fn a_dead_node_fails_the_status_by_name() {
     let (directory, receiver) = (tempfile::tempdir().unwrap(), Receiver::start().await);

@@ -235,8 +235,11 @@ async fn the_setting_enables_alerts_also_beside_similar_rules() {
     save_rule(&member, "Unreachable", "queue_up != 1").await;
     let lower = json!({"alerts": [{"name": "QueueFull", "threshold": 0.8}]});
     assert_eq!(status(&member, Method::PUT, ALERTS, lower).await, 204);
-    let expected =
-        ["QueueDown inactive", "QueueFull firing", "Unreachable inactive"].map(str::to_owned).to_vec();
+    // `all` includes the alerts on requests, but not those on findings.
+    let of_setting =
+        ["QueueDown inactive", "ServiceRequestsFailing inactive", "ServiceRequestsSlow inactive"];
+    let stored = ["QueueFull firing", "Unreachable inactive"];
+    let expected = Vec::from_iter(of_setting.into_iter().chain(stored).map(str::to_owned));
     clock.advance(MINUTE).await;
     wait_for_value("each alert once", expected, async || rules(&member).await).await;
 }

@@ -265,7 +265,7 @@ async fn a_crash_loses_no_span_metrics_and_a_reboot_is_reported() {
 }
 
 #[tokio::test]
-async fn a_rule_file_that_would_fail_the_next_start_is_in_the_status() {
+async fn an_invalid_rule_file_is_in_the_status() {
     let (clock, mut server) = (TestClock::start(), Server::with_defaults());
     let file = server.dir().join("rules.yaml");
     std::fs::write(&file, "groups: []").unwrap();

@@ -10,7 +10,7 @@
   import RejectedData from './RejectedData.svelte'
 
   const arrivals = new Arrivals()
-  const others = $derived(arrivals.integrations.filter(({ isRecognised }) => !isRecognised))
+  const others = $derived(arrivals.integrations.filter((one) => !one.isRecognised && !one.isForAllServices))
   const isEmpty = $derived(server.isEmpty && !SIGNALS.some((kind) => arrivals.bySignal[kind]))
 </script>
 

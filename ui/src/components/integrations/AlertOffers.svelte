@@ -36,7 +36,7 @@
 {#if all.error}<span class="dim">The offered alerts could not be loaded: {all.error.message}</span>
 {:else if shown.length > 0}
   <div class="row wrap" class:list={!dashboard} role="group" aria-label="Offered alerts">
-    {#if !dashboard}<b>Alerts for your metrics</b>{/if}
+    {#if !dashboard}<b>Built-in alerts</b>{/if}
     {#each shown as { name, title, alerts } (name)}
       {@const count = alerts.filter(({ state }) => state === 'enabled').length}
       {@const edited = alerts.filter(({ state }) => state === 'covered').length}

@@ -15,16 +15,18 @@
     /** Whether the form differs from the enabled rule. */
     isChanged: boolean
     canChange: boolean
+    /** Whether the alert can be replayed. */
+    hasHistory: boolean
     isBusy: boolean
     setThreshold: (value: number | null) => void
     enable: () => void
     disable: () => void
   }
-  let { integration, alert, threshold, isChanged, canChange, isBusy, setThreshold, enable, disable }: Props = $props()
+  let { integration, alert, threshold, isChanged, canChange, hasHistory, isBusy, setThreshold, enable, disable }: Props = $props()
 
   const isEdited = $derived(alert.state === 'covered')
   /** The list of alerts is read again after each change, which must not repeat all replays. */
-  const replayed = $derived(isEdited ? null : threshold)
+  const replayed = $derived(isEdited || !hasHistory ? null : threshold)
   const past = ask((signal) => {
     const value = replayed
     return value === null ? undefined : untrack(() => replayAlert(integration, alert, value, signal))
@@ -76,6 +78,7 @@
     {#if alert.similarRule}<p class="dim">Your rule {alert.similarRule} may report the same problem.</p>{/if}
     {#if isEdited}<span class="dim">Your rule of this name has another expression than the integration.</span>
     {:else if threshold === null}<span class="level-warn">Enter a threshold.</span>
+    {:else if !hasHistory}<span class="dim">It watches every service, also those that you add later.</span>
     {:else if past.loading}<span class="dim">Replaying the last {REPLAY_DAYS} days …</span>
     {:else if past.error}<span class="level-error">The replay failed: {past.error.message}</span>
     {:else if past.data?.length}

@@ -86,6 +86,7 @@
           threshold={thresholdOf(alert)}
           isChanged={thresholdOf(alert) !== alert.threshold?.value || receiver !== receiverOf(alert)}
           {canChange}
+          hasHistory={!integration.isForAllServices}
           isBusy={saving.isRunning}
           setThreshold={(value) => (typed[alert.name] = value)}
           enable={() => save([alert])}

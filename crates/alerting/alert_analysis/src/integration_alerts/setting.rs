@@ -18,7 +18,7 @@ use std::sync::Arc;
 pub async fn apply_setting(ruler: &Arc<Ruler>, catalog: &Catalog, tenant: &Tenant) -> Result<()> {
     let (engines, limits) = (ruler.engines(), ruler.engines().limits_of(tenant));
     let recogniser = Recogniser {
-        store: engines.stores().metrics.clone(),
+        stores: engines.stores().clone(),
         tenant: tenant.clone(),
         memory: engines.budget(&limits),
         limits,

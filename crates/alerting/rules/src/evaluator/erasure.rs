@@ -89,6 +89,7 @@ impl GroupEvaluator {
                 state.alerts.mark_outdated(&known, tenant);
                 state.new_errors = None;
             }
+            self.failing_alerts.mark_outdated(&known, tenant);
             if self.blind.may_quote_rows() {
                 self.blind = BlindRules::default();
                 self.group.clear_blind();

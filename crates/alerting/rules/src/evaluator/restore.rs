@@ -125,6 +125,7 @@ impl GroupEvaluator {
             (self.rules, self.frozen_alert) = (self.new_states(), AlertTracker::default());
             (self.needs_restoration, self.outage, self.blind) = (true, None, Default::default());
             self.announced.clear();
+            self.failing_alerts = AlertTracker::default();
             self.metrics.set_frozen(0);
             self.group.set_status(GroupStatus::default());
         }

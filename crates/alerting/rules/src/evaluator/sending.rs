@@ -17,6 +17,7 @@ const REPETITION_PAUSE_MIN: Duration = Duration::from_secs(1);
 /// The ids under which the alerts about the group itself are stored.
 const FROZEN_RULE: RuleId = RuleId(0);
 const BLIND_RULE: RuleId = RuleId(1);
+const FAILING_RULE: RuleId = RuleId(2);
 
 /// Receiver of alerts.
 pub trait AlertSink: Send + Sync {
@@ -34,6 +35,7 @@ impl GroupEvaluator {
     /// The alerts of each rule, and those about the group itself.
     pub(super) fn trackers(&mut self) -> Vec<(RuleId, &mut AlertTracker)> {
         let mut trackers = vec![(FROZEN_RULE, &mut self.frozen_alert), (BLIND_RULE, &mut self.blind.alerts)];
+        trackers.push((FAILING_RULE, &mut self.failing_alerts));
         let mut counts = BTreeMap::new();
         for (rule, state) in
             self.group.rules.iter().zip(&mut self.rules).filter(|(rule, _)| rule.definition.is_alert())
@@ -69,12 +71,14 @@ impl GroupEvaluator {
         let url = &environment.external.url;
         let frozen_url = result_url(url, &self.frozen_expression());
         let mut messages = self.frozen_alert.take_due(ts_ns, resending, &frozen_url, &group.provenance());
-        messages.extend(self.blind.alerts.take_due(
-            ts_ns,
-            resending,
-            &format!("{url}/ui/alerts"),
-            &group.provenance(),
-        ));
+        for tracker in [&mut self.blind.alerts, &mut self.failing_alerts] {
+            messages.extend(tracker.take_due(
+                ts_ns,
+                resending,
+                &format!("{url}/ui/alerts"),
+                &group.provenance(),
+            ));
+        }
         for (rule, state) in group.rules.iter().zip(&mut self.rules) {
             let url = result_url(url, &rule.definition.expr);
             messages.extend(state.alerts.take_due(ts_ns, resending, &url, &rule.provenance));

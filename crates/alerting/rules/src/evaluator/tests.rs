@@ -55,7 +55,7 @@ impl Fixture {
     }
 
     /// A server that starts on the same data at `second`.
-    fn restarted(&self, second: i64) -> Self {
+    pub fn restarted(&self, second: i64) -> Self {
         let next = Self::over(self.store.clone());
         next.inbox.1.lock().clone_from(&self.inbox.1.lock());
         next.environment.clock.advance(second * S);

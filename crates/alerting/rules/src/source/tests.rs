@@ -24,10 +24,10 @@ fn files_are_found_by_pattern_and_by_tenant() {
     assert!(read("c.yml").unwrap_err().to_string().contains("does not exist"));
     let files = RuleFiles { patterns: Vec::new(), tenant_directory: Some(path("tenants")) };
     assert_eq!(files.read().unwrap()[0].0.tenant.as_str(), "acme");
-    let hash = files.texts().unwrap().hash();
-    assert_eq!(files.texts().unwrap().hash(), hash);
+    let mut watch = FileWatch::default();
+    assert_eq!([(); 2].map(|()| watch.check(&files, Trigger::Reload).is_some()), [true, false]);
     fs::write(path("tenants/acme/rules"), GROUP.replace('1', "2")).unwrap();
-    assert_ne!(files.texts().unwrap().hash(), hash);
+    assert!(watch.check(&files, Trigger::Reload).is_some());
     let files = RuleFiles { patterns: Vec::new(), tenant_directory: Some(path("none")) };
     assert!(files.read().unwrap().is_empty(), "Loki's examples name a directory that need not exist");
 }
@@ -50,14 +50,15 @@ fn group_counts(trigger: Trigger, contents: &[Option<&str>]) -> Vec<usize> {
     let dir = tempfile::tempdir().unwrap();
     let files =
         RuleFiles { patterns: vec![format!("{}/*.yml", dir.path().display())], tenant_directory: None };
-    let mut watch = FileWatch::default();
+    let (mut watch, mut count) = (FileWatch::default(), 0);
     let mut check = |content: Option<&str>, trigger| {
         let path = dir.path().join("a.yml");
         fs::write(&path, content.unwrap_or_default()).unwrap();
         if content.is_none() {
             fs::remove_file(path).unwrap();
         }
-        watch.check(&files, trigger).unwrap().parse().unwrap().len()
+        count = watch.check(&files, trigger).map_or(count, |loaded| loaded.groups.len());
+        count
     };
     assert_eq!(check(TWO_GROUPS, Trigger::Reload), 2);
     contents.iter().map(|content| check(*content, trigger)).collect()
@@ -77,4 +78,29 @@ fn every_lasting_change_is_loaded() {
     assert_eq!(group_counts(Trigger::Reload, &contents), [1, 1, 0, 0, 2, 2]);
     assert_eq!(group_counts(Trigger::Timer, &[Some(""); 13])[11..], [2, 0]);
     assert_eq!(group_counts(Trigger::Timer, &[ONE_GROUP, Some(GROUP)].repeat(7))[11..], [2, 1, 1]);
+}
+
+#[test]
+fn a_file_that_cannot_be_loaded_changes_nothing_else() {
+    let dir = tempfile::tempdir().unwrap();
+    let [good, bad] = ["good.yml", "bad.yml"].map(|name| dir.path().join(name).display().to_string());
+    let files = RuleFiles { patterns: vec![bad.clone(), good.clone()], tenant_directory: None };
+    let key = |namespace: &str| GroupKey::new(&Tenant::single(), Origin::File, namespace, "g");
+    for damage in [Some(&b"namespace: shop\ngroups: ["[..]), Some(b"\xff\x00\xff shop"), None] {
+        [&good, &bad].iter().for_each(|path| fs::write(path, GROUP).unwrap());
+        let mut running = FileWatch::default();
+        running.check(&files, Trigger::Reload);
+        damage.map_or_else(|| fs::remove_file(&bad), |bytes| fs::write(&bad, bytes)).unwrap();
+        fs::write(&good, TWO_GROUPS.unwrap()).unwrap();
+
+        let reloaded = running.check(&files, Trigger::Reload).unwrap();
+        assert_eq!((reloaded.groups.len(), reloaded.errors.len()), (3, 1), "{reloaded:?}");
+        let started = FileWatch::default().check(&files, Trigger::Reload).unwrap();
+        assert_eq!((started.groups.len(), started.errors.len()), (2, 1), "{started:?}");
+        assert!(started.errors[0].contains("bad.yml"), "{started:?}");
+        assert_eq!(
+            [&bad, "shop", &good].map(|name| started.unknown.may_have(&key(name))),
+            [true, true, false]
+        );
+    }
 }

@@ -3,11 +3,10 @@
 //! A file that is being overwritten is missing, empty or cut short for a moment, and is often valid in that state. Loading it
 //! would resolve the alerts of the missing rules. A change therefore counts only when two checks in a row have seen it.
 
-use super::{RuleFiles, RuleText, RuleTexts};
-use base::Result;
-use model::Tenant;
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use super::{Content, FileId, LoadedFiles, RuleFiles, parse, warn_of_shared_budgets};
+use crate::file::RuleGroup;
+use crate::group::GroupKey;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// Time between two checks of the rule files.
@@ -26,62 +25,103 @@ pub enum Trigger {
     Timer,
 }
 
-/// The state of each rule file by its tenant and path (`StateKind::RuleGroups`).
-/// A file that keeps changing does not delay the others.
+/// The state of each rule file (`StateKind::RuleGroups`). A file that is invalid or keeps changing does not delay the others.
 #[derive(Debug, Default)]
-pub struct FileWatch(BTreeMap<(Tenant, String), WatchedFile>);
+pub struct FileWatch {
+    files: BTreeMap<FileId, WatchedFile>,
+    has_checked: bool,
+}
 
 /// The contents of a file, where `None` means that it does not exist.
 #[derive(Debug, Default)]
 struct WatchedFile {
-    in_force: Option<Arc<str>>,
-    last_seen: Option<Arc<str>>,
+    in_force: Option<Content>,
+    last_seen: Option<Content>,
     held_checks: u32,
+    /// The groups of its last valid content.
+    groups: Option<Vec<(GroupKey, RuleGroup)>>,
+    error: Option<String>,
 }
 
 impl FileWatch {
-    /// Reads all files, but returns the previous content of those that may be incomplete. Waits for the disk.
-    ///
-    /// # Errors
-    /// A file that cannot be read.
-    pub fn check(&mut self, files: &RuleFiles, trigger: Trigger) -> Result<RuleTexts> {
-        let read = files.texts()?.0;
+    /// Reads all files, and returns their rules unless nothing has changed since the previous call. Waits for the disk.
+    pub fn check(&mut self, files: &RuleFiles, trigger: Trigger) -> Option<LoadedFiles> {
+        let mut seen = BTreeMap::from_iter(files.texts());
+        let mut has_changed = !std::mem::replace(&mut self.has_checked, true);
         // Without previous contents, waiting would report that there are no rules.
-        let trigger = if self.0.is_empty() { Trigger::Reload } else { trigger };
-        let mut order: Vec<_> = read.iter().map(|file| (file.tenant.clone(), file.name.clone())).collect();
-        let mut seen: BTreeMap<_, _> = order.iter().cloned().zip(read).collect();
-        order.extend(self.0.keys().filter(|key| !seen.contains_key(key)).cloned());
-        for key in seen.keys() {
-            self.0.entry(key.clone()).or_default();
+        let trigger = if self.files.is_empty() { Trigger::Reload } else { trigger };
+        let mut unreadable = Vec::new();
+        for (id, content) in &seen {
+            self.files.entry(id.clone()).or_default();
+            unreadable
+                .extend(content.as_ref().err().and(id.name.split(['*', '?', '[']).next()).map(str::to_owned));
         }
-        self.0.retain(|key @ (_, name), file| {
-            file.observe(name, seen.remove(key).map(|read| read.text), trigger);
+        self.files.retain(|id, file| {
+            let content = seen.remove(id);
+            let is_unlisted =
+                file.groups.is_some() && unreadable.iter().any(|start| id.name.starts_with(start));
+            if content.is_some() || !is_unlisted {
+                has_changed |= file.observe(id, content, trigger);
+            }
             file.in_force.is_some() || file.last_seen.is_some()
         });
-        let texts = order.into_iter().filter_map(|key| {
-            let text = self.0.get(&key)?.in_force.clone()?;
-            let (tenant, name) = key;
-            Some(RuleText { name, tenant, text })
-        });
-        Ok(RuleTexts(texts.collect()))
+        has_changed.then(|| self.loaded())
+    }
+
+    fn loaded(&self) -> LoadedFiles {
+        let (mut loaded, mut keys) = (LoadedFiles::default(), BTreeSet::new());
+        for (id, file) in &self.files {
+            let Some(content) = &file.in_force else { continue };
+            loaded.errors.extend(file.error.clone());
+            let Some(groups) = &file.groups else {
+                loaded.unknown.files.push((id.clone(), content.clone()));
+                continue;
+            };
+            loaded.unknown.known.insert(id.name.clone());
+            for (key, group) in groups {
+                if keys.insert(key) {
+                    loaded.groups.push((key.clone(), group.clone()));
+                } else {
+                    let (file, GroupKey { name, namespace, .. }) = (&id.name, key);
+                    loaded.errors.push(format!(
+                        "{file}: the group {name:?} exists in the namespace {namespace:?} already"
+                    ));
+                }
+            }
+        }
+        warn_of_shared_budgets(&loaded.groups);
+        loaded
     }
 }
 
 impl WatchedFile {
-    fn observe(&mut self, name: &str, text: Option<Arc<str>>, trigger: Trigger) {
-        let is_stable = text == self.last_seen;
-        let is_emptied =
-            text.as_deref() == Some("") && self.in_force.as_deref().is_some_and(|old| !old.is_empty());
+    /// Returns whether another content is in force now.
+    fn observe(&mut self, id: &FileId, content: Option<Content>, trigger: Trigger) -> bool {
+        let is_empty = |content: &Content| content.as_ref().is_ok_and(|text| text.is_empty());
+        let (is_stable, is_in_force) = (content == self.last_seen, content == self.in_force);
+        let is_emptied = content.as_ref().is_some_and(is_empty)
+            && self.in_force.as_ref().is_some_and(|old| !is_empty(old));
         let is_complete = !is_emptied && (is_stable || trigger == Trigger::Reload);
-        if is_complete || text == self.in_force || self.held_checks >= HELD_CHECKS_MAX {
-            self.in_force.clone_from(&text);
+        let is_new = !is_in_force && (is_complete || self.held_checks >= HELD_CHECKS_MAX);
+        if is_new {
+            self.in_force.clone_from(&content);
+            match content.as_ref().map(|content| parse(id, content)).transpose() {
+                Ok(groups) => (self.groups, self.error) = (groups, None),
+                Err(error) => self.error = Some(error),
+            }
+        }
+        if is_new || is_in_force {
             self.held_checks = 0;
         } else if trigger == Trigger::Timer {
             self.held_checks += 1;
         }
         if is_emptied && !is_stable {
-            tracing::warn!(file = name, "a rule file is empty; its rules end if it stays empty for a minute");
+            tracing::warn!(
+                file = id.name,
+                "a rule file is empty; its rules end if it stays empty for a minute"
+            );
         }
-        self.last_seen = text;
+        self.last_seen = content;
+        is_new
     }
 }

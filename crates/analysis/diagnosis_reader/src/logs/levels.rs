@@ -185,6 +185,22 @@ impl Reads<'_> {
         if count > FORMATS_MAX { Err(too_many(FORMATS_MAX, "formats of access logs")) } else { Ok(()) }
     }
 
+    /// Reads the requests among the lines of each level, from a sample if there are many.
+    pub async fn requests_of_all_levels(&self) -> Result<Vec<Lines>> {
+        let mut levels = Vec::new();
+        for (position, level) in LEVELS.into_iter().enumerate() {
+            let (chosen, omitted) = self.divide(position, |_| true, REQUEST_LINES_MAX.0 / self.share);
+            if !omitted.is_empty() {
+                return Err(too_many(REQUEST_LINES_MAX.0 as usize, "log lines"));
+            }
+            let lines = Lines::new(self, level, Subject::Requests)?;
+            levels.push(
+                lines.read(self, self.stored(position, &chosen), self.share * REQUEST_LINES_MAX.1).await?,
+            );
+        }
+        Ok(levels)
+    }
+
     /// Reads the requests that the candidates log below the warning level. It first probes one step to learn which candidates log
     /// requests.
     pub async fn requests(&self, is_candidate: impl Fn(&Name) -> bool) -> Result<Lines> {

@@ -9,14 +9,19 @@ use cluster::transport::{Request, Service, Transport as _};
 use futures_util::future::{BoxFuture, join_all};
 use model::{Completeness, Tenant};
 use rules::Ruler;
-use rules::group::{GroupKey, GroupStatus};
+use rules::file::{Namespaces, parse_namespaces, to_yaml};
+use rules::group::{Group, GroupKey, GroupStatus, Origin};
 use rules::ruler::OtherRulers;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Semaphore;
 
 /// Name of the operation that returns the results of a ruler.
 const RULES: &str = "rules";
+
+/// Name of the operation that returns groups of a ruler's files as YAML.
+const FILE_GROUPS: &str = "rule_file_groups";
 
 /// Time for an answer.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -27,6 +32,9 @@ const ANSWERS_MAX: usize = 2;
 /// Memory of parsed results for each byte of their JSON.
 const PARSED_FACTOR: u64 = 2;
 
+/// Memory of parsed rules for each byte of their YAML.
+const PARSED_RULES_FACTOR: u64 = 10;
+
 /// Groups with their newest results.
 type Statuses = Vec<(GroupKey, GroupStatus)>;
 
@@ -34,19 +42,37 @@ type Statuses = Vec<(GroupKey, GroupStatus)>;
 pub struct RulerPeers {
     members: Members,
     client: Arc<Client>,
+    ruler: Arc<Ruler>,
 }
 
 impl RulerPeers {
     /// Lets other nodes ask `ruler`, too.
     pub(super) fn new(members: Members, client: Arc<Client>, services: &Services, ruler: Arc<Ruler>) -> Self {
-        services.add(RULES, Arc::new(RulesService { ruler, permits: Arc::new(Semaphore::new(ANSWERS_MAX)) }));
-        Self { members, client }
+        let permits = Arc::new(Semaphore::new(ANSWERS_MAX));
+        for (operation, answer) in [(RULES, encode_statuses as Encoder), (FILE_GROUPS, encode_file_groups)] {
+            services.add(
+                operation,
+                Arc::new(RulesService { ruler: ruler.clone(), permits: permits.clone(), answer }),
+            );
+        }
+        Self { members, client, ruler }
     }
 
-    /// The name of a ruler with its answer.
-    async fn ask(&self, name: String, address: &str, body: Bytes) -> (String, Result<Bytes>) {
-        (name, self.client.send(address, Request { operation: RULES, body, timeout: TIMEOUT }).await)
+    /// The name of each other ruler with its answer.
+    async fn ask_all(&self, operation: &'static str, body: Bytes) -> Vec<(String, Result<Bytes>)> {
+        let (view, rulers) = (self.members.view(), self.members.with_role(Role::Ruler));
+        let others = rulers.iter().filter(|member| !view.is_own(&member.name));
+        let request = || Request { operation, body: body.clone(), timeout: TIMEOUT };
+        join_all(others.map(|member| self.ask(member.name.to_string(), &member.address, request()))).await
     }
+
+    async fn ask(&self, name: String, address: &str, request: Request) -> (String, Result<Bytes>) {
+        (name, self.client.send(address, request).await)
+    }
+}
+
+fn total_bytes(answers: &[(String, Result<Bytes>)]) -> u64 {
+    answers.iter().flat_map(|(_, answer)| answer).map(|answer| answer.len() as u64).sum()
 }
 
 impl OtherRulers for RulerPeers {
@@ -58,16 +84,53 @@ impl OtherRulers for RulerPeers {
     ) -> BoxFuture<'a, Result<Statuses>> {
         let body = Bytes::copy_from_slice(tenant.as_str().as_bytes());
         Box::pin(async move {
-            let view = self.members.view();
-            let rulers = self.members.with_role(Role::Ruler);
-            let others = rulers.iter().filter(|member| !view.is_own(&member.name));
-            let asked = others.map(|member| self.ask(member.name.to_string(), &member.address, body.clone()));
-            let answers = join_all(asked).await;
-            let bytes = answers.iter().flat_map(|(_, answer)| answer).map(|answer| answer.len() as u64);
-            memory.grow(PARSED_FACTOR * bytes.sum::<u64>())?;
+            let answers = self.ask_all(RULES, body).await;
+            memory.grow(PARSED_FACTOR * total_bytes(&answers))?;
             task::run_blocking(move || parse(answers, &completeness)).await
         })
     }
+
+    fn file_groups<'a>(
+        &'a self,
+        keys: Vec<GroupKey>,
+        memory: &'a mut Lease,
+        completeness: Completeness,
+    ) -> BoxFuture<'a, Result<Vec<Arc<Group>>>> {
+        Box::pin(async move {
+            let Some(tenant) = keys.first().map(|key| key.tenant.clone()) else { return Ok(Vec::new()) };
+            let answers =
+                self.ask_all(FILE_GROUPS, serde_json::to_vec(&keys).unwrap_or_default().into()).await;
+            memory.grow(PARSED_RULES_FACTOR * total_bytes(&answers))?;
+            let ruler = self.ruler.clone();
+            let groups = task::run_blocking(move || parse_groups(&ruler, &tenant, answers)).await;
+            if let Some(key) = keys.iter().find(|key| !groups.contains_key(key)) {
+                tracing::warn!(group = %key, "no ruler has sent the rules of a group in its files");
+                completeness.report_missing(
+                    "some groups are missing, because only other rulers have their files".to_owned(),
+                )?;
+            }
+            Ok(groups.into_values().collect())
+        })
+    }
+}
+
+/// The groups in the `answers` of those rulers that know the operation.
+fn parse_groups(
+    ruler: &Ruler,
+    tenant: &Tenant,
+    answers: Vec<(String, Result<Bytes>)>,
+) -> BTreeMap<GroupKey, Arc<Group>> {
+    let texts = answers.into_iter().filter_map(|(_, answer)| answer.ok());
+    let mut groups = BTreeMap::new();
+    for (namespace, definitions) in
+        texts.flat_map(|text| parse_namespaces(&String::from_utf8_lossy(&text))).flatten()
+    {
+        for definition in definitions {
+            let key = GroupKey::new(tenant, Origin::File, &namespace, &definition.name);
+            groups.extend(ruler.parse(key.clone(), definition).map(|group| (key, Arc::new(group))));
+        }
+    }
+    groups
 }
 
 /// The results in the `answers` of rulers. Reports the rulers whose results are missing.
@@ -92,24 +155,45 @@ fn parse(answers: Vec<(String, Result<Bytes>)>, completeness: &Completeness) -> 
     Ok(statuses)
 }
 
-/// Answers the operation [`RULES`].
+/// Makes the answer to the body of a request.
+type Encoder = fn(&Ruler, &[u8]) -> Result<Vec<u8>>;
+
+fn encode_statuses(ruler: &Ruler, body: &[u8]) -> Result<Vec<u8>> {
+    let statuses = ruler.statuses(&Tenant::new(&String::from_utf8_lossy(body))?);
+    serde_json::to_vec(&statuses)
+        .map_err(|error| Error::bug("results of rules have no JSON").with_source(error))
+}
+
+fn encode_file_groups(ruler: &Ruler, body: &[u8]) -> Result<Vec<u8>> {
+    let keys: BTreeSet<GroupKey> = serde_json::from_slice(body)
+        .map_err(|error| Error::invalid("the keys of groups cannot be read").with_source(error))?;
+    let mut namespaces = Namespaces::new();
+    for group in keys.first().map(|key| ruler.groups(&key.tenant)).unwrap_or_default() {
+        if keys.contains(&group.key) {
+            namespaces.entry(group.key.namespace.clone()).or_default().push(group.definition.clone());
+        }
+    }
+    to_yaml(&namespaces).map(String::into_bytes)
+}
+
+/// Answers one operation.
 struct RulesService {
     ruler: Arc<Ruler>,
     permits: Arc<Semaphore>,
+    answer: Encoder,
 }
 
 impl Service for RulesService {
     fn answer(&self, body: Bytes, _timeout: Duration) -> BoxFuture<'_, Result<Bytes>> {
         Box::pin(async move {
-            let tenant = Tenant::new(&String::from_utf8_lossy(&body))?;
-            // Each answer is a copy of all alerts of a tenant, so few are made at a time.
-            let (permit, ruler) = (self.permits.clone().acquire_owned().await, self.ruler.clone());
-            let statuses = task::run_blocking(move || {
+            // Each answer is a copy of all alerts or rules of a tenant, so few are made at a time.
+            let (permit, ruler, answer) =
+                (self.permits.clone().acquire_owned().await, self.ruler.clone(), self.answer);
+            task::run_blocking(move || {
                 let _permit = permit;
-                serde_json::to_vec(&ruler.statuses(&tenant))
+                answer(&ruler, &body).map(Bytes::from)
             })
-            .await;
-            statuses.map(Bytes::from).map_err(|e| Error::bug("results of rules have no JSON").with_source(e))
+            .await
         })
     }
 }

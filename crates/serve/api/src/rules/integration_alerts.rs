@@ -326,6 +326,7 @@ fn describe_integration(
         "title": integration.title,
         "description": integration.description,
         "isRecognised": names.is_some(),
+        "isForAllServices": integration.for_all_services,
         "dashboard": integration.dashboard_name(),
         "alerts": alerts.collect::<Value>(),
     })

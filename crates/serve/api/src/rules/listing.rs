@@ -11,7 +11,7 @@ use model::time::rfc3339;
 use policy::{AlertView, Policy};
 use query::shared::go::format_float;
 use rules::alert::{Alert, AlertState};
-use rules::group::{Group, GroupStatus, ParsedRule, RuleStatus};
+use rules::group::{Group, GroupKey, GroupSource, GroupStatus, ParsedRule, RuleStatus};
 use rules::owner::Owner;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
@@ -80,9 +80,19 @@ impl Listing {
                 }
                 None => BTreeMap::new(),
             };
+            let mut groups = rules.ruler.groups(tenant);
+            let is_lacking = |key: &&GroupKey| {
+                key.source() == GroupSource::Files
+                    && groups.binary_search_by(|group| group.key.cmp(key)).is_err()
+            };
+            let lacking = Vec::from_iter(others.keys().filter(is_lacking).cloned());
+            if let Some(rulers) = rules.others.as_ref().filter(|_| !lacking.is_empty()) {
+                groups.extend(rulers.file_groups(lacking, &mut lease, missing.completeness()).await?);
+                groups.sort_by(|a, b| a.key.cmp(&b.key));
+            }
             let limits = context.quotas().limits(tenant);
             listing.leases.push(lease);
-            listing.groups.extend(rules.ruler.groups(tenant).into_iter().map(|group| ListedGroup {
+            listing.groups.extend(groups.into_iter().map(|group| ListedGroup {
                 interval_ns: group.limited_interval_ns(&limits),
                 policy: tenants.policy(tenant).clone(),
                 // After a change, the other ruler has another version of the group until both have read the bucket.

@@ -64,6 +64,15 @@ impl OtherRulers for Outage {
     ) -> BoxFuture<'a, Result<Vec<(GroupKey, GroupStatus)>>> {
         Box::pin(async move { self.read(&completeness).map(|()| Vec::new()) })
     }
+
+    fn file_groups<'a>(
+        &'a self,
+        _: Vec<GroupKey>,
+        _: &'a mut Lease,
+        completeness: Completeness,
+    ) -> BoxFuture<'a, Result<Vec<Arc<rules::Group>>>> {
+        Box::pin(async move { self.read(&completeness).map(|()| Vec::new()) })
+    }
 }
 
 impl AlertSink for Outage {
