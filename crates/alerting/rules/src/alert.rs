@@ -1,5 +1,6 @@
 //! Alerts of a rule and their states: pending while the expression holds for less than `for`, then firing, then resolved.
 
+mod backdating;
 mod erasure;
 mod record;
 

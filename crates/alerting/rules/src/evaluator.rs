@@ -10,6 +10,7 @@ mod failing;
 mod freeze;
 mod history;
 mod inputs;
+mod late_events;
 mod missed;
 mod missing_data;
 mod new_errors;
@@ -39,6 +40,7 @@ use blind::BlindRules;
 use expansion::Reservation;
 use freeze::Freeze;
 use inputs::FrozenRules;
+use late_events::LateState;
 use missed::{Gap, MissedSteps};
 use missing_data::Lack;
 pub use model::sample::GROUP_EVALUATION;
@@ -129,6 +131,8 @@ pub struct GroupEvaluator {
     previous_ns: Option<i64>,
     /// Whether most nodes run on the other side of a partition.
     pub(crate) is_cut_off: bool,
+    /// See [`crate::ruler::Assignment::clock_lead_ns`].
+    pub(crate) clock_lead_ns: i64,
     _records: GroupRecords,
     /// The newest time in which this process did not run or could not write.
     outage: Option<Outage>,
@@ -158,6 +162,7 @@ struct RuleState {
     count: CountPart,
     freeze: Option<Freeze>,
     gap: Option<Gap>,
+    late: LateState,
     /// `Some` for a rule about new errors, after its first evaluation.
     new_errors: Option<Box<NewErrors>>,
     /// The evaluation that has found the errors of an SLO to be an estimate.
@@ -168,7 +173,7 @@ impl RuleState {
     /// Sets the charge and the count to what the state has now.
     fn settle(&mut self, rule: &ParsedRule) {
         let bytes = if rule.definition.is_alert() {
-            self.alerts.bytes(rule.link_bytes())
+            self.alerts.bytes(rule.link_bytes()) + self.late.bytes()
         } else {
             self.series.iter().map(series_bytes).sum()
         };
@@ -207,6 +212,7 @@ impl GroupEvaluator {
             needs_restoration: true,
             previous_ns: None,
             is_cut_off: false,
+            clock_lead_ns: 0,
             outage: None,
             follows_gap: false,
             announced: BTreeSet::new(),
@@ -231,6 +237,7 @@ impl GroupEvaluator {
             count: CountPart::new(&self.share.alerts),
             freeze: None,
             gap: None,
+            late: LateState::default(),
             new_errors: None,
             estimated_ns: None,
         };
@@ -282,6 +289,7 @@ impl GroupEvaluator {
         for (old, state) in kept.into_iter().zip(&mut self.rules) {
             if let Some(old) = old {
                 *state = old;
+                state.late.note_new_version();
             }
         }
         (self.previous_ns, self.outage, self.announced) =
@@ -352,11 +360,12 @@ impl GroupEvaluator {
             if self.needs_restoration || expected_ns != due_ns || self.frozen_count() > 0 {
                 Box::pin(self.restore(schedule, due_ns)).await;
             }
-            let gap_ns =
-                self.previous_ns.replace(due_ns).zip(awake_ns).map(|(start_ns, end_ns)| start_ns..end_ns);
+            let previous_ns = self.previous_ns.replace(due_ns);
+            let gap_ns = previous_ns.zip(awake_ns).map(|(start_ns, end_ns)| start_ns..end_ns);
             self.note_gap(gap_ns.unwrap_or_default());
             let pace = Pace { interval_ns, outage_tolerance_ns: self.environment.outage_tolerance_ns };
             self.rules.iter_mut().for_each(|state| state.alerts.pace = pace);
+            Box::pin(self.follow_arrivals(previous_ns, due_ns)).await;
             self.evaluate(due_ns).await;
             self.make_up_missed(self.environment.clock.now_ns()).await;
             Box::pin(self.check_blind_rules(due_ns)).await;
@@ -429,7 +438,7 @@ impl GroupEvaluator {
             (_, Some(matchers)) => Box::pin(self.new_errors(at, matchers, self.data_ns(ts_ns)))
                 .await
                 .map(|errors| (errors, None)),
-            (_, None) => Box::pin(self.query_rule(at, frozen_input, &frozen, ts_ns)).await,
+            (_, None) => Box::pin(self.query_with_late_events(at, frozen_input, &frozen, ts_ns)).await,
         };
         let result = match found {
             Ok((samples, lack)) => self.apply_results(at, rule, samples, lack, ts_ns).await,
@@ -462,6 +471,7 @@ impl GroupEvaluator {
                 .ok()
                 .flatten()
                 .or_else(|| self.interval_warning())
+                .or_else(|| state?.late.warning())
                 .or_else(|| self.share.records.shared_budget_warning(&rule.definition))
                 .or_else(|| self.blind.warning(at))
                 .or(estimate)

@@ -31,6 +31,9 @@ pub trait Assignment: Send + Sync {
 
     /// Whether most nodes run on the other side of a partition.
     fn is_cut_off(&self) -> bool;
+
+    /// Time by which this node's clock is ahead of the slowest other clock that is not wrong.
+    fn clock_lead_ns(&self) -> i64;
 }
 
 /// The answer of a ruler to the question whether it can evaluate a group.
@@ -391,6 +394,7 @@ async fn run(
             evaluator.release();
         } else {
             evaluator.is_cut_off = assignment.as_ref().is_some_and(|assignment| assignment.is_cut_off());
+            evaluator.clock_lead_ns = assignment.as_ref().map_or(0, |assignment| assignment.clock_lead_ns());
             evaluator.run_turn(schedule, next_ns, due_ns).await;
         }
         next_ns = due_ns + schedule.interval_ns();

@@ -4,7 +4,7 @@ use crate::computed::{Computation, WINDOW_NS};
 use crate::expression::{Expression, Syntax, operands};
 use base::unit::MS_NS;
 use model::{Matcher, Signal};
-use query::join::{Language, joined_queries};
+use query::join::{Language, SPAN_WINDOW_NS_MIN};
 use query::logql::parse::ast::{Expr as LogExpr, MetricExpr};
 use query::promql::parse::ast::{Duration, Expr as PromExpr};
 use query::promql::query::LOOKBACK_NS;
@@ -24,17 +24,7 @@ pub struct Source {
 pub fn sources(expression: &Expression) -> Vec<Source> {
     let mut sources = Vec::new();
     match &expression.syntax {
-        Syntax::PromQl(expr) => {
-            add_samples(expr, None, &mut sources);
-            for joined in joined_queries(Language::PromQl, &expression.text).unwrap_or_default() {
-                match query::logql::parse(&joined.text) {
-                    Ok(LogExpr::Metric(expr)) if joined.language == Language::LogQl => {
-                        add_lines(&expr, 0, &mut sources);
-                    }
-                    _ => sources.push(all_spans()),
-                }
-            }
-        }
+        Syntax::PromQl(expr) => add_samples(expr, None, &mut sources),
         Syntax::LogQl => {
             if let Ok(LogExpr::Metric(expr)) = query::logql::parse(&expression.text) {
                 add_lines(&expr, 0, &mut sources);
@@ -73,6 +63,19 @@ fn add_samples(expr: &PromExpr, outer_ns: Option<i64>, sources: &mut Vec<Source>
         }
         PromExpr::Range(range) => sources.push(series(&range.selector.matchers, with(&range.range))),
         PromExpr::Subquery(subquery) => add_samples(&subquery.expr, with(&subquery.range), sources),
+        PromExpr::Call(call) if call.function.joined_language().is_some() => {
+            let Some(joined) = query::promql::plan::joined_query(call) else { return };
+            let outer_ns = outer_ns.unwrap_or(0);
+            match query::logql::parse(&joined.text) {
+                Ok(LogExpr::Metric(expr)) if joined.language == Language::LogQl => {
+                    add_lines(&expr, outer_ns, sources)
+                }
+                _ => sources.push(Source {
+                    range_ns: Some(outer_ns.saturating_add(SPAN_WINDOW_NS_MIN)),
+                    ..all_spans()
+                }),
+            }
+        }
         _ => operands(expr).into_iter().for_each(|operand| add_samples(operand, outer_ns, sources)),
     }
 }

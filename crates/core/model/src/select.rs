@@ -361,7 +361,7 @@ pub struct StreamQuery {
     pub budget: ByteBudget,
     /// Asks only for the log lines or spans that were at least [`LATE_NS_MIN`] old when they arrived, at most this long ago. The runs
     /// of the answer then have no counts, and are time ranges that include these rows and perhaps others. It is a duration so that the
-    /// clocks of nodes may differ.
+    /// clocks of nodes may differ. Rows that are over two days old are found only until they are flushed.
     pub arrived_within_ns: Option<i64>,
 }
 

@@ -31,7 +31,7 @@ use traceql::parse::ast::{Expr as TraceExpr, Field, Intrinsic, MetricsExpr};
 use traceql::run::{NIL, NoteLevel, NoteSink, SpanMetricsOutcome, SpanMetricsRequest, TraceEngine};
 
 /// Shortest window of joined TraceQL metrics, which name none. It is the step if that is longer.
-const SPAN_WINDOW_NS_MIN: i64 = MINUTE_NS;
+pub const SPAN_WINDOW_NS_MIN: i64 = MINUTE_NS;
 
 /// The stores of all signals, from which engines are made whose queries can join each other.
 #[derive(Clone)]

@@ -168,7 +168,8 @@ impl Engine {
         })?;
         self.advance_last_position(position);
         let inserted = head.insert(&batch, position);
-        head.note_arrival(&batch, self.clock.now_ns());
+        // A clock that is behind would take late rows for prompt ones.
+        head.note_arrival(&batch, self.clock.now_ns().max(batch.received_ns()));
         drop(gate);
         drop(reservation);
         self.metrics.rows.add(batch.ingested_row_count() as f64);

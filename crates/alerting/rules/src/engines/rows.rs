@@ -6,8 +6,8 @@ use futures_util::StreamExt as _;
 use model::attribute::Value;
 use model::trace::TraceMatch;
 use model::{
-    BoxFuture, Completeness, Direction, Labels, LabelsBuilder, MatchOp, Matcher, Projection, QueryResult,
-    ResultStream, Selection, Signal, StreamQuery, StreamStats, TimeRange,
+    BoxFuture, Completeness, Direction, Labels, LabelsBuilder, MatchOp, Matcher, PartialResponse, Projection,
+    QueryResult, ResultStream, Selection, Signal, StreamQuery, StreamStats, TimeRange,
 };
 use query::logql::run::RangeQuery;
 use query::shared::eval::window::Steps;
@@ -39,6 +39,34 @@ impl Engines {
             }
             Ok(streams)
         })
+    }
+
+    /// Streams whose late rows have arrived in the last `within_ns`, with the times of these rows, and whether all nodes have answered.
+    ///
+    /// # Errors
+    /// The errors of [`Engines::instant`].
+    pub(crate) async fn late_streams(
+        &self,
+        scope: &Scope,
+        signal: Signal,
+        within_ns: i64,
+    ) -> Result<(Vec<StreamStats>, bool)> {
+        let (limits, partial, mut streams) = (self.limits(scope), PartialResponse::default(), Vec::new());
+        for tenant in &scope.tenants {
+            let all = StreamQuery::new(
+                tenant.clone(),
+                signal,
+                TimeRange::new(0, self.clock.now_ns()),
+                self.budget(&limits),
+            );
+            let query = StreamQuery {
+                arrived_within_ns: Some(within_ns),
+                completeness: partial.completeness(),
+                ..all
+            };
+            streams.extend(with_timeout(&limits, self.stores[signal].streams(query)).await?);
+        }
+        Ok((streams, partial.reasons().is_empty()))
     }
 
     /// The newest `count` lines in `range` of a LogQL query.

@@ -88,6 +88,7 @@ impl GroupEvaluator {
             for state in &mut self.rules {
                 state.alerts.mark_outdated(&known, tenant);
                 state.new_errors = None;
+                state.late.drop_results();
             }
             self.failing_alerts.mark_outdated(&known, tenant);
             if self.blind.may_quote_rows() {

@@ -3,6 +3,8 @@
 mod effect;
 mod remainder;
 
+pub(super) use effect::{Effect, effect_of_missing_rows};
+
 use super::GroupEvaluator;
 use super::inputs::FrozenRules;
 use super::outage::{Loss, LossKind};

@@ -222,6 +222,11 @@ impl Assignment for Rulers {
         let has_lost_ruler = lost.iter().any(|status| status.member.roles.contains(&Role::Ruler));
         view.has_other_side() && has_lost_ruler && 2 * lost.len() > view.members().len()
     }
+
+    fn clock_lead_ns(&self) -> i64 {
+        let leads_ns = self.members.peer_clocks().into_iter().map(|peer| -peer.ahead_ns);
+        leads_ns.filter(|lead_ns| *lead_ns <= base::unit::MINUTE_NS).fold(0, i64::max)
+    }
 }
 
 impl Cluster for Rulers {

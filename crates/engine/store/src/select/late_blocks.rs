@@ -3,12 +3,15 @@
 use crate::block::BlockMeta;
 use crate::engine::Engine;
 use crate::late_rows::runs_since;
-use base::unit::SECOND_NS;
-use model::{RunStats, StreamQuery};
+use base::unit::{DAY_NS, SECOND_NS};
+use model::{RunStats, StreamQuery, TimeRange};
 use std::sync::Arc;
 
 /// Time that is added for blocks. Their writer has another clock, and the rows of a cut-off ingester appear only with their block.
 const MARGIN_NS: i64 = 30 * SECOND_NS;
+
+/// Age of the oldest rows that are looked for. Every rule group asks in each evaluation, which must not go through a year of blocks.
+const AGE_NS_MAX: i64 = 2 * DAY_NS;
 
 /// The ranges of the late rows of `meta` that have arrived in the last `within_ns`.
 pub(super) fn runs(engine: &Engine, meta: &BlockMeta, query: &StreamQuery, within_ns: i64) -> Vec<RunStats> {
@@ -18,7 +21,9 @@ pub(super) fn runs(engine: &Engine, meta: &BlockMeta, query: &StreamQuery, withi
 
 /// The blocks that have such rows. New blocks are always in memory, so this needs no bucket.
 pub(super) fn find(engine: &Engine, query: &StreamQuery, within_ns: i64) -> Vec<Arc<BlockMeta>> {
-    let mut blocks = engine.known_state().known_blocks_in(&query.tenant, query.range);
+    let start_ns = query.range.start_ns.max(engine.clock.now_ns().saturating_sub(AGE_NS_MAX));
+    let mut blocks =
+        engine.known_state().known_blocks_in(&query.tenant, TimeRange { start_ns, ..query.range });
     blocks.retain(|meta| !runs(engine, meta, query, within_ns).is_empty());
     blocks
 }

@@ -1,13 +1,13 @@
 //! The effect of missing series and rows on an expression. The three languages spell their operations alike.
 
-use crate::expression::{Expression, Syntax};
+use crate::expression::{Ambiguous, Expression, Syntax};
 use model::Matcher;
 use query::logql::parse::ast::{self as logs, MetricExpr};
 use query::promql::parse::ast::Expr;
 use query::traceql::parse::ast::{MetricsExpr, SecondStage};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Effect {
+pub(in crate::evaluator) enum Effect {
     /// The expression is the constant 0.
     Zero,
     /// The expression reads no data that is incomplete.
@@ -26,6 +26,11 @@ pub(super) struct MissingData<'a> {
     pub has_gaps: bool,
     /// The effect on the selector of series with these matchers.
     pub of_selector: &'a dyn Fn(&[Matcher]) -> Effect,
+}
+
+/// The effect on `expression` if any of its rows may be missing.
+pub(in crate::evaluator) fn effect_of_missing_rows(expression: &Expression) -> Effect {
+    MissingData { has_gaps: true, of_selector: &|_| Effect::Fewer }.effect_on(expression)
 }
 
 impl MissingData<'_> {
@@ -54,6 +59,10 @@ impl MissingData<'_> {
                 of_operator(self.on_samples(&binary.left), binary.op.text(), self.on_samples(&binary.right))
             }
             Expr::Call(call) => {
+                if let Some(joined) = query::promql::plan::joined_query(call) {
+                    let joined = Expression::parse(&joined.text, Ambiguous::LogQl);
+                    return joined.map_or(Effect::Any, |joined| self.effect_on(&joined));
+                }
                 let name = call.function.signature().name;
                 let argument = call.args.iter().map(|arg| self.on_samples(arg)).max().unwrap_or(Effect::None);
                 let is_per_series =
@@ -67,7 +76,6 @@ impl MissingData<'_> {
 
 fn of_function(name: &str, argument: Effect) -> Effect {
     match name.trim_end_matches("_over_time") {
-        "logql" | "traceql" => Effect::Any,
         _ if argument <= Effect::None => argument,
         "absent" | "delta" | "scalar" => Effect::Any,
         "sum" | "max" | "count" | "count_values" | "count_distinct" | "changes" | "resets" => {
@@ -131,7 +139,6 @@ fn on_spans(expr: &MetricsExpr) -> Effect {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::expression::Ambiguous;
 
     #[test]
     fn only_absence_and_totals_that_are_too_low_may_hold_for_lack_of_data() {
@@ -144,6 +151,7 @@ mod tests {
             "histogram_quantile(0.9, sum by (le) (rate(latency_bucket[5m]))) > 1",
             r#"sum by (app) (count_over_time({app="shop"} |= "panic" [1m])) > 0"#,
             "{ status = error } | rate() > 1",
+            "sum_over_time(traceql({ status = error } | count_over_time())[5m:1m]) > 0",
         ];
         let unproven = [
             "absent(up)",
@@ -160,11 +168,11 @@ mod tests {
             r#"sum(rate({app="shop"} |= "" [1m])) < 5"#,
             r#"absent_over_time({app="shop"} |= "" [1m]) > 0"#,
             "{ status = ok } | rate() < 1",
+            r#"logql(sum(rate({app="shop"}[1m]))) < 5"#,
         ];
         for text in proven.into_iter().chain(unproven) {
             let expression = Expression::parse(text, Ambiguous::PromQl).unwrap();
-            let effect =
-                MissingData { has_gaps: true, of_selector: &|_| Effect::Fewer }.effect_on(&expression);
+            let effect = effect_of_missing_rows(&expression);
             assert_eq!(effect == Effect::Any, unproven.contains(&text), "{text}");
         }
     }

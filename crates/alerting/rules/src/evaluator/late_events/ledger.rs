@@ -1,0 +1,115 @@
+//! The results that a rule has had in its recent windows. They tell a new event from one that has been reported.
+
+use super::windows::Windows;
+use base::unit::{DAY_NS, HOUR_NS};
+use model::Labels;
+use std::collections::BTreeMap;
+
+/// Maximum number of results that are kept.
+const RESULTS_MAX: usize = 20_000;
+
+/// Memory of a result.
+const RESULT_BYTES: usize = 48;
+
+/// Time for which the results of regular evaluations are kept. The metric of alerts has them for longer.
+const KEPT_NS: i64 = HOUR_NS;
+
+/// Factor by which a value must rise, so that the order of additions is not the cause.
+const RISE_MIN: f64 = 1.0 + 1e-9;
+
+/// The hash of a result's labels, which a delete request need not erase.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct SeriesId(u64);
+
+impl SeriesId {
+    pub fn of(labels: &Labels) -> Self {
+        Self(model::stream::fingerprint(labels.bytes()))
+    }
+}
+
+/// The number of a window, counted in steps from the Unix epoch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct StepNumber(i64);
+
+#[derive(Clone, Copy, Debug)]
+struct Entry {
+    value: f64,
+    expires_ns: i64,
+}
+
+#[derive(Debug)]
+pub(super) struct Ledger {
+    step_ns: i64,
+    entries: BTreeMap<(SeriesId, StepNumber), Entry>,
+    /// End of the newest window whose results may be missing here, because they are old or another process has had them.
+    pub unknown_until_ns: i64,
+}
+
+/// The answer to whether a result has been reported.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Novelty {
+    Known,
+    /// A window shortly afterwards has had the result, probably from the same rows.
+    Overlapped,
+    New,
+    /// Only the metric of alerts can tell.
+    Unknown,
+}
+
+impl Ledger {
+    pub fn new(step_ns: i64, unknown_until_ns: i64) -> Self {
+        Self { step_ns, entries: BTreeMap::new(), unknown_until_ns }
+    }
+
+    fn number(&self, end_ns: i64) -> StepNumber {
+        StepNumber(end_ns.div_euclid(self.step_ns))
+    }
+
+    /// Notes a result of the window that ends at `end_ns`, while the newest window ends at `now_ns`.
+    pub fn note(&mut self, series: SeriesId, end_ns: i64, value: f64, now_ns: i64) {
+        // The metric of alerts has a late result at the time of its report, where nobody would look for it.
+        let expires_ns = now_ns.saturating_add(if end_ns < now_ns { DAY_NS } else { KEPT_NS });
+        let entry = self.entries.entry((series, self.number(end_ns))).or_insert(Entry { value, expires_ns });
+        if value > entry.value {
+            *entry = Entry { value, expires_ns };
+        }
+    }
+
+    pub fn novelty(&self, windows: &Windows, series: SeriesId, end_ns: i64, value: f64) -> Novelty {
+        let last_ns = end_ns + if windows.grace_ns > 0 { windows.grace_ns + self.step_ns } else { 0 };
+        match self.entries.range((series, self.number(end_ns))..=(series, self.number(last_ns))).next() {
+            Some(((_, number), _)) if *number > self.number(end_ns) => Novelty::Overlapped,
+            Some((_, entry)) if windows.has_exact_counts && value > entry.value * RISE_MIN => Novelty::New,
+            Some(_) => Novelty::Known,
+            None if end_ns <= self.unknown_until_ns => Novelty::Unknown,
+            None => Novelty::New,
+        }
+    }
+
+    /// The ends of the first and the last window of the unbroken run of results around the window that ends at `end_ns`.
+    pub fn episode_ns(&self, series: SeriesId, end_ns: i64) -> (i64, i64) {
+        let StepNumber(number) = self.number(end_ns);
+        let length_ns = |direction: i64| {
+            let has_result =
+                |steps: &i64| self.entries.contains_key(&(series, StepNumber(number + direction * steps)));
+            (1..).take_while(has_result).count() as i64 * self.step_ns
+        };
+        (end_ns - length_ns(-1), end_ns + length_ns(1))
+    }
+
+    /// Drops the results that have expired at `now_ns`, and the oldest ones if there are too many.
+    pub fn prune(&mut self, now_ns: i64) {
+        self.entries.retain(|_, entry| entry.expires_ns > now_ns);
+        self.unknown_until_ns = self.unknown_until_ns.max(now_ns - KEPT_NS);
+        if self.entries.len() > RESULTS_MAX {
+            let mut numbers: Vec<_> = self.entries.keys().map(|(_, number)| *number).collect();
+            let border = *numbers.select_nth_unstable(self.entries.len() - RESULTS_MAX * 3 / 4).1;
+            self.entries.retain(|(_, number), _| *number > border);
+            self.unknown_until_ns = self.unknown_until_ns.max((border.0 + 1) * self.step_ns - 1);
+        }
+    }
+
+    pub fn bytes(&self) -> usize {
+        self.entries.len() * RESULT_BYTES
+    }
+}

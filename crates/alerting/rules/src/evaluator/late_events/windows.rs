@@ -1,0 +1,76 @@
+//! The windows in which an alerting rule reads log lines or spans.
+
+use crate::evaluator::missing_data::{Effect, effect_of_missing_rows};
+use crate::group::ParsedRule;
+use crate::sources::{Source, sources};
+use base::unit::{MS_NS, SECOND_NS};
+use model::select::LATE_NS_MIN;
+use model::{Labels, Signal};
+
+/// Time by which the ruler's clock may be ahead of an ingester's without further queries.
+pub(super) const CLOCK_LEAD_NS_MAX: i64 = SECOND_NS;
+
+/// Time by which a window ends before its evaluation if no later window overlaps it. The store does not note rows that are less
+/// late, so the evaluation must wait for them.
+const LAG_NS: i64 = LATE_NS_MIN + CLOCK_LEAD_NS_MAX;
+
+/// Maximum number of steps into which an interval is divided, so that windows that are shorter leave no gaps.
+const STEPS_PER_INTERVAL_MAX: i64 = 600;
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Windows {
+    /// The expression, whose results are no longer known once it changes.
+    text: String,
+    sources: Vec<Source>,
+    pub interval_ns: i64,
+    /// Time between the ends of two windows, which divides the interval.
+    pub step_ns: i64,
+    /// Length of the longest window.
+    pub reach_ns: i64,
+    /// Time by which rows may have missed their first window, because the next ones have them, too. 0 if windows do not overlap.
+    pub grace_ns: i64,
+    /// See [`LAG_NS`]; 0 if windows overlap.
+    pub lag_ns: i64,
+    /// `for`
+    pub hold_ns: i64,
+    /// Whether a result with a higher value proves that its window has got a matching row.
+    pub has_exact_counts: bool,
+}
+
+impl Windows {
+    /// `None` unless `rule` alerts on rows that are present. One such as `absent_over_time(…)` is about the moment of its evaluation.
+    pub fn of(rule: &ParsedRule, interval_ns: i64) -> Option<Self> {
+        let mut sources = if rule.definition.is_alert() { sources(&rule.expression) } else { return None };
+        sources.retain(|source| source.signal != Signal::Sample);
+        let ranges_ns = || sources.iter().map(|source| source.range_ns.unwrap_or(interval_ns).max(MS_NS));
+        let (shortest_ns, reach_ns) = (ranges_ns().min()?, ranges_ns().max()?);
+        let effect =
+            Some(effect_of_missing_rows(&rule.expression)).filter(|effect| *effect != Effect::Any)?;
+        let (overlap_ns, hold_ns) = (shortest_ns - interval_ns, rule.timing.hold_ns);
+        // The windows that such a row does not miss must still outlast `for`.
+        let harmless_ns =
+            (shortest_ns / 2).min(overlap_ns.saturating_sub(hold_ns)).max(interval_ns.max(LAG_NS));
+        let grace_ns = if overlap_ns >= LAG_NS { harmless_ns.min(overlap_ns) } else { 0 };
+        let fits = |count: &i64| interval_ns % (count * MS_NS) == 0 && interval_ns / count <= shortest_ns;
+        Some(Self {
+            text: rule.expression.text.clone(),
+            sources,
+            interval_ns,
+            step_ns: interval_ns / (1..=STEPS_PER_INTERVAL_MAX).find(fits).unwrap_or(1),
+            reach_ns,
+            grace_ns,
+            lag_ns: if grace_ns == 0 { LAG_NS } else { 0 },
+            hold_ns,
+            has_exact_counts: grace_ns == 0 && effect == Effect::Lower,
+        })
+    }
+
+    pub fn reads_signal(&self, signal: Signal) -> bool {
+        self.sources.iter().any(|source| source.signal == signal)
+    }
+
+    pub fn reads_stream(&self, signal: Signal, labels: &Labels) -> bool {
+        let selects = |source: &Source| source.matchers.iter().all(|one| one.matches_labels(labels.as_ref()));
+        self.sources.iter().any(|source| source.signal == signal && selects(source))
+    }
+}
