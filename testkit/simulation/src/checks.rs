@@ -1,6 +1,7 @@
 //! The senders, readers and receivers around the servers. Each module plays some of them, and judges by what they see.
 
 mod comparison;
+mod events;
 mod maintenance;
 mod members;
 mod moves;
@@ -9,6 +10,8 @@ mod pages;
 mod recovery;
 mod rows;
 mod services;
+
+pub use events::Events;
 
 use crate::history::Workload;
 use crate::world::World;
@@ -25,6 +28,7 @@ pub async fn run(world: &Rc<World>) {
         Workload::Lines => rows::run(world, Signal::Lines).boxed_local(),
         Workload::Samples => rows::run(world, Signal::Samples).boxed_local(),
         Workload::Spans => rows::run(world, Signal::Spans).boxed_local(),
+        Workload::Events => events::run(world).boxed_local(),
         Workload::Objects => objects::run(world).boxed_local(),
         Workload::Maintenance => maintenance::run(world).boxed_local(),
         Workload::Comparison => comparison::run(world).boxed_local(),

@@ -109,6 +109,8 @@ pub enum Workload {
     Lines,
     Samples,
     Spans,
+    /// Lines and spans of any age, with rules that must page each of them.
+    Events,
     /// Silences, rules, dashboards and tokens are created and deleted.
     Objects,
     /// Lines of earlier days, with a pin, a retention period and a delete request.

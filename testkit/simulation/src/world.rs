@@ -1,5 +1,6 @@
 //! The state that all parts of a run share: its history, its time, and the trace of its events.
 
+use crate::checks::Events;
 use crate::history::{FaultKind, History, Host, NodeId, PlantedBug, Replica, Second};
 use simulation_protocol::Packet;
 use std::cell::{Cell, RefCell};
@@ -35,6 +36,7 @@ pub struct World {
     pub has_moved: Cell<bool>,
     /// For each acknowledged span, the time from its first push to the answer.
     pub span_deliveries: RefCell<Vec<Range<Second>>>,
+    pub events: RefCell<Events>,
     pub violations: RefCell<Vec<Violation>>,
     /// Results that interruptions must not change.
     pub results: RefCell<BTreeMap<Check, String>>,
@@ -67,6 +69,8 @@ pub enum Check {
     /// A move to another bucket outlasts the faults.
     UnfinishedMove,
     MissedPage,
+    /// A stored line or span that matches a rule is paged late or never.
+    MissedEvent,
     FalsePage,
     FalseResolution,
     MissedResolution,
@@ -130,6 +134,7 @@ impl World {
             moving_nodes: RefCell::default(),
             has_moved: Cell::new(false),
             span_deliveries: RefCell::default(),
+            events: RefCell::default(),
             violations: RefCell::default(),
             results: RefCell::default(),
             digest: Cell::new(0),

@@ -4,6 +4,7 @@ mod built_in;
 mod lasting;
 mod repetition;
 
+use super::events;
 use crate::client::{items, text};
 use crate::configuration::{SCRAPE_INTERVAL_S, absence_alert};
 use crate::history::{
@@ -82,11 +83,16 @@ impl Receivers {
         let receiver = text(&message["receiver"]).parse().unwrap_or_default();
         self.check_repetition(receiver, &message);
         for alert in items(&message["alerts"]) {
-            let [name, service, replica] =
-                ["alertname", "service", "replica"].map(|label| text(&alert["labels"][label]));
+            let [name, service, replica, event] =
+                ["alertname", "service", "replica", "name"].map(|label| text(&alert["labels"][label]));
             let status = text(&alert["status"]);
-            self.world
-                .log(format_args!("receiver {receiver}: {name} {replica} is {status}, from {sender:?}"));
+            self.world.log(format_args!(
+                "receiver {receiver}: {name} {replica}{event} is {status}, from {sender:?}"
+            ));
+            if events::is_about_event(&name) {
+                events::note(&self.world, receiver, alert);
+                continue;
+            }
             // The absence of a recorded series has no labels.
             let service = Service::ALL
                 .into_iter()

@@ -68,9 +68,8 @@ async fn check(client: &mut Client) -> Result<(), String> {
             ));
         }
         let alerts = client.deliver(&Request::get("/alertmanager/api/v2/alerts")).await.json();
-        if let Some(alert) =
-            items(&alerts).find(|alert| !text(&alert["labels"]["alertname"]).ends_with("Broken"))
-        {
+        let may_fire = |name: &str| name.ends_with("Broken") || super::events::is_about_event(name);
+        if let Some(alert) = items(&alerts).find(|alert| !may_fire(&text(&alert["labels"]["alertname"]))) {
             return Err(format!("{} still fires", alert["labels"]));
         }
     }

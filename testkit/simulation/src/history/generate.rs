@@ -61,7 +61,8 @@ impl History {
         let random = &mut Rng::with_seed(seed);
         let nodes = nodes(random);
         let settings = settings(random, nodes.len() > 1);
-        let mut workloads = vec![Workload::Lines, Workload::Samples, Workload::Spans, Workload::Objects];
+        let mut workloads =
+            vec![Workload::Lines, Workload::Samples, Workload::Spans, Workload::Events, Workload::Objects];
         workloads.extend(chance(random, 15).then_some(Workload::Comparison));
         let mut history = Self {
             seed,
