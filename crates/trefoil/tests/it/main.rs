@@ -62,6 +62,7 @@ mod kubernetes_api;
 mod kubernetes_objects;
 mod label_aggregation;
 mod label_lists;
+mod late_events;
 mod life_cycle;
 mod line_limits;
 mod load;

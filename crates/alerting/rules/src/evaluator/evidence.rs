@@ -88,6 +88,7 @@ impl GroupEvaluator {
             state.alerts.new_firing().map(move |alert| {
                 let (labels, result_labels) = (alert.texts.labels.clone(), alert.texts.result_labels.clone());
                 let error = state.new_errors.as_ref().and_then(|errors| errors.of_alert(&labels)).cloned();
+                let data_ns = state.late.window_ns(&labels).unwrap_or(data_ns);
                 let active_ns = alert.active_ns - (ts_ns - data_ns);
                 NewAlert { rule, labels, result_labels, active_ns, data_ns, error }
             })
