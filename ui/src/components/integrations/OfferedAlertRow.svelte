@@ -22,7 +22,18 @@
     enable: () => void
     disable: () => void
   }
-  let { integration, alert, threshold, isChanged, canChange, hasHistory, isBusy, setThreshold, enable, disable }: Props = $props()
+  let {
+    integration,
+    alert,
+    threshold,
+    isChanged,
+    canChange,
+    hasHistory,
+    isBusy,
+    setThreshold,
+    enable,
+    disable,
+  }: Props = $props()
 
   const isEdited = $derived(alert.state === 'covered')
   /** The list of alerts is read again after each change, which must not repeat all replays. */
