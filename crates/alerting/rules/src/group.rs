@@ -165,8 +165,10 @@ impl GroupRule {
         &self.group.rules[self.at]
     }
 
+    /// The streams whose silence after an outage means that the rule lacks data.
     pub fn sources(&self) -> Vec<Source> {
-        sources(&self.parsed().expression)
+        let expression = &self.parsed().expression;
+        sources(expression).into_iter().chain(crate::computed::witnesses(expression)).collect()
     }
 }
 

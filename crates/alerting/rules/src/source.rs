@@ -66,7 +66,7 @@ impl RuleFiles {
             let id = |path: &Path| FileId { tenant: tenant.clone(), name: path.display().to_string() };
             match paths {
                 Ok(paths) => texts.extend(paths.iter().map(|path| (id(path), read_file(path)))),
-                Err(error) => texts.push((id(&place), Err(error.to_string()))),
+                Err(error) => texts.push((id(&place), Content::Failure(error.to_string()))),
             }
         }
         texts
@@ -82,8 +82,22 @@ struct FileId {
     name: String,
 }
 
-/// The text of a file, or the reason why it cannot be read.
-type Content = std::result::Result<Arc<str>, String>;
+/// The outcome of reading a file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Content {
+    Text(Arc<str>),
+    /// The reason why it cannot be read.
+    Failure(String),
+}
+
+impl Content {
+    fn text(&self) -> Result<&str> {
+        match self {
+            Self::Text(text) => Ok(text),
+            Self::Failure(reason) => Err(Error::invalid(reason.clone())),
+        }
+    }
+}
 
 /// The rules of all files. A file that cannot be loaded contributes its last valid groups.
 #[derive(Debug, Default)]
@@ -108,8 +122,7 @@ impl UnknownFiles {
         let namespace = &key.namespace;
         let may_have = |(id, content): &(FileId, Content)| {
             id.tenant.as_ref().is_none_or(|tenant| *tenant == key.tenant)
-                && (id.name == *namespace
-                    || content.as_ref().ok().is_none_or(|text| text.contains(namespace)))
+                && (id.name == *namespace || content.text().ok().is_none_or(|text| text.contains(namespace)))
         };
         key.source() == GroupSource::Files
             && !self.known.contains(namespace)
@@ -127,17 +140,21 @@ fn list_folder(folder: PathBuf) -> (Option<Tenant>, PathBuf, Result<Vec<PathBuf>
 
 fn read_file(path: &Path) -> Content {
     if fs::metadata(path).is_ok_and(|metadata| metadata.len() > FILE_BYTES_MAX) {
-        return Err(format!("the rule file {} is larger than {FILE_BYTES_MAX} bytes", path.display()));
+        return Content::Failure(format!(
+            "the rule file {} is larger than {FILE_BYTES_MAX} bytes",
+            path.display()
+        ));
     }
-    read_text(path).map(Arc::from).map_err(|error| error.to_string())
+    read_text(path)
+        .map_or_else(|error| Content::Failure(error.to_string()), |text| Content::Text(text.into()))
 }
 
 /// The groups of a file, or all its errors.
-fn parse(id: &FileId, content: &Content) -> std::result::Result<Vec<(GroupKey, RuleGroup)>, String> {
+fn parse(id: &FileId, content: &Content) -> Result<Vec<(GroupKey, RuleGroup)>> {
     let (name, tenant) = (&id.name, id.tenant.clone().unwrap_or_else(Tenant::single));
-    let file = parse_file(&content.clone()?).map_err(|errors| {
+    let file = parse_file(content.text()?).map_err(|errors| {
         let errors: Vec<_> = errors.iter().map(|error| format!("{name}:{error}")).collect();
-        format!("invalid rule file: {}", errors.join("\n"))
+        Error::invalid(format!("invalid rule file: {}", errors.join("\n")))
     })?;
     let namespace = file.namespace.as_ref().unwrap_or(name);
     let with_key = |group: RuleGroup| (GroupKey::new(&tenant, Origin::File, namespace, &group.name), group);

@@ -82,7 +82,7 @@ pub fn select(engine: Arc<Engine>, selection: Selection, deletions: Deletions) -
         None => deletions,
     };
     let (sender, receiver) = mpsc::channel(QUEUED_RUNS);
-    let may_be_short = selection.signal == model::Signal::Sample;
+    let may_be_short = selection.reduction.as_ref().is_some_and(|reduction| reduction.can_use_floats);
     let mut scan = Box::pin(async move {
         let errors = sender.clone();
         // Other nodes and the cache of results count without deletions.

@@ -110,6 +110,7 @@ impl GroupEvaluator {
         for (at, rule) in group.rules.iter().enumerate().take(rules.end).skip(rules.start) {
             let is_alert = rule.definition.is_alert();
             if rule.is_paused
+                || !crate::computed::Computation::of(&rule.expression).is_empty()
                 || !self.is_enabled(rule)
                 || (is_alert && !self.can_extend_alerts(rule, data_steps).await?)
             {

@@ -54,7 +54,7 @@ impl FileWatch {
         for (id, content) in &seen {
             self.files.entry(id.clone()).or_default();
             unreadable
-                .extend(content.as_ref().err().and(id.name.split(['*', '?', '[']).next()).map(str::to_owned));
+                .extend(content.text().err().and(id.name.split(['*', '?', '[']).next()).map(str::to_owned));
         }
         self.files.retain(|id, file| {
             let content = seen.remove(id);
@@ -97,7 +97,7 @@ impl FileWatch {
 impl WatchedFile {
     /// Returns whether another content is in force now.
     fn observe(&mut self, id: &FileId, content: Option<Content>, trigger: Trigger) -> bool {
-        let is_empty = |content: &Content| content.as_ref().is_ok_and(|text| text.is_empty());
+        let is_empty = |content: &Content| content.text().is_ok_and(str::is_empty);
         let (is_stable, is_in_force) = (content == self.last_seen, content == self.in_force);
         let is_emptied = content.as_ref().is_some_and(is_empty)
             && self.in_force.as_ref().is_some_and(|old| !is_empty(old));
@@ -107,7 +107,7 @@ impl WatchedFile {
             self.in_force.clone_from(&content);
             match content.as_ref().map(|content| parse(id, content)).transpose() {
                 Ok(groups) => (self.groups, self.error) = (groups, None),
-                Err(error) => self.error = Some(error),
+                Err(error) => self.error = Some(error.to_string()),
             }
         }
         if is_new || is_in_force {

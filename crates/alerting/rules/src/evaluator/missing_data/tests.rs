@@ -304,3 +304,15 @@ async fn a_sample_from_the_last_moment_of_a_stop_begins_its_alert() {
     scene.run(315, &[]).await;
     assert_eq!([scene.health(), scene.firing()], ["err", "Down1"]);
 }
+
+#[tokio::test]
+async fn an_alert_on_a_computed_metric_outlasts_a_stop_of_scrapes() {
+    let mut scene = Scene::new("{alert: Incident, expr: trefoil_findings}");
+    let mut recorder = Recorder::new(Arc::new(scene.fixture.store.clone()), Tenant::single());
+    recorder.add(Labels::from_pairs([("__name__", "trefoil_findings")]), START * S, &1.0.into());
+    recorder.flush(0).await.unwrap();
+    scene.run(60, &[("1", 1.0)]).await;
+    scene.stop(series("instance", &["1"]), 70, None);
+    scene.run(600, &[]).await;
+    assert_eq!([scene.health(), scene.firing()], ["err", "Incident"]);
+}
