@@ -1,10 +1,7 @@
 //! Metrics that no store has. They are computed from the logs, metrics and spans of a tenant when a rule reads them.
 
-use crate::expand::METRIC_NAME;
 use crate::expression::Expression;
-use crate::sources::Source;
 use base::unit::MINUTE_NS;
-use model::{MatchOp, Matcher, Signal};
 
 /// Time before an evaluation whose requests are counted.
 pub const WINDOW_NS: i64 = 2 * MINUTE_NS;
@@ -45,12 +42,4 @@ impl Computation {
         });
         all
     }
-}
-
-/// The series that fall silent when the sources of computed metrics stop, if `expression` reads such a metric. Listing all streams
-/// of the tenant would cost too much.
-pub(crate) fn witnesses(expression: &Expression) -> Option<Source> {
-    Computation::of(expression).first()?;
-    let names = Matcher::new(METRIC_NAME, MatchOp::Regex, "up|traces_spanmetrics_calls_total").ok()?;
-    Some(Source { signal: Signal::Sample, matchers: vec![names], range_ns: Some(WINDOW_NS) })
 }

@@ -7,7 +7,7 @@ use crate::expand::{AlertTemplates, METRIC_NAME};
 use crate::expression::{Ambiguous, Expression};
 use crate::failure::WAIT_FOR_CAUSE;
 use crate::file::{Rule, RuleGroup, separate_by_owner};
-use crate::sources::{Source, sources};
+use crate::sources::{Source, sources, witnesses};
 use base::Result;
 use model::{Labels, LabelsBuilder, Limits, Tenant};
 use parking_lot::Mutex;
@@ -168,7 +168,7 @@ impl GroupRule {
     /// The streams whose silence after an outage means that the rule lacks data.
     pub fn sources(&self) -> Vec<Source> {
         let expression = &self.parsed().expression;
-        sources(expression).into_iter().chain(crate::computed::witnesses(expression)).collect()
+        sources(expression).into_iter().chain(witnesses(expression)).collect()
     }
 }
 

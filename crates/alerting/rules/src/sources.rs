@@ -3,7 +3,7 @@
 use crate::computed::{Computation, WINDOW_NS};
 use crate::expression::{Expression, Syntax, operands};
 use base::unit::MS_NS;
-use model::{Matcher, Signal};
+use model::{MatchOp, Matcher, Signal};
 use query::join::{Language, SPAN_WINDOW_NS_MIN};
 use query::logql::parse::ast::{Expr as LogExpr, MetricExpr};
 use query::promql::parse::ast::{Duration, Expr as PromExpr};
@@ -34,6 +34,14 @@ pub fn sources(expression: &Expression) -> Vec<Source> {
         Syntax::TraceQl(_) => sources.push(all_spans()),
     }
     sources
+}
+
+/// The series that fall silent when the sources of computed metrics stop, if `expression` reads such a metric. Listing all streams
+/// of the tenant would cost too much.
+pub(crate) fn witnesses(expression: &Expression) -> Option<Source> {
+    Computation::of(expression).first()?;
+    let names = Matcher::new("__name__", MatchOp::Regex, "up|traces_spanmetrics_calls_total").ok()?;
+    Some(Source { signal: Signal::Sample, matchers: vec![names], range_ns: Some(WINDOW_NS) })
 }
 
 fn all_spans() -> Source {

@@ -5,7 +5,8 @@ use crate::{Catalog, Integration, StoredNames, query};
 use base::unit::{DAY_NS, HOUR_NS};
 use base::{ByteBudget, Result};
 use model::{
-    Completeness, Limits, MatchOp, Matcher, PerSignal, Select, Signal, StreamQuery, Tenant, TimeRange,
+    Completeness, Limits, MatchOp, Matcher, OwnStream, PerSignal, Select, Signal, StreamQuery, Tenant,
+    TimeRange,
 };
 use promql_syntax::ast::METRIC_NAME;
 use std::collections::BTreeSet;
@@ -111,7 +112,13 @@ impl Recogniser {
 
     async fn has_services(&self) -> Result<bool> {
         for (signal, label) in SERVICE_LABELS {
-            if !self.values(signal, label, Vec::new()).await?.is_empty() {
+            let mut names = self.values(signal, label, Vec::new()).await?;
+            // The server writes the history of alerts into the logs of each tenant with rules.
+            names.retain(|name| {
+                signal != Signal::Line
+                    || OwnStream::ALL.iter().all(|own| own.labels().get(label) != Some(name.as_str()))
+            });
+            if !names.is_empty() {
                 return Ok(true);
             }
         }

@@ -225,6 +225,9 @@ async fn the_setting_enables_alerts_also_beside_similar_rules() {
     let (member, idle) = (server.member_of("acme").await, server.member_of("idle").await);
     save_rule(&idle, "Never", "vector(0) > 1").await;
     push(&member).await;
+    let line =
+        json!({"streams": [{"stream": {"app": "queue"}, "values": [[now_ns().to_string(), "started"]]}]});
+    assert_eq!(status(&member, Method::POST, "/loki/api/v1/push", line).await, 204);
     assert_eq!(status(server.admin(), Method::POST, "/flush", Value::Null).await, 204);
     clock.advance(MINUTE).await;
     wait_for_value("both alerts", json!(["enabled", "enabled"]), async || states(&member).await).await;
