@@ -4,10 +4,12 @@
 mod alerts;
 mod newest;
 mod stored;
+mod writer;
 
 pub use alerts::{must_be_stored, posted_entries, state_entries};
 pub use newest::{NotificationLog, OpenAlert, SharedEntry};
 pub(crate) use stored::erased_group_key;
+pub use writer::LogWriter;
 
 use crate::alert::{Alert, ServiceFailure};
 use crate::dispatch::GroupId;
@@ -17,8 +19,8 @@ use base::unit::{DAY_NS, SECOND_NS};
 use base::{ByteBudget, Error, Result};
 use futures_util::StreamExt as _;
 use model::{
-    Append, Direction, Labels, MatchOp, Matcher, OwnStream, PartialResponse, Projection, Run, Select,
-    Selection, Signal, Tenant, TimeRange,
+    Direction, Labels, MatchOp, Matcher, OwnStream, PartialResponse, Projection, Run, Select, Selection,
+    Signal, Tenant, TimeRange,
 };
 use policy::Provenance;
 use quota::Charge;
@@ -312,11 +314,6 @@ impl LogLine {
 
     pub fn size_bytes(&self) -> usize {
         self.line.1.len()
-    }
-
-    /// Writes the line to the logs of `tenant`. Retrying the write does not duplicate the entry.
-    pub async fn write(&self, logs: &dyn Append, tenant: &Tenant) -> Result<()> {
-        self.stream.write(logs, tenant, std::slice::from_ref(&self.line), self.line.0).await
     }
 }
 

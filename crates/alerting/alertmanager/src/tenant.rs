@@ -46,7 +46,7 @@ pub use snapshot::{AlertFilter, AlertList, AlertStatus, GroupList, GroupStatus};
 
 use crate::alert::AlertStore;
 use crate::dispatch::{Dispatcher, GroupId};
-use crate::notification_log::NotificationLog;
+use crate::notification_log::{LogWriter, NotificationLog};
 use crate::silence::Silences;
 use base::Clock;
 use base::metrics::Registry;
@@ -102,6 +102,8 @@ struct AlertmanagerState {
     stored: lists::StoredLists,
     siblings: Siblings,
     cursors: holders::Cursors,
+    outboxes: holders::Outboxes,
+    writer: Arc<LogWriter>,
     in_flight: Mutex<notifier::InFlight>,
     /// State of the notifications that leave.
     delivery: delivery::DeliveryState,
@@ -217,6 +219,8 @@ impl Alertmanager {
             stored: lists::StoredLists::new(&tenant, &environment),
             siblings,
             cursors: holders::Cursors::default(),
+            outboxes: holders::Outboxes::default(),
+            writer: LogWriter::new(environment.append.clone(), tenant.clone()),
             in_flight: Mutex::default(),
             delivery: delivery::DeliveryState::default(),
             claims: delivery::Claims::default(),

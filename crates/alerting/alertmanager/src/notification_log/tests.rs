@@ -3,8 +3,10 @@ use base::unit::Period;
 use model::memory_store::MemoryStore;
 use quota::{ObjectKind, Quotas};
 
-async fn write(store: &dyn model::Append, tenant: &Tenant, sent_ns: i64, entry: &Notification) -> Result<()> {
-    LogLine::new(sent_ns, entry).write(store, tenant).await
+async fn write(store: &MemoryStore, tenant: &Tenant, sent_ns: i64, entry: &Notification) -> Result<()> {
+    LogWriter::new(Arc::new(store.clone()), tenant.clone())
+        .write(&Arc::new(LogLine::new(sent_ns, entry)))
+        .await
 }
 
 const S: i64 = 1_000_000_000;
@@ -150,4 +152,23 @@ fn groups_that_have_ended_are_forgotten_first() {
     }
     assert!(quotas.charged_bytes(&tenant, ObjectKind::Alert) <= 4 << 20);
     assert_eq!(log.reason(&notification(&["a"], &[]), true, Period::seconds(100), S), None);
+}
+
+#[tokio::test]
+async fn the_lines_of_a_storm_are_written_in_few_batches() {
+    struct CountingStore(MemoryStore, parking_lot::Mutex<usize>);
+    impl model::Append for CountingStore {
+        fn append(&self, batch: model::Batch) -> model::BoxFuture<'_, Result<model::Ack>> {
+            *self.1.lock() += 1;
+            self.0.append(batch)
+        }
+    }
+    let store = Arc::new(CountingStore(MemoryStore::new(), 0.into()));
+    let writer = LogWriter::new(store.clone(), Tenant::single());
+    let lines =
+        Vec::from_iter((1..=1000).map(|at| Arc::new(LogLine::new(at * S, &notification(&["a"], &[])))));
+    futures_util::future::try_join_all(lines.iter().map(|line| writer.write(line))).await.unwrap();
+    let mut count = 0;
+    visit(&store.0, &Tenant::single(), TimeRange::new(0, 2000 * S), |_| count += 1).await.unwrap();
+    assert!(count == 1000 && *store.1.lock() < 20, "{count} lines in {} batches", store.1.lock());
 }

@@ -487,8 +487,8 @@ impl AlertmanagerState {
     pub(super) async fn log_at(&self, notification: &Notification, time_ns: i64) {
         let current = |labels: &Labels| self.state.lock().alerts.get(labels).cloned();
         let line = LogLine::new(time_ns, &notification.stored_form(current, |alert| self.eraser(alert)));
-        let append = self.environment.append.clone();
-        if let Ok(Ok(())) = tokio::time::timeout(LOG_WAIT_MAX, line.write(&*append, &self.tenant)).await {
+        let (line, writer) = (Arc::new(line), self.writer.clone());
+        if let Ok(Ok(())) = tokio::time::timeout(LOG_WAIT_MAX, writer.write(&line)).await {
             return;
         }
         let kib = u32::try_from((line.size_bytes() + DELIVERY_BYTES) >> 10).unwrap_or(u32::MAX);
@@ -502,7 +502,7 @@ impl AlertmanagerState {
         task::spawn_job("notification_log", async move {
             let (mut backoff, mut cause) = (Backoff::new(RETRY_PAUSE, RETRY_PAUSE_MAX), None);
             let retries = async {
-                while let Err(error) = line.write(&*append, &tenant).await {
+                while let Err(error) = writer.write(&line).await {
                     if cause.replace(error.to_string()).is_none() && is_open {
                         tracing::warn!(
                             %tenant, receiver, integration, incident, %error,

@@ -15,6 +15,7 @@ use model::{BoxFuture, Tenant};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
+use std::collections::hash_map::Entry;
 use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,6 +26,15 @@ const ANSWER_WAIT: Duration = Duration::from_secs(2);
 
 /// Overlap of the time ranges of consecutive requests to a peer, because the peer records only approximate times of its changes.
 const OVERLAP_NS: i64 = 10 * SECOND_NS;
+
+/// Items of an answer from which the peer is not asked again at once, the pause for each item, and the longest pause. In a storm,
+/// each answer has thousands of them, and the peer tells of its notifications anyway.
+const LARGE_ANSWER_ITEMS: usize = 500;
+const PAUSE_PER_ITEM: Duration = Duration::from_millis(2);
+const ASK_PAUSE_MAX: Duration = Duration::from_secs(10);
+
+/// Items that wait to be told to one peer. It must ask for further ones.
+const OUTBOX_ITEMS_MAX: usize = 10_000;
 
 /// The processes that hold alerts and evaluate rules. The defaults describe a process that is alone.
 pub trait Cluster: Send + Sync {
@@ -103,8 +113,29 @@ pub(super) struct Cursors(Mutex<HashMap<Arc<str>, Arc<tokio::sync::Mutex<Cursor>
 
 #[derive(Default)]
 struct Cursor {
+    /// Time up to which the newest request stands for all that are wanted.
     asked_at: Option<Instant>,
     since_ns: i64,
+}
+
+/// The knowledge that waits for the call of each peer that is under way.
+pub(super) type Outboxes = Arc<Mutex<HashMap<Arc<str>, Option<Knowledge>>>>;
+
+impl Knowledge {
+    fn item_count(&self) -> usize {
+        let records: usize =
+            self.groups.iter().flat_map(|group| group.rules.values()).map(|rule| rule.alerts.len()).sum();
+        records + self.posted.len() + self.entries.len()
+    }
+
+    /// Adds the newer knowledge `more`, as far as an outbox has room.
+    fn add(&mut self, more: Self) {
+        if self.groups.len() + self.entries.len() < OUTBOX_ITEMS_MAX {
+            self.groups.extend(more.groups);
+            self.entries.extend(more.entries);
+        }
+        self.claims = more.claims.or(self.claims.take());
+    }
 }
 
 impl Alertmanager {
@@ -202,14 +233,29 @@ impl AlertmanagerState {
 
     /// Tells `knowledge` to the peers in the background. One that misses it asks for it later.
     pub(super) fn tell_peers(&self, knowledge: Knowledge) {
-        let request = Arc::new(Request::Tell(knowledge));
         for peer in self.environment.cluster.peers(&self.tenant) {
-            let (cluster, tenant, request) =
-                (self.environment.cluster.clone(), self.tenant.clone(), request.clone());
-            task::spawn_job(
-                "alert_peers",
-                async move { cluster.ask(&peer, &tenant, &request).await.map(drop) },
-            );
+            // Posted alerts come in batches already, each of which may fill a request.
+            let outboxes =
+                if knowledge.posted.is_empty() { self.outboxes.clone() } else { Outboxes::default() };
+            match outboxes.lock().entry(peer.clone()) {
+                Entry::Occupied(waiting) => {
+                    waiting.into_mut().get_or_insert_default().add(knowledge.clone());
+                    continue;
+                }
+                Entry::Vacant(idle) => {
+                    idle.insert(None);
+                }
+            }
+            let (cluster, tenant) = (self.environment.cluster.clone(), self.tenant.clone());
+            let mut next = Some(knowledge.clone());
+            task::spawn_job("alert_peers", async move {
+                while let Some(knowledge) = next {
+                    let _ = cluster.ask(&peer, &tenant, &Request::Tell(knowledge)).await;
+                    let mut outboxes = outboxes.lock();
+                    next = outboxes.remove(&peer).flatten();
+                    outboxes.extend(next.is_some().then(|| (peer.clone(), None)));
+                }
+            });
         }
     }
 
@@ -234,7 +280,12 @@ impl AlertmanagerState {
         // Without an answer, this holder sends what it knows.
         let Ok(knowledge) = self.environment.cluster.ask(&peer, &self.tenant, &request).await else { return };
         cursor.since_ns = knowledge.now_ns.saturating_sub(OVERLAP_NS);
+        let items = knowledge.item_count();
         task::run_blocking(move || self.learn(knowledge)).await;
+        if items >= LARGE_ANSWER_ITEMS {
+            let pause = PAUSE_PER_ITEM.saturating_mul(u32::try_from(items).unwrap_or(u32::MAX));
+            cursor.asked_at = Some(Instant::now() + pause.min(ASK_PAUSE_MAX));
+        }
     }
 
     /// Makes the next request to each peer ask for all that it knows.

@@ -34,7 +34,7 @@ pub(super) struct RuleGroups {
     firing: HashMap<Labels, usize>,
     /// The alerts about events that may await a turn. Their records decide.
     events: HashMap<Labels, Vec<Occurrence>>,
-    /// Those of them whose end has become known since the last look at the groups.
+    /// The events whose end has become known since the last look at the groups.
     ended_events: BTreeSet<Labels>,
     charge: Charge,
 }

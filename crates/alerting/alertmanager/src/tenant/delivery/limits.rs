@@ -46,10 +46,10 @@ pub(in crate::tenant) struct DeliveryState {
     sending_kib: Semaphore,
     first_sendings: Semaphore,
     /// By receiver and integration.
-    windows: Shared<(String, String), Window>,
+    windows: WeakMap<(String, String), Window>,
     /// By the address of a window, and by topic.
-    gates: Shared<(usize, u64), Semaphore>,
-    orders: Shared<NotificationKey, Semaphore>,
+    gates: WeakMap<(usize, u64), Semaphore>,
+    orders: WeakMap<NotificationKey, Semaphore>,
 }
 
 #[derive(Default)]
@@ -186,9 +186,9 @@ impl Slot<'_> {
 }
 
 /// Values that exist while somebody uses them.
-type Shared<K, V> = Mutex<HashMap<K, Weak<V>>>;
+type WeakMap<K, V> = Mutex<HashMap<K, Weak<V>>>;
 
-fn shared<K: Hash + Eq, V>(all: &Shared<K, V>, key: K, new: impl FnOnce() -> V) -> Arc<V> {
+fn shared<K: Hash + Eq, V>(all: &WeakMap<K, V>, key: K, new: impl FnOnce() -> V) -> Arc<V> {
     let mut all = all.lock();
     if let Some(value) = all.get(&key).and_then(Weak::upgrade) {
         return value;
