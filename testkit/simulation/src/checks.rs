@@ -9,6 +9,7 @@ mod objects;
 mod pages;
 mod recovery;
 mod rows;
+mod scrapes;
 mod services;
 
 pub use events::Events;
@@ -23,6 +24,7 @@ use tokio::task::spawn_local;
 
 /// Returns when all checks have ended.
 pub async fn run(world: &Rc<World>) {
+    scrapes::serve(world);
     spawn_local(services::run(world.clone()));
     let workloads = world.history.workloads.iter().map(|workload| match workload {
         Workload::Lines => rows::run(world, Signal::Lines).boxed_local(),
@@ -38,7 +40,7 @@ pub async fn run(world: &Rc<World>) {
         members::run(world),
         moves::run(world),
         pages::run(world),
-        services::check_scrapes(world),
+        scrapes::check(world),
         recovery::run(world)
     );
 }

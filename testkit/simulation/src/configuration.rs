@@ -1,7 +1,7 @@
 //! The configuration files of a node. They are in JSON, which is YAML.
 
 use crate::bucket;
-use crate::history::{History, Host, MINUTE, NodeId, Second, Service, Settings, Stranger};
+use crate::history::{History, Host, MINUTE, NodeId, Replica, Second, Service, Settings, Stranger};
 use crate::network::{BUCKET_PORT, RECEIVERS_PORT, TARGETS_PORT, address_of};
 use crate::world::Storage;
 use serde_json::{Value, json};
@@ -121,12 +121,24 @@ pub fn server(history: &History, id: NodeId, storage: Storage) -> Value {
         config["trefoil"]["cluster_secret"] = "the secret of a simulated cluster".into();
     }
     if node.scrapes {
-        config["scrape_configs"] = json!([{
-            "job_name": "services", "scrape_interval": period(SCRAPE_INTERVAL_S),
-            "static_configs": [{"targets": [format!("targets.localhost:{TARGETS_PORT}")]}],
-        }]);
+        config["scrape_configs"] = scrape_jobs();
     }
     config
+}
+
+fn scrape_jobs() -> Value {
+    let (targets, interval) = ([format!("targets.localhost:{TARGETS_PORT}")], period(SCRAPE_INTERVAL_S));
+    let exporter = |replica: Replica| {
+        let name = replica.to_string();
+        json!({"targets": targets, "labels": {"__metrics_path__": format!("/{name}"), "instance": name, "service": "Exporter", "replica": name}})
+    };
+    json!([
+        {"job_name": "services", "scrape_interval": interval, "static_configs": [{"targets": targets}]},
+        {
+            "job_name": "exporters", "scrape_interval": interval, "honor_labels": true,
+            "static_configs": Value::from_iter(Replica::exporters().map(exporter)),
+        },
+    ])
 }
 
 fn s3(bucket: &str) -> Value {
@@ -139,15 +151,26 @@ fn s3(bucket: &str) -> Value {
 /// One rule fires for each broken replica. The other never may, because the service always reports.
 pub fn rule_group(settings: &Settings, service: Service) -> Value {
     let name = if settings.shares_alert_name { "Broken".to_owned() } else { format!("{service:?}Broken") };
-    let mut series = format!("broken{{service=\"{service:?}\"}}");
+    let mut series = match service {
+        // Whether a scrape of the last one succeeds depends on the requests before it.
+        Service::Exporter => {
+            format!("1 - up{{service=\"Exporter\", replica!=\"Exporter-{}\"}}", Replica::SILENCED)
+        }
+        _ => format!("broken{{service=\"{service:?}\"}}"),
+    };
     let mut rules = Vec::new();
     if settings.reads_recorded {
         let record = format!("{service:?}:broken");
         rules.push(json!({"record": record, "expr": format!("max by (service, replica) ({series})")}));
         series = record;
     }
+    let condition = match service {
+        // A sum may be too low for lack of data, so this alert begins only while its rule is not frozen.
+        Service::Database => format!("sum by (service, replica) (1 - {series}) < 1"),
+        _ => format!("{series} > 0"),
+    };
     rules.extend([
-        json!({"alert": name, "expr": format!("{series} > 0"), "for": period(settings.for_s)}),
+        json!({"alert": name, "expr": condition, "for": period(settings.for_s)}),
         // The rule may be evaluated once before the first scrape.
         json!({"alert": absence_alert(service), "expr": format!("absent({series})"), "for": "45s"}),
     ]);

@@ -101,6 +101,9 @@ pub struct Settings {
     pub shares_alert_name: bool,
     /// Whether the alerts read the results of a recording rule.
     pub reads_recorded: bool,
+    /// Time from the arrival of a message to the receiver's answer.
+    #[serde(default)]
+    pub receiver_delay_s: Second,
 }
 
 /// The clients beside scrapes, rules and notifications, which every history has.
@@ -126,10 +129,12 @@ pub enum Service {
     Database,
     /// It pushes its metrics to another tenant, whose rules come from the API. The others are scraped, and have a rule file.
     Queue,
+    /// Each replica is a target of its own, whose scrapes fail during its incidents.
+    Exporter,
 }
 
 impl Service {
-    pub const ALL: [Self; 3] = [Self::Web, Self::Database, Self::Queue];
+    pub const ALL: [Self; 4] = [Self::Web, Self::Database, Self::Queue, Self::Exporter];
 
     pub fn is_scraped(self) -> bool {
         self != Self::Queue
@@ -146,6 +151,10 @@ pub struct Replica {
 impl Replica {
     /// The replicas with this number are silenced during the warm-up.
     pub const SILENCED: u8 = 3;
+
+    pub fn exporters() -> impl Iterator<Item = Self> {
+        Self::all().filter(|replica| replica.service == Service::Exporter)
+    }
 
     pub fn all() -> impl Iterator<Item = Self> {
         Service::ALL

@@ -13,11 +13,12 @@ use std::io;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, ready};
+use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::task::spawn_local;
 
-/// Answers a request from a host.
+/// Answers a request from a host. A [`Duration`] among the extensions of the response delays it.
 pub type Handler = Rc<dyn Fn(Host, Request<Bytes>) -> Response<Bytes>>;
 
 pub fn serve(world: &World, host: Host, handler: Handler) {
@@ -28,7 +29,11 @@ pub fn serve(world: &World, host: Host, handler: Handler) {
             let (handler, (head, body)) = (handler.clone(), request.into_parts());
             async move {
                 let request = Request::from_parts(head, body.collect().await?.to_bytes());
-                hyper::Result::Ok(handler(client, request).map(Full::new))
+                let response = handler(client, request);
+                if let Some(delay) = response.extensions().get::<Duration>() {
+                    tokio::time::sleep(*delay).await;
+                }
+                hyper::Result::Ok(response.map(Full::new))
             }
         });
         let mut server = hyper::server::conn::http1::Builder::new();
@@ -63,6 +68,11 @@ pub fn response(status: StatusCode, headers: &[(&str, &str)], body: impl Into<By
     let response =
         headers.iter().fold(Response::builder(), |response, (name, value)| response.header(*name, *value));
     response.status(status).body(body.into()).expect("the headers are valid")
+}
+
+pub fn delayed(delay: Duration, mut response: Response<Bytes>) -> Response<Bytes> {
+    response.extensions_mut().insert(delay);
+    response
 }
 
 fn inbox() -> (Sink, UnboundedReceiver<Packet>) {

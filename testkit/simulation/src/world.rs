@@ -81,6 +81,8 @@ pub enum Check {
     ReopenedIncident,
     /// A target's samples are stored more often than its interval allows.
     ExtraScrapes,
+    /// A scheduled scrape has no sample of `up`.
+    MissingScrapes,
     /// An acknowledged creation or deletion of a silence, rule, dashboard or token is undone.
     LostChange,
     /// A warning or a freeze outlasts the faults.

@@ -155,7 +155,7 @@ impl RunningServer {
         Box::pin(async move {
             let result = tokio::select! {
                 result = run_until_stopped(http, signals, &node, &stores, &services, &handoff, flush_on_shutdown) => result,
-                () = services.run() => Ok(()),
+                () = services.run(&stores) => Ok(()),
                 // No flush can succeed, so the rows stay in the write-ahead log for the next start.
                 error = bucket.refusal() => Err(error.into()),
             };

@@ -1,11 +1,11 @@
 //! Scrapes of targets, whose samples go to the store of metrics.
 
 use crate::cluster::ClusterNode;
-use crate::sources::WatchedAppend;
+use crate::sources::Sources;
 use crate::stores::Stores;
 use anyhow::Result;
 use api::context::Core;
-use base::{Error, Pool};
+use base::{Error, ErrorKind, Pool};
 use config::Config;
 use ingest_rules::{AdmittedAppend, AdmittedBatch, Arrival, Intake, ScrapedSamples, TenantRules};
 use model::select::BoxFuture;
@@ -13,13 +13,11 @@ use model::{Batch, Signal, Tenant, TenantLimits};
 use parking_lot::Mutex;
 use push_admission::AdmissionState;
 use push_admission::samples::CachedMetadata;
-use scrape::{Environment, JobOutput, MetricDescription, Receiver, Scraper};
+use scrape::{Environment, MetricDescription, Receiver, Scraper};
 use std::sync::Arc;
-use stopped_sources::{Feed, LabelValues, Report, Source, SourceKind};
+use std::time::Duration;
+use stopped_sources::{Report, Source, Targets};
 use store::Phase;
-
-/// Maximum number of targets of a job whose instances are reported. Reports are made every second.
-const INSTANCES_MAX: usize = 256;
 
 /// Stores what is scraped. Each target has its own copy.
 struct StoreReceiver {
@@ -29,6 +27,9 @@ struct StoreReceiver {
     limits: TenantLimits,
     pool: Pool,
     target: Mutex<TargetRules>,
+    sources: Arc<Sources>,
+    /// The targets in the last scrape, whose records end when this is dropped, and the time within which the next one is due.
+    next: Mutex<(Arc<Targets>, Option<Duration>)>,
 }
 
 /// The ingest rules of a target. Rules run after the scraper has tracked staleness, so it cannot end the series that they replace.
@@ -40,6 +41,41 @@ struct TargetRules {
     replaced: Option<(Intake, Batch)>,
 }
 
+impl StoreReceiver {
+    async fn store(&self, batch: Batch) -> base::Result<()> {
+        let limits = (self.limits)(batch.tenant());
+        let (current, replaced) = {
+            let mut target = self.target.lock();
+            (target.current.clone(), target.replaced.take())
+        };
+        let intake = match current {
+            Some(intake) => intake,
+            None => Intake::open(&self.rules, batch.tenant(), batch.signal(), &limits).await?,
+        };
+        let is_short = intake.rules().is_none() && replaced.is_none();
+        let admit = move || -> base::Result<AdmittedBatch> {
+            let admitted = intake.admit(&ScrapedSamples(batch), Arrival::default(), &limits)?;
+            // A failed scrape is not repeated, so its effects count at once.
+            intake.count(&admitted.outcome().effects);
+            // If the old rules fail, they have stored nothing that would have to end.
+            let markers = replaced.and_then(|(old, markers)| {
+                old.admit(&ScrapedSamples(markers), Arrival::default(), &limits).ok()
+            });
+            Ok(match markers {
+                Some(markers) => admitted.ending_other_series(&markers),
+                None => admitted,
+            })
+        };
+        let admitted = self.pool.run_unless_short(is_short, admit).await??;
+        let ack = self.append.append(&admitted).await?;
+        if let Some(why) = ack.series_text(admitted.batch()) {
+            return Err(Error::limit(format!("{} new series were rejected: {why}", ack.rejected.len())));
+        }
+        let rejected = &admitted.outcome().rejected;
+        if rejected.rows > 0 { Err(Error::limit(rejected.reason.clone())) } else { Ok(()) }
+    }
+}
+
 impl Receiver for StoreReceiver {
     fn for_target(&self) -> Option<Arc<dyn Receiver>> {
         Some(Arc::new(Self {
@@ -49,6 +85,8 @@ impl Receiver for StoreReceiver {
             limits: self.limits.clone(),
             pool: self.pool.clone(),
             target: Mutex::default(),
+            sources: self.sources.clone(),
+            next: Mutex::default(),
         }))
     }
 
@@ -68,37 +106,22 @@ impl Receiver for StoreReceiver {
 
     fn append(&self, batch: Batch) -> BoxFuture<'_, base::Result<()>> {
         Box::pin(async move {
-            let limits = (self.limits)(batch.tenant());
-            let (current, replaced) = {
-                let mut target = self.target.lock();
-                (target.current.clone(), target.replaced.take())
+            let Some(within) = self.next.lock().1.take() else { return self.store(batch).await };
+            let targets = Arc::new(Targets::of(&batch));
+            self.sources.note_scrape(&targets, within, false);
+            self.next.lock().0 = targets.clone();
+            let result = self.store(batch).await;
+            // A limit of the tenant rejects data on purpose.
+            let is_rejection = |error: &Error| {
+                matches!(error.kind(), ErrorKind::Invalid | ErrorKind::Limit | ErrorKind::Rate)
             };
-            let intake = match current {
-                Some(intake) => intake,
-                None => Intake::open(&self.rules, batch.tenant(), batch.signal(), &limits).await?,
-            };
-            let is_short = intake.rules().is_none() && replaced.is_none();
-            let admit = move || -> base::Result<AdmittedBatch> {
-                let admitted = intake.admit(&ScrapedSamples(batch), Arrival::default(), &limits)?;
-                // A failed scrape is not repeated, so its effects count at once.
-                intake.count(&admitted.outcome().effects);
-                // If the old rules fail, they have stored nothing that would have to end.
-                let markers = replaced.and_then(|(old, markers)| {
-                    old.admit(&ScrapedSamples(markers), Arrival::default(), &limits).ok()
-                });
-                Ok(match markers {
-                    Some(markers) => admitted.ending_other_series(&markers),
-                    None => admitted,
-                })
-            };
-            let admitted = self.pool.run_unless_short(is_short, admit).await??;
-            let ack = self.append.append(&admitted).await?;
-            if let Some(why) = ack.series_text(admitted.batch()) {
-                return Err(Error::limit(format!("{} new series were rejected: {why}", ack.rejected.len())));
-            }
-            let rejected = &admitted.outcome().rejected;
-            if rejected.rows > 0 { Err(Error::limit(rejected.reason.clone())) } else { Ok(()) }
+            self.sources.note_scrape(&targets, within, result.as_ref().err().is_none_or(is_rejection));
+            result
         })
+    }
+
+    fn expect_next(&self, within: Duration) {
+        self.next.lock().1 = Some(within);
     }
 
     fn describe(&self, metrics: Vec<MetricDescription>) {
@@ -121,14 +144,15 @@ pub fn start(
 ) -> Result<Arc<Scraper>> {
     let config = &core.config;
     Scraper::check(&config.global, &config.scrape_configs)?;
-    let append = WatchedAppend::new(core.stores.metrics.append.clone(), core.clock.clone());
     let receiver = StoreReceiver {
-        append: Arc::new(AdmittedAppend::new(append.clone())),
+        append: Arc::new(AdmittedAppend::new(core.stores.metrics.append.clone())),
         admission: core.admission.clone(),
         rules,
         limits: core.limits.clone(),
         pool: core.pool.clone(),
         target: Mutex::default(),
+        sources: node.sources().clone(),
+        next: Mutex::default(),
     };
     let scraper = Arc::new(node.share_targets(Scraper::new(Environment {
         receiver: Arc::new(receiver),
@@ -140,10 +164,8 @@ pub fn start(
     })));
     let reporting = scraper.clone();
     node.sources().add(move || {
-        let can_store = append.failing_tenants().is_empty();
-        // A job without targets writes nothing, so nobody has to take it over.
-        let has_work = |job: &JobOutput| job.target_labels.as_ref().is_none_or(|all| !all.is_empty());
-        reporting.outputs().into_iter().filter(has_work).map(|job| report(job, can_store)).collect()
+        let has_jobs = !reporting.job_names().is_empty();
+        Vec::from_iter(has_jobs.then(|| Report { source: Source::any_scraper(), failure: None }))
     });
     let (config, stores, started) = (config.clone(), stores.clone(), scraper.clone());
     task::spawn("scrape_start", async move {
@@ -158,19 +180,6 @@ pub fn start(
         }
     });
     Ok(scraper)
-}
-
-/// A target or a discovery that fails is no stop: it is outside of Trefoil, so rules must see its failure.
-fn report(JobOutput { name, target_labels }: JobOutput, can_store: bool) -> Report {
-    let mut labels = LabelValues::default();
-    if let Some(targets) = target_labels {
-        let instance = (targets.len() <= INSTANCES_MAX).then_some("instance");
-        labels = LabelValues::of_names(std::iter::once("job").chain(instance));
-        targets.iter().for_each(|target| labels.add(target));
-    }
-    let failure = (!can_store).then_some(WatchedAppend::FAILURE);
-    let feed = Feed::series(Some([Tenant::single()].into()), labels);
-    Report { source: Source { kind: SourceKind::Scraper, name, feed }, failure }
 }
 
 /// A number that differs between the servers of a pair, so that they scrape at different times. The nodes of a cluster have the same

@@ -9,7 +9,6 @@ use crate::kubernetes::ClusterObjects;
 use crate::lifecycle::{self, ReloadedParts, Reloader};
 use crate::process_history::ProcessHistory;
 use crate::ruler::{self, RulerParts};
-use crate::sources::WatchedAppend;
 use crate::stores::Stores;
 use crate::{
     alertmanager, deletes, ha_tracker, incident_viewer, push_groups, remote_write, sampling, scraper, slos,
@@ -96,8 +95,10 @@ pub struct RunningServices {
 }
 
 impl RunningServices {
-    /// Writes the metrics from spans regularly. Never returns.
-    pub async fn run(&self) {
+    /// Writes the metrics from spans regularly, once `stores` are ready. Never returns.
+    pub async fn run(&self, stores: &Stores) {
+        let mut progress = stores.startup_progress();
+        while progress.phase() != store::Phase::Ready && progress.changed().await {}
         self.span_metrics.run().await;
     }
 
@@ -132,6 +133,9 @@ pub async fn start(
     let Foundation { config, clock, registry, pool, bucket, limits, tenancy, node, stores, .. } = foundation;
     let (mut by_signal, handoff) = node.connect(stores, pool, registry);
     let older_blocks = copy_older_blocks(foundation, &mut by_signal).await?;
+    if node.shares_targets() {
+        node.sources().connect(&mut by_signal);
+    }
     let forwarder = remote_write::start(config, tenancy, &mut by_signal.metrics, registry, clock)?;
     let quotas = foundation.quotas();
     let deletes = deletes::start(config, stores, &mut by_signal, bucket, &quotas, pool, node.division())?;
@@ -387,11 +391,13 @@ fn start_alerting(
 }
 
 fn span_metrics(node: &ClusterNode, core: &Core) -> Arc<SpanMetrics> {
-    let append = WatchedAppend::new(core.stores.metrics.append.clone(), core.clock.clone());
-    node.sources().add_span_metrics(append.clone());
+    let append = core.stores.metrics.append.clone();
     let (limits, name) = (core.limits.clone(), node.name_in_cluster());
     let metrics = SpanMetrics::new(append, limits, core.clock.clone(), core.registry.clone(), name);
-    node.join_service_graphs(metrics.with_data_directory(core.config.common.path_prefix.as_ref()))
+    let metrics =
+        node.join_service_graphs(metrics.with_data_directory(core.config.common.path_prefix.as_ref()));
+    node.sources().add_span_metrics(&metrics);
+    metrics
 }
 
 fn open_dashboards(

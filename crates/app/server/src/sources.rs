@@ -1,24 +1,33 @@
 //! Collects the reports of the sources in this process, exchanges them with the other members, and publishes the stops.
 
-mod watched_append;
+mod records;
+mod writes;
 
-pub use watched_append::WatchedAppend;
-
+use api::context::SignalStore;
 use base::Clock;
 use base::metrics::{Metric, Registry};
+use base::unit::SECOND_NS;
 use cluster::Members;
 use cluster::fitness;
-use cluster::member::{Role, State};
+use cluster::member::{Member, Role, State};
 use cluster::membership::MemberStatus;
+use model::PerSignal;
 use parking_lot::Mutex;
+use spanmetrics::SpanMetrics;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use stopped_sources::{
-    Announcement, Feed, LabelValues, Peer, PeerState, Report, Source, SourceKind, Stop, Stops, Tracker,
+    Announcement, Feed, LabelValues, Peer, PeerState, Report, Scrapes, Source, SourceKind, Stop, Stops,
+    Targets, Tracker,
 };
+use writes::{Failures, WatchedAppend};
 
 /// Time between two updates, which is that between two rounds of gossip.
 const INTERVAL: Duration = Duration::from_secs(1);
+
+/// Largest difference between the clocks of fit nodes.
+const SKEW_NS_MAX: i64 = 30 * SECOND_NS;
 
 static STOPPED: Metric = Metric::gauge(
     "trefoil_stopped_sources",
@@ -36,6 +45,10 @@ pub struct Sources {
     registry: Registry,
     reporters: Mutex<Vec<Reporter>>,
     tracker: Mutex<Tracker>,
+    scrapes: Mutex<Scrapes>,
+    /// Time up to which the records of all scrapes are known. A node that cannot read them must not take them for overdue.
+    read_ns: Mutex<i64>,
+    failures: Arc<Mutex<Failures>>,
     stops: Stops,
 }
 
@@ -49,6 +62,9 @@ impl Sources {
             registry,
             reporters: Mutex::default(),
             tracker,
+            scrapes: Mutex::default(),
+            read_ns: Mutex::new(i64::MAX),
+            failures: Arc::default(),
             stops: Stops::default(),
         });
         // The first evaluations of rules must know of the members that are down already.
@@ -66,13 +82,30 @@ impl Sources {
         sources
     }
 
+    /// Watches the writes to the `stores` of a cluster, and shares the records of scrapes through them. They must not forward data
+    /// to other installations.
+    pub fn connect(self: &Arc<Self>, stores: &mut PerSignal<SignalStore>) {
+        self.share_records(stores.metrics.clone());
+        for store in stores.values_mut() {
+            store.append =
+                Arc::new(WatchedAppend(store.append.clone(), self.failures.clone(), self.clock.clone()));
+        }
+    }
+
     /// Adds sources of this process.
     pub fn add(&self, reporter: impl Fn() -> Vec<Report> + Send + Sync + 'static) {
         self.reporters.lock().push(Box::new(reporter));
     }
 
-    /// Adds the generator of span metrics, which writes to `append`. Any distributor counts the spans that it receives.
-    pub fn add_span_metrics(&self, append: Arc<WatchedAppend>) {
+    /// Notes a scrape of `targets` that this node has stored or is about to. The next one must follow `within` this time.
+    pub fn note_scrape(&self, targets: &Arc<Targets>, within: Duration, is_stored: bool) {
+        let now_ns = self.clock.now_ns();
+        let due_ns = now_ns.saturating_add(within.as_nanos() as i64);
+        self.scrapes.lock().note(&self.members.own().name, targets, now_ns..due_ns, is_stored);
+    }
+
+    /// Adds the generator of span metrics. Any distributor counts the spans that it receives.
+    pub fn add_span_metrics(&self, metrics: &Arc<SpanMetrics>) {
         if !self.members.own().configured_roles().contains(&Role::Distributor) {
             return;
         }
@@ -80,13 +113,17 @@ impl Sources {
         for name in spanmetrics::series_names() {
             names.add(&model::Labels::from_pairs([("__name__", name.as_str())]));
         }
+        let metrics = Arc::downgrade(metrics);
         self.add(move || {
             let report = |tenants, failure| Report {
                 source: Source::new(SourceKind::SpanMetrics, Feed::series(tenants, names.clone())),
                 failure,
             };
-            let failing = Some(append.failing_tenants()).filter(|tenants| !tenants.is_empty());
-            let stopped = failing.map(|tenants| report(Some(tenants), Some(WatchedAppend::FAILURE)));
+            let failing = metrics
+                .upgrade()
+                .map(|metrics| metrics.failing_tenants())
+                .filter(|tenants| !tenants.is_empty());
+            let stopped = failing.map(|tenants| report(Some(tenants), Some("its samples cannot be stored")));
             std::iter::once(report(None, None)).chain(stopped).collect()
         });
     }
@@ -99,6 +136,7 @@ impl Sources {
     pub fn dismiss(&self, name: &str) {
         self.update();
         self.tracker.lock().dismiss(name);
+        self.scrapes.lock().dismiss(name);
         self.update();
     }
 
@@ -110,7 +148,7 @@ impl Sources {
     /// One note for the status about each source that is stopped.
     pub fn notes(&self) -> Vec<String> {
         let note = |stop: &Stop| {
-            if stop.is_orphan() {
+            if stop.is_orphan() || !self.members.view().is_healthy(&stop.node) {
                 format!(
                     "{stop}; rules that read its data are frozen: start the node, or send forget={} to POST /ring if it was removed on purpose",
                     stop.node
@@ -132,22 +170,23 @@ impl Sources {
         let reports = (self.members.own().state == State::Active).then(|| {
             let mut reports: Vec<_> = self.reporters.lock().iter().flat_map(|reporter| reporter()).collect();
             if has_wrong_clock {
-                let dates_samples = |report: &&mut Report| {
-                    matches!(report.source.kind, SourceKind::Scraper | SourceKind::SpanMetrics)
-                };
+                let dates_samples = |report: &&mut Report| report.source.kind == SourceKind::SpanMetrics;
                 reports
                     .iter_mut()
                     .filter(dates_samples)
                     .for_each(|report| report.failure = Some("the clock of its node is wrong"));
             }
-            reports.extend(
-                is_distributor(view.own_name()).then(|| Report { source: distributor(), failure: None }),
-            );
+            if is_distributor(view.own_name()) {
+                reports.extend(
+                    self.distributor_reports(distributors.iter().filter(|member| !view.is_own(&member.name))),
+                );
+            }
             reports
         });
         let mut tracker = self.tracker.lock();
         tracker.update(
             reports,
+            self.overdue_scrapes(&peers),
             &peers,
             if has_wrong_clock { self.time_of_peers_ns() } else { self.clock.now_ns() },
         );
@@ -156,6 +195,47 @@ impl Sources {
         if self.members.own().sources != announcement {
             self.members.update_own(|own| own.sources = announcement);
         }
+    }
+
+    /// A distributor that cannot store says so with a feed without signals. It is stopped only if all `others` say the same, because
+    /// senders retry.
+    fn distributor_reports<'a>(&self, others: impl Iterator<Item = &'a Arc<Member>>) -> Vec<Report> {
+        if !self.failures.lock().last(self.clock.monotonic_ns()) {
+            return vec![Report { source: distributor(), failure: None }];
+        }
+        let source = Source::new(SourceKind::Distributor, Feed { signals: [].into(), ..Feed::everything() });
+        let mut announcements =
+            others.map(|member| Announcement::decode(&member.sources).unwrap_or_default());
+        let is_stopped = announcements.all(|announcement| announcement.sources.contains(&source));
+        let stopped =
+            is_stopped.then(|| Report { source: distributor(), failure: Some("it cannot store pushes") });
+        std::iter::once(Report { source, failure: None }).chain(stopped).collect()
+    }
+
+    fn can_judge_scrapes(&self) -> bool {
+        let view = self.members.judged_view();
+        let own = view.member(view.own_name()).map(|own| &own.member);
+        own.is_some_and(|own| own.state == State::Active && !own.is_unfit_by(fitness::CLOCK))
+    }
+
+    fn overdue_scrapes(&self, peers: &[Peer]) -> Vec<Stop> {
+        let (name, now_ns, can_judge) =
+            (self.members.own().name.clone(), self.clock.now_ns(), self.can_judge_scrapes());
+        let names = peers.iter().map(|peer| &peer.name).chain([&name]);
+        let mut lags_ns: BTreeMap<_, _> = names.map(|name| (name.clone(), 0)).collect();
+        let clocks = self.members.peer_clocks().into_iter();
+        lags_ns.extend(clocks.map(|peer| (peer.name, -peer.ahead_ns.clamp(-SKEW_NS_MAX, 0))));
+        let mut scrapes = self.scrapes.lock();
+        if can_judge {
+            scrapes.end_removed(&name, self.stops.awake_since_ns(now_ns).unwrap_or(now_ns), now_ns);
+        }
+        // A node of an earlier release may have taken over any target, and stores no records.
+        let is_job = |source: &Source| source.kind == SourceKind::Scraper && *source != Source::any_scraper();
+        let mut active = peers.iter().filter(|peer| peer.state == PeerState::Active);
+        if active.any(|peer| peer.has_unknown_sources || peer.announcement.sources.iter().any(is_job)) {
+            return Vec::new();
+        }
+        scrapes.stops(now_ns.min(*self.read_ns.lock()), &lags_ns)
     }
 
     /// The median of the other nodes' clocks, in which a node with a wrong clock must date its stops.

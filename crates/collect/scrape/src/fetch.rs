@@ -2,12 +2,16 @@
 
 use crate::endpoint::Endpoint;
 use crate::settings::JobSettings;
+use crate::target_settings::TargetSettings;
 use crate::{OWN_PROBER, OwnProber};
 use base::masked;
+use connect::proxy::Proxies;
 use connect::{HttpClient, next_chunk, reason};
 use reqwest::header::{ACCEPT, ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_TYPE, HeaderMap, HeaderName};
 use reqwest::{Method, Url};
 use std::sync::Arc;
+use tokio::net::TcpStream;
+use tokio::time::{Instant, sleep_until, timeout_at};
 use wire::decompress::{Encoding, decompress};
 use wire::exposition::ExpositionFormat;
 
@@ -28,13 +32,14 @@ pub struct FetchError {
     pub text: String,
     /// Whether the answer was too large.
     pub is_too_large: bool,
-    /// Whether the connection has failed or timed out, so that another host may succeed.
+    /// Whether the connection has failed, so that another host may succeed.
     pub is_unreachable: bool,
+    pub is_timeout: bool,
 }
 
 impl FetchError {
     pub fn new(text: impl Into<String>) -> Self {
-        Self { text: text.into(), is_too_large: false, is_unreachable: false }
+        Self { text: text.into(), is_too_large: false, is_unreachable: false, is_timeout: false }
     }
 
     fn unreachable(endpoint: &Endpoint, reason: &str) -> Self {
@@ -49,15 +54,15 @@ impl FetchError {
     }
 }
 
-/// Fetches the metrics of a target. Gives up after the timeout of the target.
+/// Fetches the metrics of a target. Gives up after the timeout of the target. With `checks_connection`, a target that accepts a new
+/// connection in the last fifth of that time counts as slow, and not as unreachable.
 ///
 /// # Errors
 /// There is no answer with status 200, or it is too large.
 pub async fn fetch(
-    settings: &JobSettings,
-    endpoint: &Endpoint,
-    client: &HttpClient,
+    TargetSettings { job: settings, endpoint, client, .. }: &TargetSettings,
     prober: Option<&Arc<dyn OwnProber>>,
+    checks_connection: bool,
 ) -> Result<Answer, FetchError> {
     let answer = async {
         match prober.and_then(|prober| Some((prober, Url::parse(&endpoint.url).ok()?))) {
@@ -65,8 +70,28 @@ pub async fn fetch(
             _ => exchange(settings, endpoint, client).await,
         }
     };
-    let answer = tokio::time::timeout(endpoint.timeout.duration(), answer).await;
-    answer.unwrap_or_else(|_| Err(FetchError::unreachable(endpoint, "context deadline exceeded")))
+    let timeout = async {
+        let deadline = Instant::now() + endpoint.timeout.duration();
+        sleep_until(deadline - endpoint.timeout.duration() / 5).await;
+        let is_connected = checks_connection
+            && matches!(timeout_at(deadline, connect(settings, endpoint)).await, Ok(Some(_)));
+        sleep_until(deadline).await;
+        let error = FetchError::unreachable(endpoint, "context deadline exceeded");
+        FetchError { is_unreachable: !is_connected, is_timeout: true, ..error }
+    };
+    tokio::select! {
+        biased;
+        answer = answer => answer,
+        error = timeout => Err(error),
+    }
+}
+
+/// Connects to the target, or to its proxy. The request itself cannot show a firewall, because it may use an earlier connection.
+async fn connect(settings: &JobSettings, endpoint: &Endpoint) -> Option<TcpStream> {
+    let url = Url::parse(&endpoint.url).ok().filter(|url| url.authority() != OWN_PROBER)?;
+    let proxies = Proxies::new(&settings.config.client_options()).ok()?;
+    let url = proxies.of(&url).unwrap_or(&url);
+    TcpStream::connect(format!("{}:{}", url.host_str()?, url.port_or_known_default()?)).await.ok()
 }
 
 async fn probe(prober: &dyn OwnProber, url: &Url, endpoint: &Endpoint) -> Result<Answer, FetchError> {

@@ -6,7 +6,7 @@ use crate::empty_job;
 use crate::endpoint::{Endpoint, discovered_labels, endpoint, is_loopback};
 use crate::settings::JobSettings;
 use crate::share::NODE_LABEL;
-use crate::status::{DroppedTarget, JobOutput, JobStatus};
+use crate::status::{DroppedTarget, JobStatus};
 use crate::target::Target;
 use crate::target_settings::TargetSettings;
 use base::Result;
@@ -110,18 +110,6 @@ impl Job {
         let error = self.state.error.lock().clone();
         let empty_reason = self.state.empty_reason.lock().clone();
         JobStatus { name: name.to_owned(), active, dropped, dropped_count, error, empty_reason }
-    }
-
-    pub fn output(&self, name: &str) -> JobOutput {
-        let keeps_labels = self.settings().is_some_and(|settings| {
-            let only_filters =
-                |action: &str| ["keep", "drop"].iter().any(|name| action.eq_ignore_ascii_case(name));
-            let config = &settings.config;
-            !config.honor_labels
-                && config.metric_relabel_configs.iter().all(|rule| only_filters(&rule.action))
-        });
-        let labels: Vec<_> = self.state.targets.lock().keys().map(|(labels, _)| labels.clone()).collect();
-        JobOutput { name: name.to_owned(), target_labels: keeps_labels.then_some(labels) }
     }
 
     /// Labels of each target with the metrics that it describes.

@@ -31,7 +31,7 @@ pub use endpoint::is_loopback;
 pub use scraper::{Environment, Scraper, WeakScraper};
 pub use settings::JobSettings;
 pub use share::{DescribedTarget, Peers, decode_untrusted};
-pub use status::{DroppedTarget, Health, JobOutput, JobStatus, TargetStatus};
+pub use status::{DroppedTarget, Health, JobStatus, TargetStatus};
 
 use base::Result;
 use model::select::BoxFuture;
@@ -91,6 +91,9 @@ pub trait Receiver: Send + Sync + 'static {
     fn begin_scrape<'a>(&'a self, _markers: &'a (dyn Fn() -> Batch + Sync)) -> BoxFuture<'a, bool> {
         Box::pin(std::future::ready(false))
     }
+
+    /// Learns, before it gets the samples of a scrape, the time within which those of the next one must follow.
+    fn expect_next(&self, _within: Duration) {}
 
     /// Learns about metrics that a target has described for the first time, or in another way than before.
     fn describe(&self, metrics: Vec<MetricDescription>);

@@ -6,7 +6,7 @@ use crate::context::ScrapeContext;
 use crate::job::Job;
 use crate::metrics::ScrapeMetrics;
 use crate::settings::JobSettings;
-use crate::status::{JobOutput, JobStatus};
+use crate::status::JobStatus;
 use crate::{OwnProber, Receiver};
 use base::metrics::Registry;
 use base::{Clock, Error, Pool, Result};
@@ -134,11 +134,6 @@ impl Scraper {
     /// State of all jobs, sorted by name.
     pub fn status(&self) -> Vec<JobStatus> {
         self.0.jobs.lock().iter().map(|(name, job)| job.status(name)).collect()
-    }
-
-    /// Tells what each job writes. It is much cheaper than [`Scraper::status`].
-    pub fn outputs(&self) -> Vec<JobOutput> {
-        self.0.jobs.lock().iter().map(|(name, job)| job.output(name)).collect()
     }
 
     /// The jobs, targets and rejected objects without their secrets. `agent` is the name of this process, or empty for a server.

@@ -159,7 +159,7 @@ impl Share {
         Some(self.own.lock().get(&id)?.settings.clone())
     }
 
-    /// Whether one of the next nodes that have `endpoint` gets an answer from it.
+    /// Whether one of the next nodes that have `endpoint` reaches it, and so stores its samples.
     pub async fn is_reached_by_others(&self, endpoint: &Endpoint) -> bool {
         let (id, timeout) = (TargetId::of(endpoint), endpoint.timeout.duration() + EXCHANGE_TIMEOUT);
         let (witnesses, message) = (self.others.lock().fit_holders(id), Message::Reach(id));

@@ -41,14 +41,6 @@ pub struct JobStatus {
     pub empty_reason: String,
 }
 
-/// The series of a job, as far as they are known without reading them.
-#[derive(Clone, Debug, PartialEq)]
-pub struct JobOutput {
-    pub name: String,
-    /// Labels of each target; `None` if series may have other values for them.
-    pub target_labels: Option<Vec<Labels>>,
-}
-
 /// Target that relabelling has dropped.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DroppedTarget {

@@ -25,9 +25,11 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 /// A scrape that begins at most this late gets the time at which it should have begun. Equal distances compress well.
 const LATE_NS_MAX: i64 = 10 * MS_NS;
 
-/// Replaces [`LATE_NS_MAX`] for targets that are divided among nodes. If two nodes briefly scrape the same target, their samples
-/// must get the same timestamp.
-const SHARED_LATE_NS_MAX: i64 = SECOND_NS;
+/// Time by which the clock of a witness may be behind that of the owner.
+const SKEW_NS_MAX: i64 = SECOND_NS;
+
+/// A timeout that is noticed this late shows that the process has stood still, and says nothing about the target.
+const STALL_MIN: Duration = Duration::from_secs(1);
 
 /// Answers up to this size are decoded at once, larger ones on the compute threads.
 const INLINE_BYTES_MAX: usize = 32 << 10;
@@ -189,14 +191,16 @@ async fn run(shared: Arc<ScrapeContext>, state: Arc<TargetState>, mut commands: 
         }
         let interval = state.adaptation.lock().interval(settings.endpoint.interval);
         let now_ns = shared.clock.now_ns();
-        // The clock may show a time just before the last scrape, which must not be repeated.
-        let is_before_last = (0..=settings.endpoint.interval.0).contains(&(last_ns - now_ns));
-        let after_ns = if is_before_last { last_ns } else { now_ns };
+        // The last scrape may have taken longer than the interval, or the clock may show a time just before it. No scrape is
+        // skipped or repeated for that.
+        let usual_ns = settings.endpoint.interval.0;
+        let follows_last = (-usual_ns..usual_ns.saturating_mul(2)).contains(&(now_ns - last_ns));
+        let after_ns = if follows_last { last_ns } else { now_ns };
         let scheduled_ns = next_time(after_ns, interval, &settings.endpoint, shared.seed);
         let pause = Duration::from_nanos((scheduled_ns - now_ns).max(0) as u64);
         tokio::select! {
             () = tokio::time::sleep(pause) => {
-                last_ns = scheduled_ns;
+                last_ns = scheduled_ns.max(shared.clock.now_ns());
                 if is_own_turn(&shared, &state, &settings).await {
                     scrape(&shared, &state, &settings, scheduled_ns).await;
                     last = Some(settings);
@@ -210,52 +214,74 @@ async fn run(shared: Arc<ScrapeContext>, state: Arc<TargetState>, mut commands: 
 }
 
 /// Whether this process makes the scrape that is due.
-async fn is_own_turn(shared: &ScrapeContext, state: &TargetState, settings: &TargetSettings) -> bool {
+async fn is_own_turn(shared: &Arc<ScrapeContext>, state: &TargetState, settings: &TargetSettings) -> bool {
     let Some(share) = &state.share else { return true };
     share.wait_for_claims().await;
     let (is_own, id) = (share.owns(&settings.endpoint), TargetId::of(&settings.endpoint));
     if !is_own && share.is_retry_due(id) {
-        try_to_reach(shared, share, id).await;
+        // The pause begins again, unless the samples of this attempt are stored.
+        share.set_capable(id, false);
+        witness(shared, share, id).await;
     }
     is_own
 }
 
-/// Requests a target without storing anything, and notes whether it answers this node.
-pub async fn try_to_reach(shared: &ScrapeContext, share: &Share, id: TargetId) -> bool {
+/// Scrapes a target beside its owner, and returns whether this node reaches it. Only then are the samples stored, with the time of
+/// the owner's scrape.
+pub async fn witness(shared: &Arc<ScrapeContext>, share: &Arc<Share>, id: TargetId) -> bool {
     let Some(settings) = share.settings(id) else { return false };
-    let is_reached = !is_unreachable(&request(shared, &settings).await);
-    // A target that is down for all keeps its owner, so a failure changes only the time of the next retry.
-    if is_reached || share.is_retry_due(id) {
-        share.set_capable(id, is_reached);
-    }
-    is_reached
+    let (start, now_ns, interval) = (Instant::now(), shared.clock.now_ns(), settings.endpoint.interval);
+    let after_ns = now_ns + SKEW_NS_MAX.min(interval.0 / 10) - interval.0;
+    let scheduled_ns = next_time(after_ns, interval, &settings.endpoint, shared.seed);
+    let answer = request(shared, &settings).await;
+    let Some(answer) = answer.filter(|answer| !is_unreachable(answer)) else { return false };
+    let (shared, share) = (shared.clone(), Some(share.clone()));
+    // The owner must not wait for the store.
+    task::spawn_job("scrape_witness", async move {
+        let state = Arc::new(TargetState {
+            own_receiver: shared.receiver.for_target(),
+            share,
+            ..TargetState::default()
+        });
+        let time = ScrapeTime { tenant: shared.tenant.clone(), ts_ms: scheduled_ns / MS_NS, now_ns };
+        if let Some(batch) = to_batch(&shared, &state, &settings, (time, scheduled_ns, start), answer).await {
+            pass_on(&shared, &state, &settings, batch).await;
+        }
+    });
+    true
 }
 
-async fn request(shared: &ScrapeContext, settings: &TargetSettings) -> Result<Answer, FetchError> {
-    match &settings.error {
+/// The answer of a target; `None` if this process has stood still until after the timeout.
+async fn request(shared: &ScrapeContext, settings: &TargetSettings) -> Option<Result<Answer, FetchError>> {
+    let start = tokio::time::Instant::now();
+    let answer = match &settings.error {
         Some(error) => Err(FetchError::new(error)),
-        None => fetch::fetch(&settings.job, &settings.endpoint, &settings.client, shared.prober.get()).await,
-    }
+        None => fetch::fetch(settings, shared.prober.get(), shared.share.get().is_some()).await,
+    };
+    let has_stalled = answer.as_ref().is_err_and(|error| error.is_timeout)
+        && start.elapsed() > settings.endpoint.timeout.duration() + STALL_MIN;
+    (!has_stalled).then_some(answer)
 }
 
 fn is_unreachable(answer: &Result<Answer, FetchError>) -> bool {
     answer.as_ref().is_err_and(|error| error.is_unreachable)
 }
 
-/// The answer of a target; `None` if only other nodes reach it, which then take it over.
+/// The answer of a target; `None` if only other nodes reach it, which then store this scrape and take it over.
 async fn request_or_hand_on(
     shared: &ScrapeContext,
     state: &TargetState,
     settings: &TargetSettings,
 ) -> Option<Result<Answer, FetchError>> {
-    let Some(share) = &state.share else { return Some(request(shared, settings).await) };
+    let Some(share) = &state.share else { return request(shared, settings).await };
     let (own, others) = (request(shared, settings), share.is_reached_by_others(&settings.endpoint));
     let was_unreachable = state.last.lock().is_unreachable;
     // Two timeouts in a row can take longer than the interval.
     let (answer, is_reached_by_others) = if was_unreachable {
-        tokio::join!(own, others)
+        let (answer, is_reached) = tokio::join!(own, others);
+        (answer?, is_reached)
     } else {
-        let answer = own.await;
+        let answer = own.await?;
         let is_reached = is_unreachable(&answer) && others.await;
         (answer, is_reached)
     };
@@ -287,14 +313,32 @@ async fn scrape(
 ) {
     let (start, now_ns) = (Instant::now(), shared.clock.now_ns());
     let tolerance = match state.share {
-        Some(_) => SHARED_LATE_NS_MAX.min(settings.endpoint.interval.0 / 10),
+        // If two nodes scrape the same target, their samples must get the same timestamp.
+        Some(_) => settings.endpoint.interval.0,
         None => LATE_NS_MAX.min(settings.endpoint.interval.0 / 100),
     };
     let is_on_time = (now_ns - scheduled_ns).abs() <= tolerance;
     let ts_ms = if is_on_time { scheduled_ns } else { now_ns } / MS_NS;
     let time = ScrapeTime { tenant: shared.tenant.clone(), ts_ms, now_ns };
     let Some(answer) = request_or_hand_on(shared, state, settings).await else { return };
-    let is_unreachable = is_unreachable(&answer);
+    let Some(batch) = to_batch(shared, state, settings, (time, scheduled_ns, start), answer).await else {
+        return;
+    };
+    // The witnesses of the next scrape may need a second timeout.
+    let interval = state.adaptation.lock().interval(settings.endpoint.interval);
+    state.receiver(shared).expect_next(interval.duration() + 2 * settings.endpoint.timeout.duration());
+    pass_on(shared, state, settings, batch).await;
+}
+
+/// The samples of the scrape that has ended with `answer`, including `up`.
+async fn to_batch(
+    shared: &ScrapeContext,
+    state: &Arc<TargetState>,
+    settings: &Arc<TargetSettings>,
+    (time, scheduled_ns, start): (ScrapeTime, i64, Instant),
+    answer: Result<Answer, FetchError>,
+) -> Option<Batch> {
+    let (ScrapeTime { ts_ms, now_ns, .. }, is_unreachable) = (time.clone(), is_unreachable(&answer));
     let body_bytes = match &answer {
         Ok(answer) => answer.body.len() as i64,
         Err(error) => -i64::from(error.is_too_large),
@@ -305,7 +349,8 @@ async fn scrape(
         Ok(decoded) => decoded,
         // Only when threads are missing or the program has a bug.
         Err(error) => {
-            return tracing::error!(%error, url = masked::urls(&settings.endpoint.url), "cannot decode a scrape");
+            tracing::error!(%error, url = masked::urls(&settings.endpoint.url), "cannot decode a scrape");
+            return None;
         }
     };
     let seconds = start.elapsed().as_secs_f64();
@@ -334,7 +379,7 @@ async fn scrape(
     if !descriptions.is_empty() {
         shared.receiver.describe(descriptions);
     }
-    pass_on(shared, state, settings, batch.build()).await;
+    Some(batch.build())
 }
 
 /// Calls [`Receiver::begin_scrape`], while the cache still has the series of the last scrape.

@@ -16,7 +16,7 @@ use hashbrown::HashMap;
 use model::stream::fingerprint;
 use model::{Ack, Append, Batch, BoxFuture, Tenant, TenantLimits};
 use parking_lot::Mutex;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
@@ -78,6 +78,9 @@ pub struct SpanMetrics {
     /// The entry without a tenant holds for the tenants that have none.
     /// Its kind is [`tenant_state::StateKind::ConfiguredState`].
     access: Mutex<HashMap<Option<Tenant>, Arc<AccessLabels>>>,
+    /// The tenants whose unconfirmed batch the store has not taken.
+    /// Its kind is [`tenant_state::StateKind::Counters`].
+    failing: Mutex<BTreeSet<Tenant>>,
     limit_watch: Mutex<LimitWatch>,
     counted: Mutex<CountedStreams>,
     /// The next [`Claim::attempt`] or name of a journal. Each process begins at another number.
@@ -111,6 +114,7 @@ impl SpanMetrics {
             tenants,
             slos: Mutex::default(),
             access: Mutex::default(),
+            failing: Mutex::default(),
             limit_watch: Mutex::default(),
             counted: Mutex::default(),
             attempt: fingerprint(format!("{instance:?} {}", clock.now_ns()).as_bytes()).into(),
@@ -258,6 +262,13 @@ impl SpanMetrics {
         self.tenants.lock().iter().map(|(tenant, metrics)| (tenant.clone(), metrics.clone())).collect()
     }
 
+    /// The tenants whose samples wait because a write has failed.
+    pub fn failing_tenants(&self) -> BTreeSet<Tenant> {
+        let mut failing = self.failing.lock();
+        failing.retain(|tenant| self.tenants.lock().contains_key(tenant));
+        failing.clone()
+    }
+
     /// Writes the samples of each tenant when they are due. Never returns.
     pub fn run(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
@@ -369,10 +380,12 @@ impl SpanMetrics {
                     error.kind(),
                     ErrorKind::Invalid | ErrorKind::Limit | ErrorKind::Corrupt | ErrorKind::Bug
                 ) {
+                    self.failing.lock().insert(tenant);
                     return;
                 }
             }
         }
+        self.failing.lock().remove(&tenant);
         metrics.lock().confirm();
     }
 

@@ -1,6 +1,6 @@
 //! Descriptions of the data that a source writes. They may include too much, but never too little.
 
-use model::{Labels, Matcher, Signal, Tenant};
+use model::{Labels, LabelsRef, Matcher, Signal, Tenant};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,6 +16,15 @@ pub struct Feed {
     pub signals: BTreeSet<Signal>,
     #[serde(default)]
     pub labels: LabelValues,
+    /// The [`target_id`] of each of its streams, if it consists of scrapes. Such a feed is never announced.
+    #[serde(skip)]
+    pub targets: Option<BTreeSet<u64>>,
+}
+
+/// Hash of `job` and `instance`. It is stored, so it must never change.
+pub(crate) fn target_id(labels: LabelsRef<'_>) -> u64 {
+    let [job, instance] = ["job", "instance"].map(|name| labels.get(name).unwrap_or_default());
+    model::stream::fingerprint([job, instance].join("\0").as_bytes())
 }
 
 /// Describes a set of streams by the labels that all of them have, each with all the values that occur. The default includes
@@ -26,17 +35,22 @@ pub struct LabelValues(BTreeMap<String, BTreeSet<String>>);
 impl Feed {
     /// All signals of all tenants.
     pub fn everything() -> Self {
-        Self { tenants: None, signals: Signal::ALL.into(), labels: LabelValues::default() }
+        Self { tenants: None, signals: Signal::ALL.into(), labels: LabelValues::default(), targets: None }
     }
 
     /// The series of `tenants` that `labels` include.
     pub fn series(tenants: Option<BTreeSet<Tenant>>, labels: LabelValues) -> Self {
-        Self { tenants, signals: [Signal::Sample].into(), labels }
+        Self { tenants, signals: [Signal::Sample].into(), labels, targets: None }
     }
 
     /// Whether a selector of `tenant` may match a stream of this feed.
     pub fn may_match(&self, tenant: &Tenant, signal: Signal, matchers: &[Matcher]) -> bool {
         self.has_tenant(tenant) && self.signals.contains(&signal) && self.labels.may_match(matchers)
+    }
+
+    pub fn includes(&self, labels: &Labels) -> bool {
+        self.labels.includes(labels)
+            && self.targets.as_ref().is_none_or(|ids| ids.contains(&target_id(labels.as_ref())))
     }
 
     pub(crate) fn has_tenant(&self, tenant: &Tenant) -> bool {
@@ -83,11 +97,6 @@ impl LabelValues {
     /// Whether one of `labels` has a value that no included stream has.
     pub fn excludes(&self, labels: &Labels) -> bool {
         self.0.iter().any(|(name, values)| labels.get(name).is_some_and(|value| !values.contains(value)))
-    }
-
-    /// Whether a stream may be included both here and in `other`.
-    pub(crate) fn overlaps(&self, other: &Self) -> bool {
-        self.0.iter().all(|(name, values)| other.0.get(name).is_none_or(|others| !values.is_disjoint(others)))
     }
 
     fn may_match(&self, matchers: &[Matcher]) -> bool {

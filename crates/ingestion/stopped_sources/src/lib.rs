@@ -2,20 +2,22 @@
 //! `docs/internals/design/alerts.md` has the reasons.
 //!
 //! ```text
-//! Report of each source ─▶ Tracker ─▶ Stops ─▶ rules, status and metric
-//!                           ▲   │
-//!                           │   ▼
-//!               Announcement of each member, by gossip
+//! overdue Scrapes, Report of each other source ─▶ Tracker ─▶ Stops ─▶ rules, status and metric
+//!                                                  ▲   │
+//!                                                  │   ▼
+//!                                      Announcement of each member, by gossip
 //! ```
 
 mod announcement;
 mod feed;
+mod scrapes;
 mod source;
 mod stop;
 mod tracker;
 
 pub use announcement::Announcement;
 pub use feed::{Feed, LabelValues};
+pub use scrapes::{SCRAPE_DUE, Scrapes, Targets};
 pub use source::{Report, Source, SourceKind};
 pub use stop::{CATCH_UP_NS, RECOVERY_NS_MAX, Stop, Stops};
 pub use tracker::{Peer, PeerState, Tracker};

@@ -1,6 +1,6 @@
 //! Sources, and what they report about themselves.
 
-use crate::Feed;
+use crate::{Feed, LabelValues};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -41,6 +41,12 @@ impl Source {
         Self { kind, name: String::new(), feed }
     }
 
+    /// The source that a node with scrape jobs announces instead of them. Earlier releases, whose nodes announce each job and read
+    /// no records of scrapes, take it for the heir of all jobs.
+    pub fn any_scraper() -> Self {
+        Self::new(SourceKind::Scraper, Feed::series(None, LabelValues::default()))
+    }
+
     pub(crate) fn is_same(&self, other: &Self) -> bool {
         self.kind == other.kind && self.name == other.name
     }
@@ -49,10 +55,7 @@ impl Source {
     pub(crate) fn is_taken_over(&self, running: &[&Self]) -> bool {
         let is_peer = |other: &&&Self| {
             let has_same_name = self.name == other.name || self.name.is_empty() || other.name.is_empty();
-            // Nodes may scrape different targets under the name of one job.
-            let has_same_targets =
-                self.kind != SourceKind::Scraper || self.feed.labels.overlaps(&other.feed.labels);
-            self.kind == other.kind && has_same_name && has_same_targets
+            self.kind == other.kind && has_same_name
         };
         let peers = || running.iter().filter(is_peer);
         match &self.feed.tenants {

@@ -8,12 +8,16 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 /// Longest time after an outage in which senders deliver what they have kept.
 pub const CATCH_UP_NS: i64 = 2 * MINUTE_NS;
 
 /// Longest time after a stop for which rules wait because their range has a gap.
 pub const RECOVERY_NS_MAX: i64 = 10 * MINUTE_NS;
+
+/// Longest time that it takes to notice a stop.
+pub(crate) const DETECTION_NS: i64 = MINUTE_NS;
 
 /// Shortest time without a sign of life that is a gap of this process.
 const GAP_NS_MIN: u64 = 10 * SECOND_NS as u64;
@@ -43,6 +47,8 @@ pub struct Stops {
     list: Arc<Mutex<Arc<[Stop]>>>,
     /// The time for which this process has run without a gap; `None` if nobody follows that.
     awake_ns: Arc<Mutex<Option<Range<i64>>>>,
+    /// Whether the stored records of scrapes have yet to be read.
+    pub is_loading: Arc<AtomicBool>,
 }
 
 impl Stops {
@@ -68,6 +74,12 @@ impl Stops {
 }
 
 impl Stop {
+    pub(crate) fn new(node: &Arc<str>, source: Source, failure: Option<&str>, since_ns: i64) -> Self {
+        let (node, failure, earliest_ns) =
+            (node.clone(), failure.map(str::to_owned), since_ns - DETECTION_NS);
+        Self { node, source, failure, since_ns, earliest_ns, is_dismissed: false, ended_ns: None }
+    }
+
     pub fn is_orphan(&self) -> bool {
         self.failure.is_none()
     }

@@ -1,22 +1,20 @@
 //! Derives the stops from the reports of this node and the announcements of the others. Callers pass the time.
 
+use crate::stop::DETECTION_NS;
 use crate::{Announcement, RECOVERY_NS_MAX, Report, Source, SourceKind, Stop};
 use base::unit::{HOUR_NS, MINUTE_NS};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Longest time that it takes to notice a stop.
-const DETECTION_NS: i64 = MINUTE_NS;
-
 /// Time for which a source that has not worked since the start of its process may have been stopped before.
 const BEFORE_START_NS: i64 = HOUR_NS;
 
 /// Time after which an orphaned source counts as removed on purpose.
-const ORPHAN_EXPIRY_NS: i64 = 24 * HOUR_NS;
+pub(crate) const ORPHAN_EXPIRY_NS: i64 = 24 * HOUR_NS;
 
 /// Time after which an orphaned source counts as removed if its node is no longer a member and another node has a source of that
 /// name, as after a rollout. It is longer than a restart, and shorter than the time after which frozen rules raise an alert.
-const REPLACED_EXPIRY_NS: i64 = 2 * MINUTE_NS;
+pub(crate) const REPLACED_EXPIRY_NS: i64 = 2 * MINUTE_NS;
 
 /// A source that stops again within this time continues its earlier stop.
 const RELAPSE_NS: i64 = MINUTE_NS;
@@ -66,8 +64,8 @@ impl Tracker {
         }
     }
 
-    /// Takes over the present state. `reports` is `None` while this node starts or leaves.
-    pub fn update(&mut self, reports: Option<Vec<Report>>, peers: &[Peer], now_ns: i64) {
+    /// Takes over the present state. `reports` is `None` while this node starts or leaves. `overdue` are the stops of scrapes.
+    pub fn update(&mut self, reports: Option<Vec<Report>>, overdue: Vec<Stop>, peers: &[Peer], now_ns: i64) {
         let is_active = reports.is_some();
         let mut failures = reports.map(|reports| self.take_reports(reports, now_ns)).unwrap_or_default();
         let mut orphans = self.new_orphans(peers, now_ns);
@@ -92,7 +90,7 @@ impl Tracker {
             let has_expired = now_ns.saturating_sub(stop.since_ns) > expiry_ns;
             !(is_back || may_be_taken_over || has_expired || stop.source.is_taken_over(&running))
         });
-        failures.extend(orphans);
+        failures.extend(orphans.into_iter().chain(overdue));
         self.set_lasting(failures, now_ns);
     }
 
@@ -110,7 +108,11 @@ impl Tracker {
     }
 
     pub fn announcement(&self) -> Announcement {
-        let is_announced = |stop: &&Stop| stop.lasts() && (stop.is_orphan() || stop.node == self.own_name);
+        let is_announced = |stop: &&Stop| {
+            stop.lasts()
+                && stop.source.feed.targets.is_none()
+                && (stop.is_orphan() || stop.node == self.own_name)
+        };
         Announcement {
             sources: self.own_sources.clone(),
             stops: self.stops.iter().filter(is_announced).cloned().collect(),
@@ -124,11 +126,12 @@ impl Tracker {
         let mut stops = Vec::new();
         self.own_sources.clear();
         for Report { source, failure } in reports {
-            stops.extend(failure.map(|failure| Stop {
-                failure: Some(failure.to_owned()),
-                earliest_ns,
-                ..orphan(&self.own_name, source.clone(), now_ns)
-            }));
+            stops.extend(
+                failure.map(|_| Stop {
+                    earliest_ns,
+                    ..Stop::new(&self.own_name, source.clone(), failure, now_ns)
+                }),
+            );
             if !self.own_sources.iter().any(|known| known.is_same(&source)) {
                 self.own_sources.push(source);
             }
@@ -155,8 +158,8 @@ impl Tracker {
         }
         let mut orphans = Vec::new();
         for (node, sources) in left {
-            for source in sources {
-                let mut stop = orphan(&node, source, now_ns);
+            for source in sources.into_iter().filter(|source| *source != Source::any_scraper()) {
+                let mut stop = Stop::new(&node, source, None, now_ns);
                 let has_failed =
                     |known: &&Stop| known.lasts() && known.node == node && known.source.is_same(&stop.source);
                 if let Some(failed) = self.stops.iter().find(has_failed) {
@@ -197,18 +200,6 @@ impl Tracker {
         }
         self.stops.sort_by_key(|stop| !stop.lasts());
         self.stops.truncate(STOPS_MAX);
-    }
-}
-
-fn orphan(node: &Arc<str>, source: Source, now_ns: i64) -> Stop {
-    Stop {
-        node: node.clone(),
-        source,
-        failure: None,
-        since_ns: now_ns,
-        earliest_ns: now_ns - DETECTION_NS,
-        is_dismissed: false,
-        ended_ns: None,
     }
 }
 

@@ -11,7 +11,7 @@ use crate::history::{
     END, Fault, FaultKind, Host, MINUTE, Replica, Role, SETTLING_S, Second, Service, WARM_UP,
 };
 use crate::http;
-use crate::world::{Check, Violation, World};
+use crate::world::{Check, Violation, World, seconds};
 use built_in::BuiltIn;
 use hyper::StatusCode;
 use lasting::Page;
@@ -41,11 +41,13 @@ struct Receivers {
 
 pub async fn run(world: &Rc<World>) {
     let receivers = Rc::new(Receivers::new(world));
-    let served = receivers.clone();
+    let (served, delay) = (receivers.clone(), seconds(world.history.settings.receiver_delay_s));
     http::serve(
         world,
         Host::Receivers,
-        Rc::new(move |sender, request| http::response(served.receive(sender, request.body()), &[], "")),
+        Rc::new(move |sender, request| {
+            http::delayed(delay, http::response(served.receive(sender, request.body()), &[], ""))
+        }),
     );
     world.sleep_until(END).await;
     let audible = || Replica::all().filter(|replica| replica.number != Replica::SILENCED);

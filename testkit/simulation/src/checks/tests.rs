@@ -57,6 +57,25 @@ fn the_status_names_a_dead_node_and_a_shorter_retention_for_as_long_as_they_last
 }
 
 #[test]
+fn each_scheduled_scrape_has_one_sample_unless_a_fault_is_near() {
+    let verdicts = |faults: &[Fault], step_s: usize, lost: std::ops::Range<Second>| {
+        let up = move |world: &World, _: &Request<Bytes>| {
+            let times = (0..END).step_by(step_s).filter(|time| !lost.contains(time));
+            let series = json!({"values": Value::from_iter(times.map(|time| json!([world.unix_time(time).as_secs(), "1"])))});
+            json!({"data": {"result": vec![series; 5]}})
+        };
+        verdicts(faults, up, scrapes::check)
+    };
+    let death = [fault(1, 100, KILL)];
+    assert_eq!(verdicts(&[], 15, 0..0), []);
+    assert_eq!(verdicts(&[], 10, 0..0), [Check::ExtraScrapes]);
+    assert_eq!(verdicts(&[], 15, 600..601), [Check::MissingScrapes]);
+    assert_eq!(verdicts(&death, 15, 100..200), []);
+    assert_eq!(verdicts(&death, 15, 600..601), []);
+    assert_eq!(verdicts(&death, 15, 600..700), [Check::MissingScrapes]);
+}
+
+#[test]
 fn a_node_that_calls_the_cluster_healthy_must_be_able_to_lose_its_disk() {
     const LOSS: Second = 300;
     let faults = [

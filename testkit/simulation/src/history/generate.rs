@@ -2,7 +2,7 @@
 
 use super::{
     END, FAULTS_END, Fault, FaultKind, History, Host, Incident, Link, LinkFault, MINUTE, Node, NodeFault,
-    NodeId, Replica, Role, Second, Settings, Stop, Stranger, WARM_UP, Workload,
+    NodeId, Replica, Role, Second, Service, Settings, Stop, Stranger, WARM_UP, Workload,
 };
 use fastrand::Rng;
 
@@ -13,6 +13,8 @@ pub const CI_SEEDS: &[u64] = &[18771, 3330, 213638, 132813, 20, 28, 1687, 20367,
 const MEMBERS_SALT: u64 = 0x9a45_cd88_8d59_f0d6;
 /// The same for the faults of a whole installation.
 const INSTALLATION_SALT: u64 = 0x51c3_7be0_24af_98a9;
+/// The same for slow receivers and failing targets.
+const SURROUNDINGS_SALT: u64 = 0x3d07_a6f1_c95b_42e8;
 
 #[derive(Clone, Copy, PartialEq)]
 enum Family {
@@ -90,7 +92,21 @@ impl History {
             history.add_faults_of_members(&mut Rng::with_seed(seed ^ MEMBERS_SALT));
             history.add_faults_of_installation(&mut Rng::with_seed(seed ^ INSTALLATION_SALT));
         }
+        history.add_surroundings(&mut Rng::with_seed(seed ^ SURROUNDINGS_SALT));
         history
+    }
+
+    /// Targets mostly begin to fail during a fault, or just after it.
+    fn add_surroundings(&mut self, random: &mut Rng) {
+        self.settings.receiver_delay_s = pick(random, &[0, 0, 1, 4]);
+        for replica in Replica::exporters() {
+            let fault = random.choice(&self.faults).filter(|_| chance(random, 75));
+            let near =
+                fault.map_or(WARM_UP..FAULTS_END, |fault| fault.time.start..fault.time.start + 2 * MINUTE);
+            let start = random.u32(near).max(WARM_UP);
+            let end = start + pick(random, &[20, 4 * MINUTE, 9 * MINUTE, 10 * END]);
+            self.incidents.push(Incident { replica, time: start..end });
+        }
     }
 
     fn add_faults_of_members(&mut self, random: &mut Rng) {
@@ -373,12 +389,13 @@ fn settings(random: &mut Rng, is_cluster: bool) -> Settings {
         groups_by_replica: random.bool(),
         shares_alert_name: chance(random, 15),
         reads_recorded: false,
+        receiver_delay_s: 0,
     }
 }
 
 fn incidents(random: &mut Rng) -> Vec<Incident> {
     let mut incidents = Vec::new();
-    for replica in Replica::all() {
+    for replica in Replica::all().filter(|replica| replica.service != Service::Exporter) {
         let latest_start = pick(random, &[2 * MINUTE, 6 * MINUTE, 12 * MINUTE, 2 * END]);
         let mut start = random.u32(WARM_UP..latest_start);
         while start < FAULTS_END {

@@ -78,6 +78,7 @@ impl History {
             groups_by_replica: true,
             shares_alert_name: false,
             reads_recorded: false,
+            receiver_delay_s: 0,
         };
         Self {
             seed: 0,

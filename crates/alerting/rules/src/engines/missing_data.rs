@@ -5,9 +5,10 @@ use crate::sources::Source;
 use base::Result;
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use model::memory_store::MemoryStore;
+use model::sample::{decode_float, is_stale};
 use model::{
-    BoxFuture, Direction, PartialResponse, Projection, Run, RunStream, Select, Selection, StreamQuery,
-    StreamStats, Tenant, TimeRange,
+    BoxFuture, Direction, PartialResponse, Projection, Run, RunStream, Select, Selection, Signal,
+    StreamQuery, StreamStats, Tenant, TimeRange,
 };
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -73,7 +74,8 @@ impl Engines {
         )
     }
 
-    /// The streams of `source` that have rows in `before`, but none in `expected`.
+    /// The streams of `source` that have rows in `before`, but none in `expected`, and that no stale marker has ended. The flag says
+    /// whether any stream has rows in `expected`.
     ///
     /// # Errors
     /// The errors of [`Engines::instant`].
@@ -84,7 +86,7 @@ impl Engines {
         source: &Source,
         before: TimeRange,
         expected: TimeRange,
-    ) -> Result<Vec<StreamStats>> {
+    ) -> Result<(Vec<StreamStats>, bool)> {
         let (limits, store) = (self.limits(scope), &self.stores[source.signal]);
         let budget = self.budget(&limits);
         let search = async {
@@ -95,18 +97,36 @@ impl Engines {
             };
             let mut unseen = by_fingerprint(store.streams(query).await?);
             unseen.retain(|_, stats| stats.runs.iter().any(|run| before.overlaps(run.min_ns, run.max_ns)));
+            let select = |range, body| {
+                store.select(Selection {
+                    matchers: source.matchers.clone(),
+                    projection: Projection { body, metadata: false },
+                    ..Selection::new(tenant.clone(), source.signal, range, budget.clone())
+                })
+            };
             // An index knows only the first and the last time of a run, which may enclose the whole range.
-            let mut runs = store.select(Selection {
-                matchers: source.matchers.clone(),
-                projection: Projection { body: false, metadata: false },
-                ..Selection::new(tenant.clone(), source.signal, expected, budget.clone())
-            });
-            while !unseen.is_empty()
+            let (mut runs, mut has_rows) = (select(expected, false), false);
+            while !(has_rows && unseen.is_empty())
                 && let Some(run) = runs.next().await
             {
                 unseen.remove(&run?.stream.fingerprint);
+                has_rows = true;
             }
-            Ok(unseen.into_values().collect())
+            let last_ns = |stats: &StreamStats| stats.runs.iter().map(|run| run.max_ns).max();
+            let ends_ns = || unseen.values().filter_map(last_ns).filter(|_| source.signal == Signal::Sample);
+            if let Some((first_ns, end_ns)) = ends_ns().min().zip(ends_ns().max()) {
+                runs = select(TimeRange::new(first_ns, end_ns + 1), true);
+                while let Some(Run { stream, rows, .. }) = runs.try_next().await? {
+                    let marker =
+                        rows.rows().next_back().filter(|row| decode_float(row.body).is_some_and(is_stale));
+                    if marker.is_some_and(|row| {
+                        unseen.get(&stream.fingerprint).and_then(last_ns) == Some(row.ts_ns)
+                    }) {
+                        unseen.remove(&stream.fingerprint);
+                    }
+                }
+            }
+            Ok((unseen.into_values().collect(), has_rows))
         };
         with_timeout(&limits, search).await
     }

@@ -38,7 +38,7 @@ pub(super) enum LossKind {
     SilentStreams { last_row_ns: i64 },
     /// The rows that would tell which streams are silent cannot be read.
     Unknown,
-    /// The outage is over, but senders are still catching up, or the selector's range still has a gap.
+    /// No stream is known to be silent, but senders are still catching up, or the selector's range has a gap.
     Gap,
 }
 
@@ -119,11 +119,9 @@ impl GroupEvaluator {
                     if !feed.may_match(tenant, source.signal, &source.matchers) {
                         continue;
                     }
-                    let silence = match last_silent_row_ns(query, tenant, source, (outage, feed)).await {
-                        Ok(row_ns) => row_ns.map(|last_row_ns| LossKind::SilentStreams { last_row_ns }),
-                        // The time before the outage may be in a bucket that is down.
-                        Err(_) => Some(LossKind::Unknown),
-                    };
+                    // The time before the outage may be in a bucket that is down.
+                    let silence = find_silence(query, tenant, source, (outage, feed)).await;
+                    let silence = silence.unwrap_or(Some(LossKind::Unknown));
                     let has_gap = (silence.is_some() && outage.ended_ns.is_some())
                         || source.range_ns.is_some_and(|ns| outage.is_in_range(ns, query.data_ns));
                     let kinds = silence.into_iter().chain(has_gap.then_some(LossKind::Gap));
@@ -144,24 +142,28 @@ impl GroupEvaluator {
     }
 }
 
-/// Time of the newest row among the streams of both `source` and `feed` that had rows before `outage`, and have none now.
-async fn last_silent_row_ns(
+/// The loss of the streams of both `source` and `feed` that had rows before `outage`, and have none now.
+async fn find_silence(
     query: &Query,
     tenant: &Tenant,
     source: &Source,
     (outage, feed): (Outage, &Feed),
-) -> Result<Option<i64>> {
+) -> Result<Option<LossKind>> {
     let Query { engines, scope, data_ns, .. } = query;
     let window_ns = source.range_ns.unwrap_or(engines.lookback_ns());
-    let Some(expected_ns) = outage.expected_since_ns(window_ns, scope.window_ns, *data_ns) else {
-        return Ok(None);
-    };
+    // A stop of scrapes ends when they are stored again, so nothing catches up afterwards.
+    let is_over = feed.targets.is_some() && outage.ended_ns.is_some();
+    let expected_ns = outage.expected_since_ns(window_ns, scope.window_ns, *data_ns).filter(|_| !is_over);
+    let Some(expected_ns) = expected_ns else { return Ok(None) };
     let start_ns = outage.earliest_ns.saturating_sub(window_ns.min(BEFORE_NS_MAX));
     let (before, expected) =
         (TimeRange::new(start_ns, outage.since_ns + 1), TimeRange::new(expected_ns, data_ns + 1));
-    let silent = engines.silent_streams(scope, tenant, source, before, expected).await?;
-    let of_feed = silent.iter().filter(|stats| feed.labels.includes(&stats.stream.labels));
+    let (silent, has_rows) = engines.silent_streams(scope, tenant, source, before, expected).await?;
+    let of_feed = silent.iter().filter(|stats| feed.includes(&stats.stream.labels));
     // The rows that senders catch up with must stay visible. A run may also have rows that are dated after the evaluation.
     let limit_ns = if outage.ended_ns.is_some() { outage.settled_ns(*data_ns) } else { expected_ns - 1 };
-    Ok(of_feed.flat_map(|stats| &stats.runs).map(|run| run.max_ns.min(limit_ns)).max())
+    let last_row_ns = of_feed.flat_map(|stats| &stats.runs).map(|run| run.max_ns.min(limit_ns)).max();
+    // While nothing at all can arrive, an empty selector proves no absence.
+    let gap = (!has_rows && *feed == Feed::everything()).then_some(LossKind::Gap);
+    Ok(last_row_ns.map(|last_row_ns| LossKind::SilentStreams { last_row_ns }).or(gap))
 }

@@ -16,12 +16,24 @@ use base::unit::MS_NS;
 use model::labels::GoQuoted;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
 use stopped_sources::CATCH_UP_NS;
+
+/// An evaluation waits five seconds at most for the records of scrapes. If they cannot be read, its own queries fail, too.
+const LOADING_PAUSE: Duration = Duration::from_millis(200);
+const LOADING_CHECKS_MAX: usize = 25;
 
 impl GroupEvaluator {
     /// Merges the stored state before the evaluation for `ts_ns`. The rules are evaluated even if it cannot be read, because an alert
     /// that begins now must not wait for the past.
     pub(super) async fn restore(&mut self, schedule: Schedule, ts_ns: i64) {
+        // Without the records of scrapes, the series of a dead node would seem to have ended.
+        for _ in 0..LOADING_CHECKS_MAX {
+            if self.environment.stops.is_loading.load(Relaxed) {
+                tokio::time::sleep(LOADING_PAUSE).await;
+            }
+        }
         let alerting =
             self.group.rules.iter().filter(|rule| self.needs_restoration && rule.definition.is_alert());
         let names = alerting.map(|rule| rule.definition.alert.clone()).collect();

@@ -37,7 +37,7 @@ impl Scraper {
             let share = shared.share.get().ok_or_else(|| Error::bug("the scraper has no peers"))?;
             match decode(message)? {
                 Message::Exchange(exchange) => encode(&share.answer_exchange(exchange)),
-                Message::Reach(id) => encode(&target::try_to_reach(shared, share, id).await),
+                Message::Reach(id) => encode(&target::witness(shared, share, id).await),
                 Message::List => encode(&self.node_list()),
                 Message::Descriptions { metric } => encode(&self.own_descriptions(&metric)),
             }

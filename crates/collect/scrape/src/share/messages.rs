@@ -15,7 +15,7 @@ use wire::targets::TargetList;
 pub enum Message {
     /// The answer is the receiver's [`Exchange`].
     Exchange(Exchange),
-    /// The answer says whether the target responds to the receiver, which stores nothing of it.
+    /// The answer says whether the receiver reaches the target. It then stores that scrape, unless it runs an earlier release.
     Reach(TargetId),
     /// The answer is a [`NodeList`].
     List,

@@ -233,6 +233,31 @@ async fn no_fault_of_one_node_shows_in_the_series() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn no_scheduled_scrape_is_skipped_while_no_node_reaches_the_target() {
+    let cluster = Cluster::start(&job(crate::OWN_PROBER, 6));
+    cluster.run(30).await;
+    cluster.world.faults.lock().extend(NAMES.map(|name| (name, Fault::CannotReachTargets)));
+    cluster.run(90).await;
+    for rows in cluster.series("up") {
+        assert!(
+            rows.len() >= 6 && rows.windows(2).all(|pair| pair[1].0 - pair[0].0 <= INTERVAL_NS),
+            "{rows:?}"
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_witness_stores_the_scrape_that_the_owner_cannot_make() {
+    let cluster = Cluster::start(&job(crate::OWN_PROBER, 12));
+    cluster.run(30).await;
+    cluster.world.faults.lock().insert((NAMES[0], Fault::CannotReachTargets));
+    cluster.run(60).await;
+    for rows in cluster.series("up") {
+        assert!(rows.windows(2).all(|pair| [0, INTERVAL_NS].contains(&(pair[1].0 - pair[0].0))), "{rows:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_target_that_no_node_reaches_is_down_until_any_node_does() {
     let cluster = Cluster::start(&job(crate::OWN_PROBER, 6));
     let newest = |metric| Vec::from_iter(cluster.series(metric).iter().map(|rows| rows.last().unwrap().1));

@@ -32,7 +32,7 @@ fn as_peer(tracker: &Tracker) -> Peer {
 
 /// Updates a node without sources, and returns the node, the start and the end of each stop.
 fn step(tracker: &mut Tracker, second: i64, peers: &[Peer]) -> String {
-    tracker.update(Some(Vec::new()), peers, second * SECOND_NS);
+    tracker.update(Some(Vec::new()), Vec::new(), peers, second * SECOND_NS);
     let text = |stop: &Stop| {
         let end = stop.ended_ns.map(|ended_ns| (ended_ns / SECOND_NS).to_string()).unwrap_or_default();
         format!("{} {}..{end}", stop.node, stop.since_ns / SECOND_NS)
@@ -47,7 +47,8 @@ fn the_source_of_a_dead_node_is_stopped_unless_others_do_its_work() {
         (distributor(), vec![job("a", &["1"])], true),
         (distributor(), vec![distributor()], false),
         (job("a", &["1", "2"]), vec![job("a", &["2", "3"])], false),
-        (job("a", &["1", "2"]), vec![job("a", &["3"])], true),
+        (job("a", &["1"]), vec![Source::any_scraper()], false),
+        (Source::any_scraper(), vec![], false),
         (job("a", &["1"]), vec![job("b", &["1"])], true),
         (pushgateway(&["x", "y"]), vec![pushgateway(&["x", "z"])], true),
         (pushgateway(&["x", "y"]), vec![pushgateway(&["x", "z"]), pushgateway(&["y"])], false),
@@ -98,7 +99,12 @@ fn a_new_node_learns_of_an_orphan_until_it_is_dismissed_or_expires() {
 fn a_failure_reaches_the_peers_and_keeps_its_start_through_a_relapse_and_a_crash() {
     let (own, other) = (&mut Tracker::new("own".into()), &mut Tracker::new("other".into()));
     let mut report = |second: i64, failure| {
-        own.update(Some(vec![Report { source: job("j", &["1"]), failure }]), &[], second * SECOND_NS);
+        own.update(
+            Some(vec![Report { source: job("j", &["1"]), failure }]),
+            Vec::new(),
+            &[],
+            second * SECOND_NS,
+        );
         as_peer(own)
     };
     assert_eq!(step(other, 0, &[report(0, None)]), "");
@@ -117,7 +123,7 @@ fn a_large_announcement_is_bounded_and_still_includes_all_data() {
         let report =
             |number| Report { source: job(&format!("job-{number}"), &instances), failure: Some("it fails") };
         let mut tracker = Tracker::new("own".into());
-        tracker.update(Some((0..job_count).map(report).collect()), &[], 0);
+        tracker.update(Some((0..job_count).map(report).collect()), Vec::new(), &[], 0);
         let encoded = tracker.announcement().encode();
         assert!(encoded.to_string().len() <= 8 << 10);
         let Announcement { sources, stops } = Announcement::decode(&encoded).unwrap();
@@ -135,13 +141,15 @@ fn announcements_of_other_releases_are_read_as_far_as_possible() {
 }
 
 #[test]
-fn a_job_that_other_nodes_have_ends_with_its_member() {
-    for (member_count, other_job, expected) in
-        [(1, "a", "old 5..200"), (1, "b", "old 5.."), (2, "a", "old 5..")]
-    {
-        let peers = [peer("new", Active, &[job(other_job, &["2"])]), peer("old", Down, &[job("a", &["1"])])];
+fn a_source_that_other_nodes_have_ends_with_its_member() {
+    for (member_count, other, expected) in [
+        (1, pushgateway(&["y"]), "old 5..200"),
+        (1, distributor(), "old 5.."),
+        (2, pushgateway(&["y"]), "old 5.."),
+    ] {
+        let peers = [peer("new", Active, &[other]), peer("old", Down, &[pushgateway(&["x"])])];
         let mut tracker = Tracker::new("own".into());
         assert_eq!(step(&mut tracker, 5, &peers), "old 5..");
-        assert_eq!(step(&mut tracker, 200, &peers[..member_count]), expected, "{member_count} {other_job}");
+        assert_eq!(step(&mut tracker, 200, &peers[..member_count]), expected, "{peers:?}");
     }
 }

@@ -53,7 +53,7 @@ fn must_remember(history: &History, time: Range<Second>) -> bool {
     let is_harmless = |fault: &Fault| {
         // A process may run for a while after the start of its fault.
         let may_be_unlogged = time.start <= fault.time.start + TERMINATION_GRACE_S
-            && fault.time.start <= time.start + LOGGING_S;
+            && fault.time.start <= time.start + history.settings.receiver_delay_s + LOGGING_S;
         repetitions_max(history, fault) == 0
             || matches!(fault.kind, FaultKind::Sleep { .. })
             || fault.is_restart() && !may_be_unlogged

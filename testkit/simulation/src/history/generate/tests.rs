@@ -67,6 +67,18 @@ fn a_cluster_of_ci_must_page_during_a_lasting_link_fault() {
 }
 
 #[test]
+fn the_clusters_of_ci_have_a_slow_receiver_and_each_target_fails_during_a_fault_of_a_node() {
+    assert!(clusters().iter().any(|history| history.settings.receiver_delay_s > 1));
+    for replica in Replica::exporters() {
+        let fails = |history: &History| {
+            let mut starts = history.incidents_of(replica).map(|time| time.start);
+            starts.any(|start| history.faults_during(start..start).any(|fault| fault.node().is_some()))
+        };
+        assert!(clusters().iter().any(fails), "{replica}");
+    }
+}
+
+#[test]
 fn ci_compares_a_cluster_and_a_single_server_with_their_runs_without_faults() {
     let compared =
         histories().into_iter().filter(|history| history.workloads.contains(&Workload::Comparison));

@@ -146,6 +146,26 @@ async fn a_sender_that_fails_outside_of_the_stopped_feed_is_reported() {
 }
 
 #[tokio::test]
+async fn a_series_with_a_stale_marker_is_not_missing() {
+    let mut scene = Scene::new("{alert: Few, expr: count(up) < 2}");
+    scene.run(60, &[("1", 1.0), ("2", 1.0)]).await;
+    scene.fixture.push("1", 65, f64::from_bits(model::sample::STALE_BITS)).await;
+    scene.stop(Feed::everything(), 70, None);
+    scene.run(300, &[("2", 1.0)]).await;
+    assert_eq!([scene.health(), scene.firing()], ["ok", "Few"]);
+}
+
+#[tokio::test]
+async fn a_selector_that_never_had_a_series_proves_no_absence_while_nothing_can_arrive() {
+    for (feed, expected) in [(Feed::everything(), ""), (series("instance", &["1"]), "Gone")] {
+        let mut scene = Scene::new("{alert: Gone, expr: absent(up)}");
+        scene.stop(feed, 0, None);
+        scene.run(300, &[]).await;
+        assert_eq!([scene.health(), scene.firing()], ["ok", expected]);
+    }
+}
+
+#[tokio::test]
 async fn alerts_on_live_series_begin_in_time_while_those_on_silent_ones_stand_still() {
     let mut scene = Scene::new(
         "{alert: Down, expr: up == 0, for: 2m}, {alert: Few, expr: count(up) < 2},
