@@ -12,8 +12,6 @@ mod rows;
 mod scrapes;
 mod services;
 
-pub use events::Events;
-
 use crate::history::Workload;
 use crate::world::World;
 use futures_util::FutureExt as _;

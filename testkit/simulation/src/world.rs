@@ -1,6 +1,5 @@
 //! The state that all parts of a run share: its history, its time, and the trace of its events.
 
-use crate::checks::Events;
 use crate::history::{FaultKind, History, Host, NodeId, PlantedBug, Replica, Second};
 use simulation_protocol::Packet;
 use std::cell::{Cell, RefCell};
@@ -36,12 +35,23 @@ pub struct World {
     pub has_moved: Cell<bool>,
     /// For each acknowledged span, the time from its first push to the answer.
     pub span_deliveries: RefCell<Vec<Range<Second>>>,
-    pub events: RefCell<Events>,
+    /// The events that may be paged, by the name of the alert and their own.
+    pub events: RefCell<BTreeMap<(String, String), Event>>,
     pub violations: RefCell<Vec<Violation>>,
     /// Results that interruptions must not change.
     pub results: RefCell<BTreeMap<Check, String>>,
     pub digest: Cell<u64>,
     start: Instant,
+}
+
+/// A line or span that matches a rule.
+#[derive(Default)]
+pub struct Event {
+    pub sent: Second,
+    pub acknowledged: Option<Second>,
+    /// The times at which the first receiver was told that it fires, and that it is resolved.
+    pub paged: Option<Second>,
+    pub resolved: Option<Second>,
 }
 
 /// The buckets that a configuration names.

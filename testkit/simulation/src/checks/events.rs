@@ -4,9 +4,8 @@ use crate::client::{Client, RECOVERY_END, Request, text};
 use crate::configuration::DEFAULT_TENANT;
 use crate::history::{END, FAULTS_END, MINUTE, SETTLING_S, Second, WARM_UP};
 use crate::pushes;
-use crate::world::{Check, World, seconds};
+use crate::world::{Check, Event, World, seconds};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 /// The names of all alerts about events begin with this.
@@ -23,19 +22,6 @@ const AGES_MAX_S: [Second; 5] = [1, 10, 2 * MINUTE, 15 * MINUTE, 180 * MINUTE];
 
 /// The part of the bound on delay that no setting explains.
 const SLACK_S: Second = 45;
-
-/// The state of each alert that may be paged, by its name and its event.
-#[derive(Default)]
-pub struct Events(BTreeMap<(String, String), Event>);
-
-#[derive(Default)]
-struct Event {
-    sent: Second,
-    acknowledged: Option<Second>,
-    /// The times at which the first receiver was told that it fires, and that it is resolved.
-    paged: Option<Second>,
-    resolved: Option<Second>,
-}
 
 pub fn is_about_event(alert_name: &str) -> bool {
     alert_name.starts_with(PREFIX)
@@ -56,7 +42,7 @@ pub async fn run(world: &Rc<World>) {
     }
     world.sleep_until(END).await;
     let is_owed = |event: &Event| event.acknowledged.is_some() && event.paged.is_none();
-    while world.now() < RECOVERY_END && world.events.borrow().0.values().any(is_owed) {
+    while world.now() < RECOVERY_END && world.events.borrow().values().any(is_owed) {
         tokio::time::sleep(seconds(MINUTE / 2)).await;
     }
     check(world);
@@ -108,11 +94,10 @@ async fn send(client: &mut Client, number: u32) {
     world
         .events
         .borrow_mut()
-        .0
         .extend(keys().map(|key| (key, Event { sent: world.now(), ..Event::default() })));
     let acknowledged = client.deliver(&request).await.is_complete().then(|| world.now());
     for key in keys() {
-        world.events.borrow_mut().0.entry(key).or_default().acknowledged = acknowledged;
+        world.events.borrow_mut().entry(key).or_default().acknowledged = acknowledged;
     }
 }
 
@@ -120,7 +105,7 @@ async fn send(client: &mut Client, number: u32) {
 pub fn note(world: &World, receiver: usize, alert: &Value) {
     let (key, now) = ((text(&alert["labels"]["alertname"]), text(&alert["labels"]["name"])), world.now());
     let mut events = world.events.borrow_mut();
-    let Some(event) = events.0.get_mut(&key) else {
+    let Some(event) = events.get_mut(&key) else {
         return world.fail(Check::FalsePage, format!("{key:?} is paged, but no such event matches"));
     };
     match (receiver, alert["status"] == "firing") {
@@ -148,7 +133,7 @@ fn check(world: &World) {
     // An event may miss one evaluation by its last seconds, and its group's message by another few.
     let delay_max_s =
         settings.evaluation_interval_s + settings.group_intervals_s[0].max(settings.group_wait_s) + SLACK_S;
-    for (key, event) in &world.events.borrow().0 {
+    for (key, event) in world.events.borrow().iter() {
         let Some(stored) = event.acknowledged else { continue };
         let time = stored..stored + delay_max_s;
         match event.paged {
