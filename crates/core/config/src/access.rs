@@ -5,7 +5,7 @@ use base::setting::settings;
 settings! {
     /// Gives a role to groups and users.
     pub struct RoleBindingConfig {
-        /// `viewer`, `editor` or `admin`.
+        /// `viewer`, `responder`, `editor` or `admin`.
         role: String = String::new(),
         /// Groups that get the role; `*` stands for everybody who can sign in.
         groups: Vec<String> = Vec::new(),
