@@ -6,7 +6,7 @@ mod limits;
 mod on_request;
 mod window;
 
-pub(super) use claims::{ClaimList, Claims, RENEWAL_INTERVAL};
+pub(super) use claims::{ClaimList, Claims, RENEWAL_INTERVAL, Takeover};
 pub(super) use limits::DeliveryState;
 
 use super::events::is_new_event;
@@ -236,6 +236,7 @@ impl AlertmanagerState {
         let claims = Vec::from_iter(targets.iter().map(claim));
         if turn > 0 {
             tokio::time::sleep(Duration::from_nanos(TURN_NS.unsigned_abs()) * turn).await;
+            self.announce_takeovers(targets.iter().zip(&claims), message, turn);
             if self.is_outdated(setup, group, message).await || !self.is_holder() {
                 return Outcome::Deferred;
             }
@@ -249,7 +250,25 @@ impl AlertmanagerState {
         join_all(deliveries).await.into_iter().max().unwrap_or(Outcome::Known)
     }
 
-    /// Sends `message` to `target` as soon as no earlier holder claims it.
+    /// Tells the peers of the `targets` to which this holder will send `message`, unless they know more than it does.
+    fn announce_takeovers<'a>(
+        &self,
+        targets: impl Iterator<Item = (&'a Target<'a>, &'a Claim<'a>)>,
+        message: &Message,
+        turn: u32,
+    ) {
+        let is_open = |(target, claim): &(&Target<'_>, &Claim<'_>)| {
+            let sent_ns = self.state.lock().log.sent_ns(&target.key(message));
+            sent_ns <= Some(message.now_ns - TURN_NS) && !claim.is_preceded(turn)
+        };
+        let takeovers =
+            Vec::from_iter(targets.filter(is_open).map(|(_, claim)| claim.takeover(turn, message.now_ns)));
+        if !takeovers.is_empty() {
+            self.tell_peers(Knowledge { takeovers, ..Knowledge::default() });
+        }
+    }
+
+    /// Sends `message` to `target` as soon as no earlier holder claims it, and no later one is sending it.
     async fn serve(
         self: &Arc<Self>,
         attempts: &Attempts<'_>,
@@ -258,6 +277,10 @@ impl AlertmanagerState {
         claim: Claim<'_>,
     ) -> Outcome {
         let (key, began_at) = (target.key(message), Instant::now());
+        let sent_ns = || self.state.lock().log.sent_ns(&key);
+        while claim.is_taken_over(self.turn().unwrap_or(0), sent_ns()) {
+            tokio::time::sleep(CLAIM_PAUSE).await;
+        }
         let is_open = || !self.is_overtaken(attempts, &key, message);
         let must_wait = || is_open() && claim.is_preceded(self.turn().unwrap_or(0));
         while !attempts.is_first_turn && must_wait() {

@@ -2,7 +2,7 @@
 //!
 //! A holder tells the others of its claims and of each success, and asks them for their knowledge before it sends. One working direction is enough.
 
-use super::delivery::{ClaimList, RENEWAL_INTERVAL};
+use super::delivery::{ClaimList, RENEWAL_INTERVAL, Takeover};
 use super::rule_alerts::displaces;
 use super::{Alertmanager, AlertmanagerState};
 use crate::alert::Alert;
@@ -104,6 +104,7 @@ pub struct Knowledge {
     pub(super) posted: Vec<Arc<Alert>>,
     pub(super) entries: Vec<SharedEntry>,
     pub(super) claims: Option<ClaimList>,
+    pub(super) takeovers: Vec<Takeover>,
     pub(super) now_ns: i64,
 }
 
@@ -130,9 +131,10 @@ impl Knowledge {
 
     /// Adds the newer knowledge `more`, as far as an outbox has room.
     fn add(&mut self, more: Self) {
-        if self.groups.len() + self.entries.len() < OUTBOX_ITEMS_MAX {
+        if self.groups.len() + self.entries.len() + self.takeovers.len() < OUTBOX_ITEMS_MAX {
             self.groups.extend(more.groups);
             self.entries.extend(more.entries);
+            self.takeovers.extend(more.takeovers);
         }
         self.claims = more.claims.or(self.claims.take());
     }
@@ -188,7 +190,8 @@ impl AlertmanagerState {
     }
 
     /// Adds the knowledge of a peer or of the stored log. Blocks.
-    pub(super) fn learn(&self, Knowledge { groups, posted, entries, claims, .. }: Knowledge) {
+    pub(super) fn learn(&self, Knowledge { groups, posted, entries, claims, takeovers, .. }: Knowledge) {
+        self.claims.learn_takeovers(takeovers);
         let (now_ns, limits) =
             (self.environment.clock.now_ns(), self.environment.quotas.limits(&self.tenant));
         let mut state = self.state.lock();

@@ -182,7 +182,7 @@ impl GroupEvaluator {
         events.is_newest_complete = matches!(found, Ok((_, None)));
         // Another ruler stands in for one that cannot read.
         if !matches!(found, Ok((_, None | Some(Lack { freezes: false, .. })))) {
-            events.ledger.unknown_until_ns = end_ns;
+            events.ledger.note_stand_in(end_ns..=end_ns);
         }
         let (mut samples, lack) = found?;
         for sample in &samples {

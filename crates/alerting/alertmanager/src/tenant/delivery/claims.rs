@@ -1,5 +1,8 @@
 //! A holder *claims* the notifications that it is about to send, and later holders wait while the claim lasts. So a slow receiver
 //! gets no message twice. A claim ends when its integration makes no progress, or when its holder no longer renews it.
+//!
+//! The timers of a group can differ among the holders, so a later one may be first. It announces that *takeover* before it asks for
+//! the claims. Of two holders that begin together, at least one therefore learns of the other.
 
 use super::window::Window;
 use crate::notification_log::{NotificationKey, TURN_NS};
@@ -29,12 +32,23 @@ impl ClaimList {
     }
 }
 
+/// A notification that a later holder is about to send, because it knows of no claim.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(in crate::tenant) struct Takeover {
+    turn: u32,
+    key: u64,
+    /// The time with which the log will have the notification.
+    time_ns: i64,
+}
+
 #[derive(Default)]
 pub(in crate::tenant) struct Claims {
     /// The number of deliveries with each key, and the window of their integration.
     own: Mutex<HashMap<u64, (usize, Arc<Window>)>>,
     /// The newest list of each turn, with the time of its arrival.
     of_peers: Mutex<BTreeMap<u32, (Instant, HashSet<u64>)>>,
+    /// The newest takeover of each key, with the time of its arrival.
+    takeovers: Mutex<HashMap<u64, (Instant, Takeover)>>,
 }
 
 /// A claim of this holder, which lasts until it is dropped.
@@ -65,9 +79,26 @@ impl Claims {
     pub fn learn(&self, ClaimList { turn, keys }: ClaimList) {
         self.of_peers.lock().insert(turn, (Instant::now(), keys));
     }
+
+    pub fn learn_takeovers(&self, takeovers: Vec<Takeover>) {
+        let mut known = self.takeovers.lock();
+        known.retain(|_, (at, _)| at.elapsed() < VALIDITY);
+        known.extend(takeovers.into_iter().map(|takeover| (takeover.key, (Instant::now(), takeover))));
+    }
 }
 
 impl Claim<'_> {
+    pub fn takeover(&self, turn: u32, time_ns: i64) -> Takeover {
+        Takeover { turn, key: self.key, time_ns }
+    }
+
+    /// Whether a holder after `turn` is sending the same notification. The log has the newest one at `sent_ns`.
+    pub fn is_taken_over(&self, turn: u32, sent_ns: Option<i64>) -> bool {
+        self.claims.takeovers.lock().get(&self.key).is_some_and(|(at, takeover)| {
+            at.elapsed() < VALIDITY && takeover.turn > turn && sent_ns < Some(takeover.time_ns)
+        })
+    }
+
     /// Whether a holder before `turn` claims the same notification.
     pub fn is_preceded(&self, turn: u32) -> bool {
         let of_peers = self.claims.of_peers.lock();

@@ -57,7 +57,8 @@ impl GroupEvaluator {
             if let Some(events) = self.late_events(at) {
                 // Another ruler may have stood in for this one.
                 if has_paused && !is_new {
-                    events.ledger.unknown_until_ns = data_ns - events.windows.interval_ns;
+                    let previous_ns = data_ns - events.windows.lag_ns - events.windows.interval_ns;
+                    events.ledger.note_stand_in(events.newest_ns + 1..=previous_ns);
                 }
                 events.advance(data_ns - events.windows.lag_ns);
                 // The ingesters take these rows for prompt, but the previous evaluation came before them.

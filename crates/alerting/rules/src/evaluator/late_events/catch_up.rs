@@ -165,18 +165,23 @@ impl GroupEvaluator {
         let Some(events) = self.late_events(at) else { return Ok(BTreeMap::new()) };
         let (step_ns, lag_ns) = (events.windows.interval_ns, events.windows.lag_ns);
         let evaluated_until = |end_ns: i64| end_ns - (end_ns - events.newest_ns).rem_euclid(step_ns) + lag_ns;
-        let last_ns =
-            (steps.end_ns + events.windows.grace_ns + REPORT_DELAY_NS).min(events.ledger.unknown_until_ns);
+        let last_ns = (steps.end_ns + events.windows.grace_ns + REPORT_DELAY_NS).min(events.newest_ns);
         let times =
             Steps { start_ns: evaluated_until(steps.start_ns), end_ns: evaluated_until(last_ns), step_ns };
         let selector = format!("{ALERTS_FOR_STATE}{{{ALERT_NAME}={}}}", GoQuoted(&rule.definition.alert));
         let selector = Expression::parse(&selector, Ambiguous::PromQl)?;
         let scope = Scope { tenants: vec![self.group.key.tenant.clone()], ..self.scope.clone() };
         let engines = self.unrestricted.engines.tolerating_missing_data().with_lookback(step_ns);
+        let recorded = engines.range(&scope, &selector, times).await?;
+        let Some(events) = self.late_events(at) else { return Ok(BTreeMap::new()) };
         let active = |series: MetricSeries| {
-            (alert_labels(&series.labels), series.points.iter().map(|(ts_ns, _)| ts_ns - lag_ns).collect())
+            let ends_ns = series.points.iter().map(|(ts_ns, _)| ts_ns - lag_ns);
+            (
+                alert_labels(&series.labels),
+                ends_ns.filter(|end_ns| events.ledger.is_unknown(*end_ns)).collect(),
+            )
         };
-        Ok(engines.range(&scope, &selector, times).await?.into_iter().map(active).collect())
+        Ok(recorded.into_iter().map(active).collect())
     }
 
     /// Lets the new results of `candidate` count for its `alert` from the evaluation at `ts_ns` on.

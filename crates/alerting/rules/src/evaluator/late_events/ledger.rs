@@ -4,6 +4,7 @@ use super::windows::Windows;
 use base::unit::{DAY_NS, HOUR_NS};
 use model::Labels;
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 /// Maximum number of results that are kept.
 const RESULTS_MAX: usize = 20_000;
@@ -43,6 +44,8 @@ pub(super) struct Ledger {
     entries: BTreeMap<(SeriesId, StepNumber), Entry>,
     /// End of the newest window whose results may be missing here, because they are old or another process has had them.
     pub unknown_until_ns: i64,
+    /// The first and the last window after it that another ruler may have evaluated, because this one could not.
+    stand_in_ns: Option<RangeInclusive<i64>>,
 }
 
 /// The answer to whether a result has been reported.
@@ -58,7 +61,19 @@ pub(super) enum Novelty {
 
 impl Ledger {
     pub fn new(step_ns: i64, unknown_until_ns: i64) -> Self {
-        Self { step_ns, entries: BTreeMap::new(), unknown_until_ns }
+        Self { step_ns, entries: BTreeMap::new(), unknown_until_ns, stand_in_ns: None }
+    }
+
+    /// Notes that another ruler may have evaluated the windows that end in `times_ns`.
+    pub fn note_stand_in(&mut self, times_ns: RangeInclusive<i64>) {
+        let start_ns = self.stand_in_ns.as_ref().map_or(i64::MAX, |known| *known.start());
+        self.stand_in_ns = Some(start_ns.min(*times_ns.start())..=*times_ns.end());
+    }
+
+    /// Whether only the metric of alerts knows all results of the window that ends at `end_ns`.
+    pub fn is_unknown(&self, end_ns: i64) -> bool {
+        end_ns <= self.unknown_until_ns
+            || self.stand_in_ns.as_ref().is_some_and(|times_ns| times_ns.contains(&end_ns))
     }
 
     fn number(&self, end_ns: i64) -> StepNumber {
@@ -81,7 +96,7 @@ impl Ledger {
             Some(((_, number), _)) if *number > self.number(end_ns) => Novelty::Overlapped,
             Some((_, entry)) if windows.has_exact_counts && value > entry.value * RISE_MIN => Novelty::New,
             Some(_) => Novelty::Known,
-            None if end_ns <= self.unknown_until_ns => Novelty::Unknown,
+            None if self.is_unknown(end_ns) => Novelty::Unknown,
             None => Novelty::New,
         }
     }
@@ -101,6 +116,7 @@ impl Ledger {
     pub fn prune(&mut self, now_ns: i64) {
         self.entries.retain(|_, entry| entry.expires_ns > now_ns);
         self.unknown_until_ns = self.unknown_until_ns.max(now_ns - KEPT_NS);
+        self.stand_in_ns.take_if(|times_ns| *times_ns.end() <= self.unknown_until_ns);
         if self.entries.len() > RESULTS_MAX {
             let mut numbers: Vec<_> = self.entries.keys().map(|(_, number)| *number).collect();
             let border = *numbers.select_nth_unstable(self.entries.len() - RESULTS_MAX * 3 / 4).1;

@@ -97,7 +97,7 @@ impl Server {
         let schedule = Schedule::new(&self.evaluator.group, INTERVAL_S * S);
         self.evaluator.run_turn(schedule, (START + expected_s) * S, (START + second) * S).await;
         let status = self.evaluator.group.status().rules.remove(0);
-        assert_eq!(status.error, None);
+        assert!(status.error.is_none() || status.frozen_since_ns.is_some(), "{status:?}");
         let firing = status.alerts.iter().filter(|alert| alert.state == AlertState::Firing);
         firing.map(|alert| alert.texts.labels.get("kind").unwrap().to_owned()).collect()
     }
@@ -169,6 +169,21 @@ async fn a_second_late_event_of_a_reported_window_fires_again() {
         }
     }
     assert_eq!(fired_s, [30, 165]);
+}
+
+#[tokio::test]
+async fn an_alert_that_a_crash_has_kept_from_being_sent_begins_again() {
+    let mut server = Server::new(INTERVAL_S, "> 0", 0);
+    server.firing_at(0).await;
+    server.push(0, "msg=panic kind=a").await;
+    let reported = server.fixture.inbox.1.lock().clone();
+    assert_eq!(server.firing_at(15).await.len(), 1);
+    *server.fixture.inbox.1.lock() = reported;
+    server.restart();
+    // The stream has been silent since the outage, which freezes the rule.
+    server.fixture.environment.stops.note_running(true, (START + 299) * S);
+    assert_eq!(server.firing_at(300).await.len(), 1);
+    assert!(server.evaluator.group.status().rules[0].frozen_since_ns.is_some());
 }
 
 #[tokio::test]
