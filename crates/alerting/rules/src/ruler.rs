@@ -305,6 +305,11 @@ impl Ruler {
         *self.unknown_files.lock() = files;
     }
 
+    /// The rule files of `tenant` of which no rules run, because they have not been valid since the start.
+    pub fn invalid_files(&self, tenant: &Tenant) -> Vec<String> {
+        self.unknown_files.lock().names(tenant)
+    }
+
     pub fn ability(&self, key: &GroupKey) -> Ability {
         let Some(group) = self.groups.lock().get(key).map(|task| task.group.clone()) else {
             let is_loading = self.is_loaded.lock().get(&key.source()) == Some(&false)

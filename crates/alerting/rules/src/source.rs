@@ -117,6 +117,12 @@ pub struct UnknownFiles {
 }
 
 impl UnknownFiles {
+    /// The paths of those files that belong to `tenant`.
+    pub(crate) fn names(&self, tenant: &Tenant) -> Vec<String> {
+        let own = self.files.iter().filter(|(id, _)| id.tenant.as_ref() == Some(tenant));
+        own.map(|(id, _)| id.name.clone()).collect()
+    }
+
     /// Whether the group `key` may be in one of these files. Its namespace is the path of its file, or is written in that file.
     pub(crate) fn may_have(&self, key: &GroupKey) -> bool {
         let namespace = &key.namespace;

@@ -29,7 +29,7 @@ use tokio::sync::watch;
 
 static INVALID_FILE: Warning = Warning {
     cause: "a rule file cannot be loaded, so its rules are outdated or do not run",
-    fix: "correct the file that the log names",
+    fix: "correct the file that the log or `trefoil rules check` names",
 };
 
 /// Parts of the process that rules use.
@@ -236,7 +236,10 @@ async fn watch_files(
 /// Replaces the groups of files, and returns the number of errors.
 fn apply_files(ruler: &Ruler, LoadedFiles { groups, errors, unknown }: LoadedFiles) -> usize {
     for error in &errors {
-        tracing::error!(error, "cannot load a rule file; only its last valid rules run");
+        tracing::error!(
+            error,
+            "cannot load a rule file; its rules run only if it has been valid since the start"
+        );
     }
     if !groups.is_empty() {
         tracing::info!(groups = groups.len(), "loaded the rule files");

@@ -150,7 +150,7 @@ impl Sources {
         let note = |stop: &Stop| {
             if stop.is_orphan() || !self.members.view().is_healthy(&stop.node) {
                 format!(
-                    "{stop}; rules that read its data are frozen: start the node, or send forget={} to POST /ring if it was removed on purpose",
+                    "{stop}; rules that read its data are frozen: start the node, or run `trefoil cluster forget {}` if it was removed on purpose",
                     stop.node
                 )
             } else {

@@ -56,7 +56,7 @@ pub struct CreateTokenOptions {
     /// Permit changes of rules, and of the Alertmanager's configuration
     #[arg(long)]
     pub rules: bool,
-    /// Permit silencing alerts
+    /// Permit silencing and acknowledging alerts
     #[arg(long)]
     pub silences: bool,
     /// Permit changes of dashboards and saved views

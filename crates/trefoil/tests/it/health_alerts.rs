@@ -217,6 +217,10 @@ async fn a_broken_rule_file_stops_only_itself_at_a_start_and_resolves_nothing() 
     );
     alerts.sort();
     assert_eq!(alerts, ["firing RuleGroupNotEvaluated", "firing Second", "firing TrefoilNeedsAttention"]);
+    let list =
+        crate::harness::http_client().get(format!("{}/trefoil/api/v1/rules", server.url())).send().await;
+    let list = list.unwrap().text().await.unwrap();
+    assert!(list.contains("a.yaml cannot be loaded"), "{list}");
 
     std::fs::write(&files[0], rules("First")).unwrap();
     clock.advance_in_steps(7 * MINUTE, STEP).await;

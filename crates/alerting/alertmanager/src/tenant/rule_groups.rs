@@ -287,8 +287,8 @@ impl AlertmanagerState {
             let time = rfc3339(evaluated_ns / SECOND_NS * SECOND_NS);
             let summary = format!("Nobody evaluates the rule group {name}.");
             let description = format!(
-                "Its alerts stay as they were at {time}, when {ruler} last evaluated it. Check that this node runs and can load \
-                 its rules, or give the group to another ruler."
+                "Its alerts stay as they were at {time}, when {ruler} last evaluated it. Check that this node runs and that \
+                 `trefoil cluster status` reports no invalid rule file."
             );
             self.raise(
                 BuiltIn::GROUP_NOT_EVALUATED.alert(&[("rule_group", name)], &summary, &description),

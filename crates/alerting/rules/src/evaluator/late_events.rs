@@ -69,7 +69,7 @@ struct LateEvents {
 /// A result of an earlier window, which counts in as many evaluations as it would have counted in on time.
 struct LateResult {
     value: f64,
-    /// The newest window that has it.
+    /// The first window with its highest value, which has the best evidence.
     window_ns: i64,
     alert_labels: Labels,
     evaluations_left: i64,

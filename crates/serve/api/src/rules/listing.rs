@@ -90,6 +90,13 @@ impl Listing {
                 groups.extend(rulers.file_groups(lacking, &mut lease, missing.completeness()).await?);
                 groups.sort_by(|a, b| a.key.cmp(&b.key));
             }
+            if tenants.policy(tenant).is_unrestricted() {
+                for file in rules.ruler.invalid_files(tenant) {
+                    missing.completeness().report_doubt(format!(
+                        "the rule file {file} cannot be loaded, so this node runs none of its rules; `trefoil rules check` shows why"
+                    ));
+                }
+            }
             let limits = context.quotas().limits(tenant);
             listing.leases.push(lease);
             listing.groups.extend(groups.into_iter().map(|group| ListedGroup {

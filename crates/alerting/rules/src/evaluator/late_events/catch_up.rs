@@ -189,7 +189,7 @@ impl GroupEvaluator {
         let Some(state) = self.rules.get_mut(at) else { return };
         let Some(events) = state.late.events.as_deref_mut() else { return };
         let (id, windows) = (SeriesId::of(&candidate.labels), &events.windows);
-        let (mut episode_ns, mut count, mut newest) = ((0, i64::MIN), 0, None);
+        let (mut episode_ns, mut count, mut peak) = ((0, i64::MIN), 0, None);
         for (end_ns, value, novelty) in candidate.points {
             if end_ns > episode_ns.1 {
                 episode_ns = events.ledger.episode_ns(id, end_ns);
@@ -200,10 +200,11 @@ impl GroupEvaluator {
                 state.alerts.backdate(&alert, length_ns.min(windows.hold_ns), ts_ns);
             }
             if has_fired {
-                (count, newest) = (count + 1, Some((end_ns, value)));
+                count += 1;
+                peak = peak.filter(|(_, highest)| *highest >= value).or(Some((end_ns, value)));
             }
         }
-        let Some((window_ns, value)) = newest else { return };
+        let Some((window_ns, value)) = peak else { return };
         let evaluations = ((count * windows.step_ns).min(windows.reach_ns) / windows.interval_ns).max(1);
         let known = events.results.get(&candidate.labels).map(|known| known.evaluations_left);
         if known.is_none() && events.results.len() >= WAITING_MAX {
