@@ -22,7 +22,7 @@ pub struct Feed {
 }
 
 /// Hash of `job` and `instance`. It is stored, so it must never change.
-pub(crate) fn target_id(labels: LabelsRef<'_>) -> u64 {
+pub fn target_id(labels: LabelsRef<'_>) -> u64 {
     let [job, instance] = ["job", "instance"].map(|name| labels.get(name).unwrap_or_default());
     model::stream::fingerprint([job, instance].join("\0").as_bytes())
 }

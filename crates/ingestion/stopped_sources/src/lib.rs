@@ -16,7 +16,7 @@ mod stop;
 mod tracker;
 
 pub use announcement::Announcement;
-pub use feed::{Feed, LabelValues};
+pub use feed::{Feed, LabelValues, target_id};
 pub use scrapes::{SCRAPE_DUE, Scrapes, Targets};
 pub use source::{Report, Source, SourceKind};
 pub use stop::{CATCH_UP_NS, RECOVERY_NS_MAX, Stop, Stops};

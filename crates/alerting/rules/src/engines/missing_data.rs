@@ -7,12 +7,13 @@ use futures_util::{StreamExt as _, TryStreamExt as _};
 use model::memory_store::MemoryStore;
 use model::sample::{decode_float, is_stale};
 use model::{
-    BoxFuture, Direction, PartialResponse, Projection, Run, RunStream, Select, Selection, Signal,
-    StreamQuery, StreamStats, Tenant, TimeRange,
+    BoxFuture, Direction, METRIC_NAME, MatchOp, Matcher, PartialResponse, Projection, Run, RunStream, Select,
+    Selection, Signal, StreamQuery, StreamStats, Tenant, TimeRange,
 };
-use std::collections::HashMap;
 use std::collections::hash_map::Entry;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
+use stopped_sources::target_id;
 
 /// The view of a store that returns what it can read.
 struct TolerantSelect(Arc<dyn Select>);
@@ -57,6 +58,18 @@ impl Select for OverlaidSelect {
 
 fn by_fingerprint(streams: Vec<StreamStats>) -> HashMap<u64, StreamStats> {
     streams.into_iter().map(|stats| (stats.stream.fingerprint, stats)).collect()
+}
+
+/// The targets with a failed scrape among the samples of `all`. One that has gone down during a restart got no stale markers.
+async fn failing_targets(store: &dyn Select, all: Selection) -> Result<HashSet<u64>> {
+    let matchers = vec![Matcher::new(METRIC_NAME, MatchOp::Equal, "up")?];
+    let (mut runs, mut targets) = (store.select(Selection { matchers, ..all }), HashSet::new());
+    while let Some(Run { stream, rows, .. }) = runs.try_next().await? {
+        if rows.rows().any(|row| decode_float(row.body) == Some(0.0)) {
+            targets.insert(target_id(stream.labels.as_ref()));
+        }
+    }
+    Ok(targets)
 }
 
 impl Engines {
@@ -125,6 +138,14 @@ impl Engines {
                         unseen.remove(&stream.fingerprint);
                     }
                 }
+            }
+            if source.signal == Signal::Sample && !unseen.is_empty() {
+                let down = failing_targets(
+                    &**store,
+                    Selection::new(tenant.clone(), source.signal, expected, budget.clone()),
+                )
+                .await?;
+                unseen.retain(|_, stats| !down.contains(&target_id(stats.stream.labels.as_ref())));
             }
             Ok((unseen.into_values().collect(), has_rows))
         };

@@ -156,6 +156,23 @@ async fn a_series_with_a_stale_marker_is_not_missing() {
 }
 
 #[tokio::test]
+async fn the_series_of_a_target_that_is_down_are_not_missing() {
+    for (up, expected) in [(0.0, "ok"), (1.0, "err")] {
+        let mut scene = Scene::new("{alert: Gone, expr: absent(load)}");
+        let mut recorder = Recorder::new(Arc::new(scene.fixture.store.clone()), Tenant::single());
+        recorder.add(
+            Labels::from_pairs([("__name__", "load"), ("instance", "1")]),
+            (START + 60) * S,
+            &1.0.into(),
+        );
+        recorder.flush(0).await.unwrap();
+        scene.stop(Feed::everything(), 70, None);
+        scene.run(300, &[("1", up)]).await;
+        assert_eq!(scene.health(), expected);
+    }
+}
+
+#[tokio::test]
 async fn a_selector_that_never_had_a_series_proves_no_absence_while_nothing_can_arrive() {
     for (feed, expected) in [(Feed::everything(), ""), (series("instance", &["1"]), "Gone")] {
         let mut scene = Scene::new("{alert: Gone, expr: absent(up)}");
