@@ -7,7 +7,7 @@ only_by_name: true
 alerts:
   - name: OngoingIncident
     title: The diagnosis finds an incident
-    expr: trefoil_findings
+    expr: trefoil_findings > 0
     for: 1m
     keep_firing_for: 5m
     severity: critical
