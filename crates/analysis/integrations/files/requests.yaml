@@ -7,9 +7,7 @@ alerts:
     title: Requests fail
     # A service has a series for each source that counts its requests. The worst one counts, so there is one alert.
     expr: |-
-      max without (source) (
-        trefoil_service_failed_requests / trefoil_service_requests > $threshold and trefoil_service_failed_requests >= 5
-      )
+      max without (source) ((trefoil_service_failed_requests >= 5) / trefoil_service_requests) > $threshold
     threshold: {title: Failed share above, default: 0.05, unit: percentunit}
     # As long as the window of these metrics, so that the few seconds of a restart do not fire.
     for: 2m
@@ -21,9 +19,11 @@ alerts:
     title: Requests are slow
     # Requests that time out are slow too.
     expr: |-
-      max without (source) (trefoil_service_mean_duration_seconds) > $threshold
-        unless on (service, namespace, service_namespace, cluster, environment)
-        ALERTS{alertname="ServiceRequestsFailing", alertstate="firing"}
+      max without (source) (
+        trefoil_service_mean_duration_seconds
+          unless on (service, namespace, service_namespace, cluster, environment)
+          ALERTS{alertname="ServiceRequestsFailing", alertstate="firing"}
+      ) > $threshold
     threshold: {title: Mean duration above, default: 1, unit: s}
     for: 3m
     keep_firing_for: 3m
