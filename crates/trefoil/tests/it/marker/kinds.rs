@@ -139,9 +139,13 @@ pub async fn use_all(administrator: &Caller, member: &Caller, markers: &Markers,
 
 /// Doubles the work of a query that names `id` until the server lists it. Its duration is real time, which no test clock can advance.
 async fn run_slow_query(member: &Caller, id: &str) {
-    for doublings in 0..10 {
-        let query =
-            format!(r#"count_over_time((logins{{user="{id}"}} or vector(1))[{}s:1ms])"#, 20 << doublings);
+    for doublings in 0..10_i32 {
+        // A subquery has at most a million steps, so further work needs several.
+        let (range_s, count) = (20 << doublings.min(5), 1 << (doublings - doublings.min(5)));
+        let term = |number: i32| {
+            format!(r#"count_over_time((logins{{user="{id}"}} or vector(1))[{}s:1ms])"#, range_s + number)
+        };
+        let query = Vec::from_iter((0..count).map(term)).join(" + ");
         member.text(&Call::get("/api/v1/query").with("query", &query)).await;
         if member.text(&Call::get("/trefoil/api/v1/slow-queries")).await.contains(id) {
             return;
