@@ -338,7 +338,10 @@ impl Engine {
         inputs: Vec<BlockCursor>,
         mode: CompactionMode,
     ) -> BoxFuture<'_, Result<MergeOutput, MergeError>> {
-        Box::pin(async move { self.write_output(inputs, None, mode, RemovedName::Put).await })
+        Box::pin(async move {
+            let target = self.merge_target(&inputs)?;
+            self.write_output(inputs, target, mode, RemovedName::Put).await
+        })
     }
 
     /// The same as [`Engine::write_merged`], without the rows of `deletion`.
@@ -351,19 +354,21 @@ impl Engine {
         deletion: Option<Arc<dyn Deletion>>,
         mode: CompactionMode,
     ) -> BoxFuture<'_, Result<MergeOutput, MergeError>> {
-        self.write_output(inputs, deletion, mode, RemovedName::Fail)
+        Box::pin(async move {
+            let target = MergeTarget { deletion, ..self.merge_target(&inputs)? };
+            self.write_output(inputs, target, mode, RemovedName::Fail).await
+        })
     }
 
     fn write_output(
         &self,
         inputs: Vec<BlockCursor>,
-        deletion: Option<Arc<dyn Deletion>>,
+        target: MergeTarget,
         mode: CompactionMode,
         removed_name: RemovedName,
     ) -> BoxFuture<'_, Result<MergeOutput, MergeError>> {
         Box::pin(async move {
             let before: u64 = inputs.iter().map(BlockCursor::row_count).sum();
-            let target = MergeTarget { deletion, ..self.merge_target(&inputs)? };
             let raw_bytes = inputs.iter().map(|input| input.block.meta().raw_bytes).sum();
             let mut merger = Merger::new(target, inputs, &self.compaction_memory)?;
             let mut metas: Vec<BlockMeta> = Vec::new();
@@ -465,11 +470,14 @@ impl Engine {
         // Rows that have the dense encoding keep it.
         let is_dense = self.bucket.may_write(bucket::StoredFormat::DensePages)
             && inputs.iter().any(|input| input.block.is_dense());
+        // Old blocks of logs are larger than others, and a rewrite does not divide them again.
+        let largest_bytes = metas().filter(|meta| meta.is_dense).map(|meta| meta.raw_bytes).max();
         Ok(MergeTarget {
             tenant: first.tenant.clone(),
             signal: self.signal,
             received_ns: received_min_ns.unwrap_or_default()..=received_max_ns.unwrap_or_default(),
-            limit_bytes: self.config.tuning.block_bytes.0,
+            limit_bytes: self.config.tuning.block_bytes.0.max(largest_bytes.unwrap_or(0)),
+            is_limited_by_keys: false,
             options: BlockOptions { is_dense, ..self.block_options() },
             deletion: None,
         })

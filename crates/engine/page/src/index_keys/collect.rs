@@ -106,6 +106,11 @@ impl BlockKeys {
         self.rows == rows || !Self::needs_rows(self.signal)
     }
 
+    /// Whether a few more pages may give the block more keys than an index takes.
+    pub fn is_nearly_full(&self) -> bool {
+        !self.keys.is_complete() || self.keys.count_with_duplicates() >= KEYS_MAX / 4 * 3
+    }
+
     /// Adds the keys of a label that a stream has.
     pub fn add_label(&mut self, name: &str, value: &str) {
         self.keys.insert(Kind::LabelName.key(xxh3_64(name.as_bytes())));

@@ -35,6 +35,11 @@ impl KeyBuckets {
         !self.buckets.is_empty()
     }
 
+    /// Upper bound for the number of distinct keys.
+    pub fn count_with_duplicates(&self) -> usize {
+        self.len
+    }
+
     /// Adds `key`. Returns false only if it was added before, or the set is not complete.
     #[inline]
     pub fn insert(&mut self, key: u64) -> bool {

@@ -269,6 +269,11 @@ impl BlockBuilder {
         self.rows
     }
 
+    /// The collector of [`BlockBuilder::with_keys`].
+    pub fn keys(&self) -> Option<&BlockKeys> {
+        self.keys.as_deref()
+    }
+
     /// Approximate memory in bytes.
     pub fn held_bytes(&self) -> u64 {
         (self.bytes.len() + self.search.len()) as u64 + self.pending_bytes

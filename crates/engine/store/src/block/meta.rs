@@ -36,7 +36,7 @@ pub struct BlockMeta {
     /// How its rows were downsampled; `None` if they were not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub downsampled: Option<Downsampling>,
-    /// Whether the block has the dense encoding, or would gain nearly nothing from it.
+    /// Whether the block has the dense encoding, or a sample has shown that it would gain too little from it.
     #[serde(default, rename = "dense", skip_serializing_if = "std::ops::Not::not")]
     pub is_dense: bool,
     /// The late rows of a block that a flush has written. Its object does not have them, and a rewrite drops them.

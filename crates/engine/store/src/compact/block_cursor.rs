@@ -80,6 +80,11 @@ impl BlockCursor {
         self.row_count
     }
 
+    /// All pages with runs of its streams.
+    pub fn pages(&self) -> &[PagePlan] {
+        &self.pages
+    }
+
     /// All runs of its streams.
     pub fn planned_runs(&self) -> impl Iterator<Item = &PlannedRun> {
         self.pages.iter().flat_map(|page| &page.runs)

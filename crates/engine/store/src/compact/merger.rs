@@ -32,6 +32,8 @@ pub struct MergeTarget {
     pub received_ns: RangeInclusive<i64>,
     /// A block is finished when it has this many bytes of rows.
     pub limit_bytes: u64,
+    /// Whether a block grows beyond `limit_bytes`, until it has nearly as many keys as a key index takes.
+    pub is_limited_by_keys: bool,
     /// Encoding of the blocks. They have time slices anyway if an input has.
     pub options: BlockOptions,
     /// Rows that are left out.
@@ -308,7 +310,9 @@ impl Merger {
     /// Takes the builder if its block is full.
     fn take_full_builder(&mut self) -> Option<BlockBuilder> {
         let is_full = self.builder.as_ref().is_some_and(|builder| {
-            builder.raw_bytes() >= self.target.limit_bytes || self.label_bytes >= LABEL_BYTES_MAX
+            let may_grow =
+                self.target.is_limited_by_keys && !builder.keys().is_some_and(BlockKeys::is_nearly_full);
+            builder.raw_bytes() >= self.target.limit_bytes && !may_grow || self.label_bytes >= LABEL_BYTES_MAX
         });
         if is_full { self.builder.take() } else { None }
     }

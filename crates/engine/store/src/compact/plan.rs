@@ -16,7 +16,7 @@ const STREAM_BYTES: u64 = 400;
 /// Maximum amount of rows in one compaction, as a multiple of a full block.
 const FULL_BLOCKS_MAX: u64 = 4;
 /// Minimum number of blocks in one compaction, while more blocks of this day are expected.
-const INPUTS_MIN: usize = 4;
+pub const INPUTS_MIN: usize = 4;
 /// If no rows were received for a day in this time, only few more are expected. The day is then called cold.
 const COLD_NS: i64 = 2 * HOUR_NS;
 /// On a cold day, the largest block may be this many times larger than the others together.
@@ -55,15 +55,7 @@ pub fn plan_merge(
     unmergeable: &HashSet<String>,
     policy: CompactionPolicy<'_>,
 ) -> Option<Vec<Arc<BlockMeta>>> {
-    // Blocks whose samples were downsampled are not compacted with others, which still have to be.
-    let mut days: BTreeMap<_, Vec<usize>> = BTreeMap::new();
-    for (at, meta) in blocks.iter().enumerate() {
-        let part = |ns: i64| policy.separation_times.partition_point(|time_ns| *time_ns < ns);
-        let last_ns = meta.received_max_ns.saturating_sub(CLOCK_DIFFERENCE_MAX_NS);
-        let parts = (part(meta.received_min_ns), part(last_ns.max(meta.received_min_ns)));
-        days.entry((meta.day(), meta.downsampled, parts)).or_default().push(at);
-    }
-    days.values().find_map(|day| {
+    compatible_blocks(blocks, policy.separation_times).iter().find_map(|day| {
         let last_ns = day.iter().filter_map(|at| Some(blocks.get(*at)?.received_max_ns)).max();
         let is_cold = last_ns.is_some_and(|last_ns| policy.now_ns.saturating_sub(last_ns) >= COLD_NS);
         let threshold = match (policy.is_forced, is_cold) {
@@ -75,6 +67,19 @@ pub fn plan_merge(
             day.iter().copied().filter(|at| is_candidate(&blocks[*at], unmergeable, policy)).collect();
         longest_group(blocks, &small, threshold, policy)
     })
+}
+
+/// Sets of `blocks` (ascending indices) that may be merged: those of one day, on the same side of all `separation_times`.
+pub fn compatible_blocks(blocks: &[Arc<BlockMeta>], separation_times: &[i64]) -> Vec<Vec<usize>> {
+    // Blocks whose samples were downsampled are not compacted with others, which still have to be.
+    let mut days: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+    for (at, meta) in blocks.iter().enumerate() {
+        let part = |ns: i64| separation_times.partition_point(|time_ns| *time_ns < ns);
+        let last_ns = meta.received_max_ns.saturating_sub(CLOCK_DIFFERENCE_MAX_NS);
+        let parts = (part(meta.received_min_ns), part(last_ns.max(meta.received_min_ns)));
+        days.entry((meta.day(), meta.downsampled, parts)).or_default().push(at);
+    }
+    days.into_values().collect()
 }
 
 /// Whether a block may be compacted.
@@ -95,20 +100,14 @@ fn longest_group(
 ) -> Option<Vec<Arc<BlockMeta>>> {
     let bytes_max = policy.block_bytes.saturating_mul(FULL_BLOCKS_MAX);
     let mut best: &[usize] = &[];
-    for (start, first) in small.iter().enumerate() {
-        let (mut sum, mut largest, mut last) = (0u64, 0u64, *first);
-        let mut memory_bytes = 0;
-        for (length, at) in (1..=INPUTS_MAX).zip(small.iter().skip(start)) {
-            let bytes = blocks[*at].raw_bytes;
-            sum = sum.saturating_add(bytes);
-            largest = largest.max(bytes);
-            memory_bytes += INPUT_BYTES + STREAM_BYTES * u64::from(blocks[*at].streams);
-            let fits = sum <= bytes_max && (length <= INPUTS_MIN || memory_bytes <= policy.memory_bytes);
-            let passes_little = passed_bytes(blocks, small, *first, *at) <= policy.memory_bytes / 2;
-            if !fits || !passes_little || !can_join(blocks, small, *first, *at, last) {
+    for start in 0..small.len() {
+        let (mut sum, mut largest) = (0u64, 0u64);
+        for (length, meta) in (1..).zip(joinable_blocks(blocks, small, start, policy.memory_bytes)) {
+            sum = sum.saturating_add(meta.raw_bytes);
+            largest = largest.max(meta.raw_bytes);
+            if sum > bytes_max {
                 break;
             }
-            last = *at;
             let is_worth = largest <= (sum - largest).saturating_mul(threshold.ratio);
             if length >= threshold.inputs_min && length > best.len() && is_worth {
                 best = small.get(start..start + length).unwrap_or(&[]);
@@ -116,6 +115,24 @@ fn longest_group(
         }
     }
     (!best.is_empty()).then(|| best.iter().map(|at| blocks[*at].clone()).collect())
+}
+
+/// The blocks of `small` (ascending indices) from position `start` on, as far as one merge with `memory_bytes` can take them.
+pub fn joinable_blocks<'b>(
+    blocks: &'b [Arc<BlockMeta>],
+    small: &'b [usize],
+    start: usize,
+    memory_bytes: u64,
+) -> impl Iterator<Item = &'b Arc<BlockMeta>> {
+    let first = small.get(start).copied().unwrap_or(0);
+    let (mut last, mut needed_bytes) = (first, 0);
+    (1..=INPUTS_MAX).zip(small.iter().skip(start)).map_while(move |(length, at)| {
+        needed_bytes += INPUT_BYTES + STREAM_BYTES * u64::from(blocks[*at].streams);
+        let joins = (length <= INPUTS_MIN || needed_bytes <= memory_bytes)
+            && passed_bytes(blocks, small, first, *at) <= memory_bytes / 2
+            && can_join(blocks, small, first, *at, std::mem::replace(&mut last, *at));
+        joins.then_some(&blocks[*at])
+    })
 }
 
 /// Whether block `at` can join a group from `first` to `last`. No block in between that is not in the group

@@ -143,6 +143,7 @@ impl RestoredInputs<'_> {
             signal: output.signal,
             received_ns: output.received_min_ns..=output.received_max_ns,
             limit_bytes: OUTPUT_BYTES,
+            is_limited_by_keys: false,
             options: BlockOptions::default(),
             deletion: None,
         };

@@ -234,7 +234,7 @@ impl Engine {
     }
 
     /// Runs `job` on the compute threads. In the background it then pauses as long.
-    pub(super) async fn work<T: Send + 'static>(
+    pub(crate) async fn work<T: Send + 'static>(
         &self,
         mode: CompactionMode,
         job: impl FnOnce() -> T + Send + 'static,

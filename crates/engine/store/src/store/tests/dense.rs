@@ -18,13 +18,18 @@ fn setup() -> TestSetup {
 /// Flushes a block of 190 KB or more with a random id in each line. Two rows have each time. With `has_metadata`, rows have their id
 /// in their metadata too, so that the dense block takes little more than half.
 async fn flush_block(store: &Store, has_metadata: bool) {
+    flush_rows(store, has_metadata, 0..if has_metadata { 3000 } else { 5000 }).await;
+}
+
+/// Flushes a block with the rows of these `numbers`.
+async fn flush_rows(store: &Store, has_metadata: bool, numbers: std::ops::Range<u64>) {
     let id = |n: u64| format!("{:032x}", xxhash_rust::xxh3::xxh3_128(&n.to_le_bytes()));
     let row = |n: u64| {
         let id = id(2 * n) + &id(2 * n + 1);
         let metadata = Labels::from_pairs(has_metadata.then_some(("id", id.as_str())));
         (NOW_NS + n as i64 / 2, format!("{} id={id}", if n == 5 { "secret" } else { "paid" }), metadata)
     };
-    let rows: Vec<_> = (0..if has_metadata { 3000 } else { 5000 }).map(row).collect();
+    let rows: Vec<_> = numbers.map(row).collect();
     let rows = rows.iter().map(|(ts_ns, text, metadata)| RowRef {
         ts_ns: *ts_ns,
         body: text.as_bytes(),
@@ -101,6 +106,82 @@ async fn a_block_stays_if_it_would_gain_little() {
     assert_eq!(setup.bucket.list("fake").await.unwrap().len(), 1, "no other block was put");
 }
 
+/// A store with `count` full blocks of one day, which are due.
+async fn with_full_blocks(has_metadata: bool, count: u64) -> (TestSetup, Store) {
+    const ROWS: u64 = 1500;
+    let mut setup = setup();
+    setup.config.tuning.block_bytes = ByteSize(2 << 20);
+    let store = setup.open().await;
+    for block in 0..count {
+        // The first rows of a block have the time of the last ones before it.
+        flush_rows(&store, has_metadata, block * ROWS + 1..(block + 1) * ROWS + 1).await;
+    }
+    setup.clock.advance(DAY_NS);
+    (setup, store)
+}
+
+async fn encode(store: &Store) -> usize {
+    let mut failed = hashbrown::HashSet::new();
+    store.engine.encode_old_blocks(crate::compact::CompactionMode::Forced, &mut failed).await.unwrap()
+}
+
+async fn has_dense_pages(store: &Store, meta: &BlockMeta) -> bool {
+    store.engine.open_inputs(&[Arc::new(meta.clone())]).await.unwrap()[0].block.is_dense()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn old_blocks_are_merged_if_the_encoding_pays_or_they_are_many() {
+    for (has_metadata, count, replaced) in [(true, 2, 2), (false, 3, 0), (false, 4, 4)] {
+        let (setup, store) = with_full_blocks(has_metadata, count).await;
+        let rows = texts(&store).await;
+        assert_eq!(encode(&store).await, replaced);
+        assert_eq!(texts(&store).await, rows);
+        if replaced > 0 {
+            assert_eq!(has_dense_pages(&store, &only_block(&store)).await, has_metadata);
+        }
+        kill(store).await;
+
+        // The next process could read none of these blocks, so it must not try.
+        let (store, mut failed) = (setup.open().await, hashbrown::HashSet::new());
+        for object in setup.bucket.list("fake").await.unwrap() {
+            setup.bucket.delete(&object.name).await.unwrap();
+        }
+        let again = store.engine.encode_old_blocks(crate::compact::CompactionMode::Forced, &mut failed).await;
+        assert_eq!((again.unwrap(), failed.len()), (0, 0));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_missing_block_does_not_hold_up_its_group() {
+    let (setup, store) = with_full_blocks(true, 3).await;
+    let missing = store.engine.catalogue.state().blocks(&Tenant::single(), TimeRange::ALL)[2].clone();
+    setup.bucket.delete(&missing.name).await.unwrap();
+    let mut failed = hashbrown::HashSet::new();
+    let replaced = store.engine.encode_old_blocks(crate::compact::CompactionMode::Forced, &mut failed).await;
+    assert_eq!((replaced.unwrap(), Vec::from_iter(failed)), (2, vec![missing.name.clone()]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_block_of_a_stored_size_survives_a_deletion_in_one_piece() {
+    let mut setup = setup();
+    setup.config.tuning.block_bytes = ByteSize(2 << 20);
+    let store = setup.open().await;
+    for block in 0..4 {
+        let text =
+            |n: i64| format!("{} {n:x} {}", if n == 5 { "secret" } else { "paid" }, "long ".repeat(400));
+        let noise = |n: i64| xxhash_rust::xxh3::xxh3_128(&n.to_le_bytes());
+        let line =
+            |n: i64| (NOW_NS + n, format!("{} {:x} {:x} {:x}", text(n), noise(n), noise(!n), noise(n << 32)));
+        let lines: Vec<_> = (block * 1000..(block + 1) * 1000).map(line).collect();
+        push(&store, "a", &Vec::from_iter(lines.iter().map(|(ts_ns, text)| (*ts_ns, text.as_str())))).await;
+        store.flush(None).await.unwrap();
+    }
+    setup.clock.advance(DAY_NS);
+    assert!(compacted(&store).await.raw_bytes > 3 * setup.config.tuning.block_bytes.0);
+    assert_eq!(store.delete(deletion("secret")).await.unwrap(), 1);
+    assert_eq!(only_block(&store).rows, 3999);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn deletions_and_merges_keep_the_encoding() {
     let setup = setup();
@@ -130,10 +211,11 @@ async fn rows_with_equal_times_keep_their_order_beside_a_later_block() {
     store.flush(None).await.unwrap();
     let rows = texts(&store).await;
     setup.clock.advance(DAY_NS);
-    let mut failed = hashbrown::HashSet::new();
+    let later = store.engine.catalogue.state().blocks(&Tenant::single(), TimeRange::ALL)[1].clone();
+    let mut failed = hashbrown::HashSet::from_iter([later.name.clone()]);
     let replaced =
         store.engine.encode_old_blocks(crate::compact::CompactionMode::Background, &mut failed).await;
-    assert_eq!((replaced.unwrap(), blocks(&store)), (1, 2), "the small block is not worth it");
+    assert_eq!((replaced.unwrap(), blocks(&store)), (1, 2), "the later block is skipped");
     assert_eq!(texts(&store).await, rows);
 }
 
