@@ -53,8 +53,8 @@ pub use line::{ColumnStats, TemplateStats};
 pub use page::{Page, PageKind};
 pub use required_bytes::RequiredBytes;
 pub use rows::{
-    BodyEncoding, MetadataSets, PAGE_BYTES, PAGE_ROWS_MAX, RunSlice, RunSummary, SealOptions, filter_rows,
-    filter_spans, is_well_formed, merge, sort, sort_rows, span_columns,
+    BodyEncoding, MetadataSets, PAGE_BYTES, PAGE_ROWS_MAX, RunSlice, RunSummary, SealOptions,
+    are_sorted_and_distinct, filter_rows, filter_spans, is_well_formed, merge, sort, sort_rows, span_columns,
 };
 pub use scan_request::ScanRequest;
 pub use sealed::{SealedPage, seal, seal_as, seal_with};

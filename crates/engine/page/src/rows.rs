@@ -36,7 +36,7 @@ mod verify;
 
 pub(crate) use encode::encode;
 pub use encode::{BodyEncoding, SealOptions};
-pub use merge::{merge, sort, sort_rows};
+pub use merge::{are_sorted_and_distinct, merge, sort, sort_rows};
 pub(crate) use metadata_reader::{MetadataReader, read_names as metadata_names};
 pub use metadata_sets::MetadataSets;
 pub use page_scan::RunSummary;

@@ -65,6 +65,31 @@ fn visit_while<'a>(
     start + rows.map(&mut visit).count()
 }
 
+/// Whether the rows of `inputs` follow each other in time, and those with equal times have different bodies. [`sort`] would then
+/// only copy them.
+pub fn are_sorted_and_distinct(inputs: &[&RowColumns]) -> bool {
+    let (mut last_ns, mut same_time) = (i64::MIN, Vec::<&[u8]>::new());
+    for row in inputs.iter().flat_map(|rows| rows.rows()) {
+        if row.ts_ns != last_ns {
+            if row.ts_ns < last_ns || !are_distinct(&same_time) {
+                return false;
+            }
+            same_time.clear();
+        }
+        same_time.push(row.body);
+        last_ns = row.ts_ns;
+    }
+    are_distinct(&same_time)
+}
+
+fn are_distinct(bodies: &[&[u8]]) -> bool {
+    if bodies.len() <= COMPARED_ROWS_MAX {
+        return (1..bodies.len()).all(|at| !bodies[..at].contains(&bodies[at]));
+    }
+    let mut seen: HashSet<&[u8], foldhash::fast::RandomState> = HashSet::default();
+    bodies.iter().all(|body| seen.insert(*body))
+}
+
 /// Sorts the rows of `inputs`, which are rows of one stream in any order, by time. Returns the rows and the number of dropped
 /// duplicates. Rows with equal times keep their order. All inputs must have bodies and metadata.
 pub fn sort(inputs: &[&RowColumns]) -> (RowColumns, u64) {

@@ -158,7 +158,7 @@ impl HeadEncoder {
         }
         let (stream, groups) = self.next_groups()?;
         let held_bytes = groups.iter().flatten().map(|run| run.held_bytes).sum();
-        let rows = groups.iter().map(|group| self.merge_group(group)).collect();
+        let rows = groups.iter().flat_map(|group| self.merge_group(group)).collect();
         Some((Piece { stream, rows, held_bytes }, false))
     }
 
@@ -185,17 +185,17 @@ impl HeadEncoder {
     }
 
     /// Rows of a group, sorted by time and without duplicates.
-    fn merge_group(&mut self, group: &RunGroup) -> SortedRows {
-        if let [run] = group.as_slice()
-            && run.is_ascending
-        {
-            let (rows, sets) = run.rows_and_metadata();
-            return SortedRows { rows, sets: Some(sets) };
+    fn merge_group(&mut self, group: &RunGroup) -> Vec<SortedRows> {
+        let runs: Vec<_> = group.iter().map(|run| run.rows_and_metadata()).collect();
+        let is_ascending = matches!(group.as_slice(), [run] if run.is_ascending);
+        // Times in milliseconds or seconds often repeat, although the rows are in order and need no copy.
+        if is_ascending || page::are_sorted_and_distinct(&Vec::from_iter(runs.iter().map(|(rows, _)| rows))) {
+            return runs.into_iter().map(|(rows, sets)| SortedRows { rows, sets: Some(sets) }).collect();
         }
-        let rows: Vec<RowColumns> = group.iter().map(|run| run.columns()).collect();
+        let rows: Vec<RowColumns> = runs.iter().map(|(rows, sets)| sets.add_to(rows)).collect();
         let (sorted, duplicates) = page::sort(&rows.iter().collect::<Vec<_>>());
         self.duplicates += duplicates;
-        sorted.into()
+        vec![sorted.into()]
     }
 }
 
