@@ -21,18 +21,18 @@ const SPARE_BYTES: usize = 64;
 /// Levels 1 and 3 compress log text equally well, and level 1 is faster.
 const ZSTD_LEVEL: i32 = 1;
 
-/// Level of a [`DenseCompressor`] for small sections: the lowest at which zstd weighs matches against literals, which matters for
-/// numbers. Level 19 takes 2.5 times as long for 0.2 % of a page.
-const DENSE_SMALL_LEVEL: i32 = 13;
-/// Largest section that gets this level.
-const DENSE_SMALL_BYTES_MAX: usize = 128 << 10;
-/// Level of a [`DenseCompressor`] for larger sections, which are text. Level 19 takes 35 times as long for 5 % of their size.
-const DENSE_LARGE_LEVEL: i32 = 9;
+/// Level of a [`DenseCompressor`]. Level 13 would double the time of a dense page, for 2 to 4 % of its size.
+const DENSE_LEVEL: i32 = 6;
+/// A [`DenseCompressor`] replaces a frame if it then takes at most this percentage of its size. Frames with more matches take longer
+/// to decode.
+const DENSE_WORTH_PERCENT: usize = 98;
 
 /// Shortest match that zstd looks for in numbers. Shorter ones are coincidences and not worth a reference.
 const NUMBERS_MATCH_BYTES: u32 = 7;
 /// Shortest part of numbers that is worth a Huffman table of its own.
 const PART_BYTES_MIN: usize = 512;
+/// The same for text, whose tables are larger.
+const WORDS_PART_BYTES_MIN: usize = 4096;
 
 /// On timestamps, level 3 of pco is within a percent of the default level and more than twice as fast.
 const PCO_LEVEL: usize = 3;
@@ -77,6 +77,7 @@ impl Codec {
 struct Contexts {
     compressor: Option<zstd::bulk::Compressor<'static>>,
     numbers: Option<CCtx<'static>>,
+    words: Option<CCtx<'static>>,
     decompressor: Option<zstd::bulk::Decompressor<'static>>,
     compressed: Vec<u8>,
 }
@@ -110,56 +111,110 @@ pub fn compress(raw: &[u8], out: &mut Vec<u8>) -> Result<Codec> {
 /// # Errors
 /// [`base::ErrorKind::Bug`] if zstd fails.
 pub fn compress_parts(raw: &[u8], ends: impl Iterator<Item = usize>, out: &mut Vec<u8>) -> Result<Codec> {
-    let failed = |code| Error::bug(format!("zstd cannot compress numbers: {}", get_error_name(code)));
     CONTEXTS.with_borrow_mut(|contexts| {
         let context = match &mut contexts.numbers {
             Some(context) => context,
-            none => none.insert(numbers_context().map_err(failed)?),
+            none => none.insert(new_context(ZSTD_LEVEL, Some(NUMBERS_MATCH_BYTES))?),
         };
-        let (mut start, mut parts) = (0, 1);
-        let ends = ends.filter(|end| {
-            let is_long = *end >= start + PART_BYTES_MIN && end + PART_BYTES_MIN <= raw.len();
-            if is_long {
-                (start, parts) = (*end, parts + 1);
-            }
-            is_long
-        });
-        let ends: Vec<usize> = ends.collect();
-        contexts.compressed.clear();
-        // Each block has a header of three bytes.
-        contexts.compressed.reserve(zstd::compress_bound(raw.len()) + 3 * parts);
-        put_frame(context, raw, &ends, &mut contexts.compressed).map_err(failed)?;
+        write_frame(context, raw, &long_parts(raw, ends, PART_BYTES_MIN), &mut contexts.compressed)?;
         Ok(contexts.append_smaller(raw, out))
     })
 }
 
-/// Compresses with more effort than [`compress`]. Its context takes up to 12 MB, so no thread keeps one.
+/// Like [`compress_parts`], for the values of columns as text. Hexadecimal ids take a fifth more with the codes of other text.
+///
+/// # Errors
+/// [`base::ErrorKind::Bug`] if zstd fails.
+pub fn compress_words(raw: &[u8], ends: impl Iterator<Item = usize>, out: &mut Vec<u8>) -> Result<Codec> {
+    let ends = long_parts(raw, ends, WORDS_PART_BYTES_MIN);
+    if ends.is_empty() {
+        return compress(raw, out);
+    }
+    CONTEXTS.with_borrow_mut(|contexts| {
+        let context = match &mut contexts.words {
+            Some(context) => context,
+            none => none.insert(new_context(ZSTD_LEVEL, None)?),
+        };
+        write_frame(context, raw, &ends, &mut contexts.compressed)?;
+        Ok(contexts.append_smaller(raw, out))
+    })
+}
+
+/// Compresses with more effort than [`compress`]. Its context takes several megabytes, so no thread keeps one.
 #[derive(Default)]
 pub struct DenseCompressor {
-    context: CCtx<'static>,
+    context: Option<CCtx<'static>>,
     frame: Vec<u8>,
 }
 
-impl DenseCompressor {
-    /// Returns `raw` as a frame of [`Codec::Zstd`].
-    ///
-    /// # Errors
-    /// [`base::ErrorKind::Bug`] if zstd fails.
-    pub fn compress(&mut self, raw: &[u8]) -> Result<&[u8]> {
-        let failed = |code| Error::bug(format!("zstd cannot compress: {}", get_error_name(code)));
-        let level = if raw.len() <= DENSE_SMALL_BYTES_MAX { DENSE_SMALL_LEVEL } else { DENSE_LARGE_LEVEL };
-        self.frame.clear();
-        self.frame.reserve(zstd::compress_bound(raw.len()));
-        self.context.compress(&mut self.frame, raw, level).map_err(failed)?;
-        Ok(&self.frame)
+impl std::fmt::Debug for DenseCompressor {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.debug_struct("DenseCompressor").finish_non_exhaustive()
     }
 }
 
-fn numbers_context() -> Result<CCtx<'static>, usize> {
+impl DenseCompressor {
+    /// Like [`compress_parts`]. `usual` appends `raw` as a page that is not dense has it, and that form stays unless it is clearly
+    /// larger.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Bug`] if zstd fails.
+    pub fn compress(
+        &mut self,
+        raw: &[u8],
+        ends: impl Iterator<Item = usize>,
+        out: &mut Vec<u8>,
+        usual: impl FnOnce(&mut Vec<u8>) -> Result<Codec>,
+    ) -> Result<Codec> {
+        let start = out.len();
+        let codec = usual(out)?;
+        if codec == Codec::Zstd {
+            let context = match &mut self.context {
+                Some(context) => context,
+                none => none.insert(new_context(DENSE_LEVEL, None)?),
+            };
+            write_frame(context, raw, &long_parts(raw, ends, PART_BYTES_MIN), &mut self.frame)?;
+            if self.frame.len() * 100 <= (out.len() - start) * DENSE_WORTH_PERCENT {
+                out.truncate(start);
+                out.extend_from_slice(&self.frame);
+            }
+        }
+        Ok(codec)
+    }
+}
+
+fn zstd_error(code: usize) -> Error {
+    Error::bug(format!("zstd cannot compress: {}", get_error_name(code)))
+}
+
+fn new_context(level: i32, match_bytes: Option<u32>) -> Result<CCtx<'static>> {
     let mut context = CCtx::create();
-    context.set_parameter(CParameter::CompressionLevel(ZSTD_LEVEL))?;
-    context.set_parameter(CParameter::MinMatch(NUMBERS_MATCH_BYTES))?;
+    context.set_parameter(CParameter::CompressionLevel(level)).map_err(zstd_error)?;
+    if let Some(bytes) = match_bytes {
+        context.set_parameter(CParameter::MinMatch(bytes)).map_err(zstd_error)?;
+    }
     Ok(context)
+}
+
+/// Those of `ends` that divide `raw` into parts of at least `bytes_min`.
+fn long_parts(raw: &[u8], ends: impl Iterator<Item = usize>, bytes_min: usize) -> Vec<usize> {
+    let mut start = 0;
+    let is_long = |end: &usize| {
+        let is_long = *end >= start + bytes_min && end + bytes_min <= raw.len();
+        if is_long {
+            start = *end;
+        }
+        is_long
+    };
+    ends.filter(is_long).collect()
+}
+
+/// Replaces `frame` by the result of [`put_frame`].
+fn write_frame(context: &mut CCtx<'_>, raw: &[u8], ends: &[usize], frame: &mut Vec<u8>) -> Result<()> {
+    frame.clear();
+    // Each block has a header of three bytes.
+    frame.reserve(zstd::compress_bound(raw.len()) + 3 * (ends.len() + 1));
+    put_frame(context, raw, ends, frame).map(drop).map_err(zstd_error)
 }
 
 /// Compresses `raw` into one frame, with a block for each part.

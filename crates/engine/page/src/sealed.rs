@@ -2,7 +2,6 @@
 
 mod verification;
 
-use crate::dense;
 use crate::filter::word::WordGrams;
 use crate::page::{Page, PageKind};
 use crate::rows::{self, BodyEncoding, PAGE_ROWS_MAX, RowBuffer, RunSlice, SealOptions};
@@ -63,10 +62,7 @@ pub fn seal_with(signal: Signal, slices: &[RunSlice<'_>], options: SealOptions) 
 }
 
 fn seal_rows(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Result<SealedPage> {
-    let mut encoded = rows::encode(signal, rows, options)?;
-    if options.is_dense {
-        encoded.writer = dense::compress_again(&encoded.writer)?;
-    }
+    let encoded = rows::encode(signal, rows, options)?;
     let page = Page {
         kind: match encoded.summary {
             Some(_) => PageKind::SummarizedSpans,

@@ -1,7 +1,7 @@
 //! Sections: parts of a page that are stored, checked and fetched separately.
 
 use crate::cached_page::{CacheKey, CachedPage, HeapSize};
-use crate::codec::{self, Codec};
+use crate::codec::{self, Codec, DenseCompressor};
 use crate::planes;
 pub use crate::tag::Tag;
 use base::{Error, Result};
@@ -102,15 +102,22 @@ pub struct SectionWriter {
     pub bytes: Vec<u8>,
     /// Directory entries of the sections.
     pub sections: Vec<Section>,
+    /// Present if sections are compressed with more effort.
+    dense: Option<DenseCompressor>,
 }
 
 impl SectionWriter {
+    /// Writer that compresses with more effort if the page `is_dense`.
+    pub fn new(is_dense: bool) -> Self {
+        Self { dense: is_dense.then(DenseCompressor::default), ..Self::default() }
+    }
+
     /// Adds a section with the content `raw`, compressed if that is smaller.
     ///
     /// # Errors
     /// [`base::ErrorKind::Bug`] if a codec fails or `raw` is longer than readers accept.
     pub fn add_bytes(&mut self, tag: Tag, raw: &[u8]) -> Result<()> {
-        self.add(tag, raw.len(), |out| codec::compress(raw, out))
+        self.add_compressed(tag, raw, &[], |out| codec::compress(raw, out))
     }
 
     /// Adds a section of numbers in parts that end at `ends`; see [`codec::compress_parts`].
@@ -118,7 +125,26 @@ impl SectionWriter {
     /// # Errors
     /// See [`SectionWriter::add_bytes`].
     pub fn add_parts(&mut self, tag: Tag, raw: &[u8], ends: impl Iterator<Item = usize>) -> Result<()> {
-        self.add(tag, raw.len(), |out| codec::compress_parts(raw, ends, out))
+        let ends: Vec<usize> = ends.collect();
+        self.add_compressed(tag, raw, &ends, |out| codec::compress_parts(raw, ends.iter().copied(), out))
+    }
+
+    fn add_compressed(
+        &mut self,
+        tag: Tag,
+        raw: &[u8],
+        ends: &[usize],
+        usual: impl FnOnce(&mut Vec<u8>) -> Result<Codec>,
+    ) -> Result<()> {
+        let Some(mut dense) = self.dense.take() else { return self.add(tag, raw.len(), usual) };
+        let added = self.add(tag, raw.len(), |out| dense.compress(raw, ends.iter().copied(), out, usual));
+        self.dense = Some(dense);
+        added
+    }
+
+    /// An empty writer that compresses like this one, for sections that may be [appended](SectionWriter::append).
+    pub fn sibling(&self) -> Self {
+        Self::new(self.dense.is_some())
     }
 
     /// Adds a section with the byte planes of `numbers`. [`PageBody::numbers`] reads it.

@@ -1,10 +1,11 @@
 use super::*;
+use crate::codec::Codec;
 use crate::page::{Page, PageKind};
 use crate::rows::SealOptions;
 use crate::rows::{BodyEncoding, RunSlice};
 use crate::scan_request::ScanRequest;
 use crate::sealed::{SealedPage, seal_with};
-use crate::section::PageBody;
+use crate::section::{PageBody, SectionWriter};
 use crate::untrusted::decode_untrusted;
 use base::unit::{DAY_NS, HOUR_NS, SECOND_NS};
 use bytes::Bytes;
@@ -189,6 +190,45 @@ fn lines_with_too_many_templates_become_a_table_of_references() {
     assert_eq!(scan(&dense.page, &dense.body, &[0, 1], &request), naive_scan(&rows, |at, _| at == 77));
 }
 
+/// Rows with these lines, a second apart.
+fn rows_of(lines: &[String]) -> RowColumns {
+    RowColumns::from_rows((0..).zip(lines).map(|(n, text)| RowRef {
+        ts_ns: START_NS + n * SECOND_NS,
+        body: text.as_bytes(),
+        metadata: model::LabelsRef::EMPTY,
+    }))
+}
+
+#[test]
+fn the_id_of_a_request_is_stored_once_for_all_modules() {
+    const REQUESTS: u64 = 600;
+    let id = |request: u64| {
+        let hex = format!("{:016x}{:016x}", random(13, request), random(14, request));
+        format!("req-{}-{}-{}-{}-{}", &hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..])
+    };
+    let modules = ["auth", "policy", "quota", "wsgi", "store"];
+    let line = |n: u64| format!("DEBUG app.{} [{}] done", modules[n as usize % 5], id(n / 5));
+    let rows = rows_of(&Vec::from_iter((0..5 * REQUESTS).map(line)));
+    let [usual, dense] = [false, true].map(|is_dense| seal(&rows, BodyEncoding::Columns, is_dense));
+    let columns = usual.page.describe(&usual.body).unwrap().columns;
+    assert_eq!(Vec::from_iter(columns.iter().map(|column| column.distinct)), [Some(REQUESTS as u32)]);
+    // Indexes in byte planes take over a byte a request, and move-to-front codes nearly nothing.
+    assert!(dense.body.len() + 600 < usual.body.len(), "{} of {}", dense.body.len(), usual.body.len());
+    for needle in [id(77), id(599)[9..30].to_owned()] {
+        let request = search(Needle::text(needle.as_bytes()));
+        let expected = naive_scan(&rows, |_, text| memchr::memmem::find(text, needle.as_bytes()).is_some());
+        assert_eq!((expected.len(), scan(&dense.page, &dense.body, &[0, 1], &request)), (5, expected));
+    }
+}
+
+#[test]
+fn times_are_references_also_if_only_some_rows_have_one() {
+    let rows = rows(4000, u64::MAX, |n| if random(15, n).is_multiple_of(3) { 8 } else { 1 });
+    let dense = seal(&rows, BodyEncoding::Columns, true);
+    assert_eq!(references(&dense), "time time", "the seconds and the milliseconds");
+    assert_eq!(scan(&dense.page, &dense.body, &[0, 1], &ScanRequest::all()), naive_scan(&rows, |_, _| true));
+}
+
 #[test]
 fn sections_are_compressed_with_more_effort() {
     let rows = rows(900, u64::MAX, |_| 0);
@@ -207,17 +247,18 @@ fn golden_page() {
     for part in [&entry, &sealed.body[..], &sealed.search] {
         varint::put_bytes(&mut written, part);
     }
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/dense/golden-references-v1.page");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/dense/golden-references-v2.page");
     if std::env::var_os("TREFOIL_WRITE_GOLDEN").is_some() {
         std::fs::write(&path, &written).unwrap();
     }
     let golden = std::fs::read(path).unwrap();
     assert!(written == golden, "what is written now differs from the golden file");
-    let mut rest = golden.as_slice();
-    let page = Page::take(&mut varint::take_bytes(&mut rest).unwrap()).unwrap();
-    let body = Bytes::copy_from_slice(varint::take_bytes(&mut rest).unwrap());
-    assert_eq!(page.kind(), PageKind::LineReferences);
-    assert_eq!(scan(&page, &body, &[0, 1], &ScanRequest::all()), naive_scan(&rows, |_, _| true));
+    for mut rest in [include_bytes!("golden-references-v1.page").as_slice(), &golden] {
+        let page = Page::take(&mut varint::take_bytes(&mut rest).unwrap()).unwrap();
+        let body = Bytes::copy_from_slice(varint::take_bytes(&mut rest).unwrap());
+        assert_eq!(page.kind(), PageKind::LineReferences);
+        assert_eq!(scan(&page, &body, &[0, 1], &ScanRequest::all()), naive_scan(&rows, |_, _| true));
+    }
 }
 
 /// Directory entry and body of a page whose sections are not compressed, so that damage reaches their decoders.

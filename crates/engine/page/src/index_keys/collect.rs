@@ -2,7 +2,7 @@
 
 use super::key_buckets::KeyBuckets;
 use super::number::{self, DIGITS_MIN};
-use super::runs::{ByteBitmaps, Lines};
+use super::runs::{ByteBitmaps, Lines, has_bit};
 use super::{Class, Kind, LONG, PERIOD_BITS, SHORT, attribute_marks, number_key, period_key};
 use crate::RunSlice;
 use crate::filter::gram::{self, ID_BYTES_MIN};
@@ -21,7 +21,7 @@ const BYTES_PER_PART_KEY: u64 = 64;
 const BYTES_PER_NUMBER_KEY: u64 = 16;
 const BYTES_PER_FRACTION_KEY: u64 = 64;
 /// Size of [`RecentTexts`].
-const RECENT_TEXTS: usize = 256;
+const RECENT_TEXTS: usize = 1024;
 
 /// Keys of which a block gets only as many as its size allows, or none.
 #[derive(Debug)]
@@ -49,7 +49,7 @@ impl<'t> RecentTexts<'t> {
     /// Notes `text`, which is not empty. Returns false only if it was noted before.
     #[inline]
     fn is_new(&mut self, text: &'t [u8]) -> bool {
-        let end = text.last_chunk().map_or(text.len() as u64, |end| u64::from_le_bytes(*end));
+        let end = text.last_chunk().map_or(0, |end| u64::from_le_bytes(*end)) ^ text.len() as u64;
         let slot = end.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (u64::BITS - RECENT_TEXTS.ilog2());
         std::mem::replace(&mut self.0[slot as usize], text) != text
     }
@@ -203,7 +203,7 @@ impl BlockKeys {
         bitmaps.classify(lines.text);
         lines.for_each_run::<ID_BYTES_MIN>(&bitmaps.id_bytes, |line, place| {
             let run = &line[place];
-            if recent_ids.is_new(run) && run.iter().any(u8::is_ascii_digit) {
+            if has_bit(&bitmaps.digits, lines.offset_of(run), run.len()) && recent_ids.is_new(run) {
                 self.add_id(run);
             }
         });

@@ -31,6 +31,11 @@ impl<'t> Lines<'t> {
         self.places().map(move |place| &self.text[place])
     }
 
+    /// Position of `part`, which is a slice of [`Lines::text`].
+    pub fn offset_of(self, part: &[u8]) -> usize {
+        part.as_ptr().addr() - self.text.as_ptr().addr()
+    }
+
     fn places(self) -> impl Iterator<Item = Range<usize>> {
         let mut start = 0;
         let ends = self.ends.iter().map(move |end| *end as usize - self.offset);
@@ -120,6 +125,18 @@ fn for_each_run_of_bits<const LEN_MIN: usize>(bitmap: &[u64], mut visit: impl Fn
             starts &= starts - 1;
         }
     }
+}
+
+/// Whether one of the `len` bits from `start` on is set. The last word of `bitmap` lies behind them.
+#[inline]
+pub fn has_bit(bitmap: &[u64], start: usize, len: usize) -> bool {
+    let mut at = start / WORD_BYTES;
+    let mut ones = bitmap[at] & u64::MAX << (start % WORD_BYTES);
+    while ones == 0 && WORD_BYTES * (at + 1) < start + len {
+        at += 1;
+        ones = bitmap[at];
+    }
+    WORD_BYTES * at + (ones.trailing_zeros() as usize) < start + len
 }
 
 fn next_zero(bitmap: &[u64], from: usize) -> usize {

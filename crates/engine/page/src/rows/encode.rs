@@ -72,8 +72,11 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Res
         return encode_spans_with_summary(rows);
     }
     let RowBuffer { ts_ns, lengths, text, metadata, .. } = rows;
-    let mut writer = SectionWriter::default();
+    let mut writer = SectionWriter::new(options.is_dense);
     writer.bytes.reserve(text.len() / COMPRESSION_RATIO);
+    if options.is_dense {
+        writer.add(Tag::DENSE, 0, |_| Ok(Codec::None))?;
+    }
     let samples = (signal == Signal::Sample && encoding != BodyEncoding::Text)
         .then(|| sample::encode(rows.runs().map(|run| (run.ts_ns, run.bodies()))));
     match &samples {
@@ -236,7 +239,7 @@ fn write_lines(
     writer: &mut SectionWriter,
 ) -> Result<bool> {
     if let Some(encoded) = encoded {
-        let mut columns = SectionWriter::default();
+        let mut columns = writer.sibling();
         columns.bytes.reserve(text.len() / COMPRESSION_RATIO);
         columns.add(BODIES_TAG, text.len(), |_| Ok(Codec::Columns))?;
         encoded.write(&mut columns)?;

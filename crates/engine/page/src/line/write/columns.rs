@@ -10,7 +10,7 @@ use super::dictionary::Dictionary;
 use super::hex::HexPacker;
 use super::integers::IntegerColumn;
 use super::streams::StreamWriter;
-use super::tokenizer::TokenizerMode;
+use super::tokenizer::{TokenizerMode, is_uuid, tokenize_digits};
 use crate::filter::gram::ID_BYTES_MIN;
 use crate::line::layout::DEPTH_MAX;
 use crate::line::layout::alphabet::{Alphabet, AlphabetBuilder};
@@ -132,7 +132,7 @@ impl Encoder<'_> {
         if has_fixed_len && let Some(encoding) = self.encode_hex(values) {
             return encoding;
         }
-        if depth < DEPTH_MAX && values.len() >= TABLE_VALUES_MIN {
+        if depth < DEPTH_MAX && values.len() >= TABLE_VALUES_MIN && !are_opaque(text, values) {
             let is_like_line = |value: &Span| memchr::memchr2(b' ', b'=', value.bytes_in(text)).is_some();
             let has_lines = values.iter().take(PROBE_VALUES).any(is_like_line);
             let mode = if has_lines { TokenizerMode::Words } else { TokenizerMode::Digits };
@@ -205,7 +205,10 @@ impl Encoder<'_> {
     }
 
     fn write_dictionary(&mut self, entries: &[Span], indexes: &[u32]) -> ColumnEncoding {
-        let coding = IndexCoding::byte_planes(entries.len());
+        let coding = match self.rows {
+            Some(_) => IndexCoding::choose_for_dictionary(indexes, entries.len()),
+            None => IndexCoding::byte_planes(entries.len()),
+        };
         let encoded = coding.encode(indexes);
         let indexes = self.streams.add_parts(StreamClass::Numbers, encoded, indexes.len());
         let (lengths, words) = self.write_words(entries);
@@ -254,6 +257,17 @@ impl Encoder<'_> {
         }
         self.streams.add(StreamClass::Words, words)
     }
+}
+
+/// Whether the first `values` have no parts that are worth columns: most are UUIDs, or each is a single id.
+fn are_opaque(text: &[u8], values: &[Span]) -> bool {
+    let first = || values.iter().take(PROBE_VALUES).map(|value| value.bytes_in(text));
+    let is_one_id = |value: &[u8]| {
+        value.iter().all(u8::is_ascii_alphanumeric)
+            && !value.iter().all(u8::is_ascii_digit)
+            && tokenize_digits(value).first().is_some_and(|part| part.len as usize == value.len())
+    };
+    first().filter(|value| is_uuid(value)).count() * 2 > first().count() || first().all(is_one_id)
 }
 
 /// Values of a dictionary or raw column, read back from its streams.

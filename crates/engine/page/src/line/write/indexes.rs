@@ -7,6 +7,9 @@ use crate::line::layout::index_coding::{ESCAPE_CODE, IndexCoding, LIST_LEN, Move
 /// codes.
 const PLANES_ONLY_COUNT_MAX: usize = 48;
 
+/// Largest size of move-to-front codes for a dictionary, as a percentage of its byte planes.
+const DICTIONARY_WORTH_PERCENT: u64 = 75;
+
 /// Indexes that are encoded both ways to choose a coding.
 const SAMPLE_LEN: usize = 2048;
 
@@ -24,6 +27,17 @@ impl IndexCoding {
     /// The better coding for `indexes` below `count`, of which each occurs for the first time in ascending
     /// order. Move-to-front coding is better where indexes are used again soon.
     pub fn choose(indexes: &[u32], count: usize) -> Self {
+        Self::choose_within(indexes, count, 100)
+    }
+
+    /// Like [`IndexCoding::choose`], for a dictionary of a dense page. A query often needs only a few of its indexes, which
+    /// move-to-front coding cannot decode alone.
+    pub fn choose_for_dictionary(indexes: &[u32], count: usize) -> Self {
+        Self::choose_within(indexes, count, DICTIONARY_WORTH_PERCENT)
+    }
+
+    /// Move-to-front coding if it takes at most `percent` of the bits of byte planes.
+    fn choose_within(indexes: &[u32], count: usize, percent: u64) -> Self {
         let planes = Self::byte_planes(count);
         let move_to_front = match planes {
             Self::BytePlanes(width) if count > PLANES_ONLY_COUNT_MAX => Self::MoveToFront(width),
@@ -31,7 +45,7 @@ impl IndexCoding {
         };
         let sample = indexes.get(..SAMPLE_LEN).unwrap_or(indexes);
         let bits = |coding: Self| entropy_bits(&coding.encode(sample), sample.len());
-        if bits(move_to_front) <= bits(planes) { move_to_front } else { planes }
+        if bits(move_to_front) * 100 <= bits(planes) * percent { move_to_front } else { planes }
     }
 
     /// Encodes `indexes`.

@@ -9,6 +9,7 @@
 //! | a table whose only slots are references, so that zstd sees all else in one piece | `08:43:19.125 INFO trace=5b8aa5a2d2c872e8 paid` |
 
 use super::Encoder;
+use super::compare::is_equal;
 use super::streams::StreamWriter;
 use crate::codec;
 use crate::line::layout::reference::{
@@ -32,6 +33,11 @@ const SOURCES_MAX: usize = 4;
 const COLUMNS_MAX: usize = 32;
 /// Another way is taken if it needs at most this percentage of the bytes, because references take longer to read.
 const WORTH_PERCENT: usize = 90;
+/// The usual encoding is first tried on this fraction of the values, if these are [`SAMPLE_VALUES_MIN`] or more.
+const SAMPLE_SHARE: usize = 8;
+const SAMPLE_VALUES_MIN: usize = 128;
+/// It is not tried on all values if it seems to take this many times the bytes. A sample compresses worse than the whole.
+const CLEAR_RATIO: usize = 4;
 /// Least number of texts for each template of a table of references, in percent. A search takes time for each template.
 const TEXTS_PER_TEMPLATE_PERCENT: usize = 150;
 
@@ -57,16 +63,26 @@ impl<'a> Rows<'a> {
         self.lines.partition_point(|line| line.start <= value.start).saturating_sub(1)
     }
 
-    fn time_of(self, value: Span) -> i64 {
-        self.sources.ts_ns.get(self.row_of(value)).copied().unwrap_or(0)
+    /// Each of `values`, which ascend, with its row.
+    fn with_rows(self, values: &[Span]) -> impl Iterator<Item = (Span, usize)> {
+        let mut row = 0;
+        values.iter().map(move |value| {
+            let begins_before =
+                |row: usize| self.lines.get(row).is_some_and(|line| line.start <= value.start);
+            // In the long columns, each row has a value.
+            if begins_before(row + 1) {
+                row = if begins_before(row + 2) { self.row_of(*value) } else { row + 1 };
+            }
+            (*value, row)
+        })
     }
 
-    fn metadata_of(self, value: Span) -> LabelsRef<'a> {
-        self.sources.metadata.get(self.row_of(value)).copied().unwrap_or(LabelsRef::EMPTY)
+    fn metadata_of(self, row: usize) -> LabelsRef<'a> {
+        self.sources.metadata.get(row).copied().unwrap_or(LabelsRef::EMPTY)
     }
 
     /// Replaces `found` by the parts of the text at `span` that may be references, ascending and without overlap.
-    fn find(self, text: &[u8], span: Span, found: &mut Vec<(Span, SlotKey<'a>)>) {
+    fn find(self, text: &[u8], (span, row): (Span, usize), found: &mut Vec<(Span, SlotKey<'a>)>) {
         found.clear();
         let bytes = span.bytes_in(text);
         let at = |start: usize, len: usize| Span { start: span.start + start as u32, len: len as u32 };
@@ -78,7 +94,7 @@ impl<'a> Rows<'a> {
         // The word filter requires that no word of letters is split.
         let is_edge =
             |at: Option<usize>| !at.and_then(|at| bytes.get(at)).is_some_and(u8::is_ascii_alphanumeric);
-        for (name, id) in self.metadata_of(span).pairs().filter(|(_, id)| is_id(id)).take(SOURCES_MAX) {
+        for (name, id) in self.metadata_of(row).pairs().filter(|(_, id)| is_id(id)).take(SOURCES_MAX) {
             let starts = memchr::memmem::find_iter(bytes, id).take(SOURCES_MAX);
             let whole =
                 starts.filter(|start| is_edge(start.checked_sub(1)) && is_edge(Some(start + id.len())));
@@ -150,13 +166,19 @@ impl Encoder<'_> {
         values: &[Span],
         depth: usize,
     ) -> ColumnEncoding {
-        let other = if values.len() >= VALUES_MIN {
+        let differ =
+            || values.iter().any(|value| !is_equal(value.bytes_in(self.text), values[0].bytes_in(self.text)));
+        let other = if values.len() >= VALUES_MIN && differ() {
             self.try_encoding(|encoder| encoder.encode_references(rows, values, depth))
         } else {
             None
         };
         let Some(other) = other else { return self.encode_values(values, depth) };
-        let usual = self.try_encoding(|encoder| Some(encoder.encode_values(values, depth)));
+        let mut try_usual = |values| self.try_encoding(|encoder| Some(encoder.encode_values(values, depth)));
+        let sample = &values[..values.len() / SAMPLE_SHARE];
+        let is_clear = sample.len() >= SAMPLE_VALUES_MIN
+            && try_usual(sample).is_some_and(|usual| usual.bytes * SAMPLE_SHARE >= other.bytes * CLEAR_RATIO);
+        let usual = if is_clear { None } else { try_usual(values) };
         let best = usual.filter(|usual| other.bytes * 100 > usual.bytes * WORTH_PERCENT).unwrap_or(other);
         self.streams.append(best.streams);
         self.literals.extend_from_slice(&best.literals);
@@ -199,8 +221,8 @@ impl Encoder<'_> {
 
     fn write_rows(&mut self, rows: Rows<'_>, values: &[Span]) -> StreamId {
         let (mut differences, mut last) = (Vec::new(), 0);
-        if values.iter().enumerate().any(|(at, value)| rows.row_of(*value) != at) {
-            for row in values.iter().map(|value| rows.row_of(*value)) {
+        if rows.with_rows(values).enumerate().any(|(at, (_, row))| row != at) {
+            for (_, row) in rows.with_rows(values) {
                 varint::put(&mut differences, (row - std::mem::replace(&mut last, row)) as u64);
             }
         }
@@ -212,7 +234,10 @@ impl Encoder<'_> {
     pub fn write_reference_table(&mut self, rows: Rows<'_>, texts: &[Span], depth: usize) -> Option<Table> {
         let (text, mut found) = (self.text, Vec::new());
         let has_parts = |span: &Span| {
-            rows.find(text, *span, &mut found);
+            if (span.len as usize) <= CLOCK_LEN {
+                return false;
+            }
+            rows.find(text, (*span, rows.row_of(*span)), &mut found);
             // A text that consists of a single reference does not count. It would become the value of the only slot, and be
             // passed to this function again.
             found.first().is_some_and(|(part, _)| part != span)
@@ -222,9 +247,9 @@ impl Encoder<'_> {
         }
         let templates_max = (texts.len() * 100 / TEXTS_PER_TEMPLATE_PERCENT).min(TEMPLATES_MAX);
         let mut builder = ReferenceTableBuilder::default();
-        for span in texts {
-            rows.find(text, *span, &mut found);
-            builder.add(text, *span, &found);
+        for (span, row) in rows.with_rows(texts) {
+            rows.find(text, (span, row), &mut found);
+            builder.add(text, span, &found);
             if builder.templates.len() > templates_max || builder.columns.len() > COLUMNS_MAX {
                 return None;
             }
@@ -289,12 +314,13 @@ fn probe(values: &[Span]) -> impl Iterator<Item = Span> {
 /// Name of the metadata that all `values` repeat.
 fn metadata_name<'a>(text: &[u8], rows: Rows<'a>, values: &[Span]) -> Option<&'a str> {
     let first = values.first()?;
-    let (name, _) = rows.metadata_of(*first).iter().find(|(_, id)| id.as_bytes() == first.bytes_in(text))?;
-    let is_repeated = |value: &Span| {
+    let (name, _) =
+        rows.metadata_of(rows.row_of(*first)).iter().find(|(_, id)| id.as_bytes() == first.bytes_in(text))?;
+    let is_repeated = |(value, row): (Span, usize)| {
         let pair = (name.as_bytes(), value.bytes_in(text));
-        is_id(pair.1) && rows.metadata_of(*value).pairs().any(|other| other == pair)
+        is_id(pair.1) && rows.metadata_of(row).pairs().any(|other| other == pair)
     };
-    values.iter().all(is_repeated).then_some(name)
+    rows.with_rows(values).all(is_repeated).then_some(name)
 }
 
 /// Format of `values`, if all are times of day.
@@ -334,7 +360,7 @@ fn time_offsets(text: &[u8], rows: Rows<'_>, values: &[Span], format: TimeFormat
     let tick_ns = format.tick_ns();
     let period = format.period();
     let mut restored = Vec::new();
-    let offset_of = |value: &Span| {
+    let offset_of = |(value, row): (Span, usize)| {
         let bytes = value.bytes_in(text);
         let ticks = match format.style {
             TimeStyle::Clock { .. } => parse_clock(bytes)?.1 / tick_ns,
@@ -342,7 +368,7 @@ fn time_offsets(text: &[u8], rows: Rows<'_>, values: &[Span], format: TimeFormat
         };
         restored.clear();
         format.write(ticks, &mut restored);
-        (restored == bytes).then(|| offset(rows.time_of(*value), ticks))
+        (restored == bytes).then(|| offset(rows.sources.ts_ns.get(row).copied().unwrap_or(0), ticks))
     };
-    values.iter().map(offset_of).collect()
+    rows.with_rows(values).map(offset_of).collect()
 }

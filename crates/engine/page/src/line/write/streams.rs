@@ -125,6 +125,10 @@ impl StreamWriter {
         for (tag, content, part_ends) in shared.iter().filter(|(_, content, _)| !content.is_empty()) {
             match *tag {
                 SMALL_TAG => out.add_parts(*tag, content, part_ends.iter().copied())?,
+                // More effort gains nearly nothing here, where most bytes are random ids.
+                WORDS_TAG => out.add(*tag, content.len(), |out| {
+                    codec::compress_words(content, part_ends.iter().copied(), out)
+                })?,
                 tag => out.add_bytes(tag, content)?,
             }
         }

@@ -5,10 +5,11 @@
 //! [trie](super::trie). All three find the same template and values.
 //!
 //! Slots share a column if the same bytes stand in front of their values. So all values behind `"status":`
-//! lie in one column, in whatever template they occur.
+//! lie in one column, in whatever template they occur. UUIDs in plain text share a column whatever stands in
+//! front of them, because the id of a request recurs behind the names of many modules.
 
 use super::template_matcher::{BATCH_LEN, BatchMatch, TemplateMatcher};
-use super::tokenizer::TokenizerMode;
+use super::tokenizer::{TokenizerMode, is_uuid};
 use super::trie::{Cursor, RandomState, Trie};
 use crate::line::layout::span::Span;
 use crate::line::layout::table::Templates;
@@ -19,7 +20,9 @@ use std::cell::RefCell;
 /// Number of lines after which the builder checks whether lines share templates.
 const PROBE_LINES: usize = 2000;
 /// Least number of lines for each template. With fewer, a page is better off as text.
-const LINES_PER_TEMPLATE: usize = 4;
+const LINES_PER_TEMPLATE: usize = 3;
+/// The same among the first [`PROBE_LINES`], where most templates occur for the first time.
+const PROBE_LINES_PER_TEMPLATE: usize = 2;
 /// Checks for the values of a column: number of values, and most templates that they may have by then.
 const VALUE_PROBES: [(usize, usize); 2] = [(96, 80), (512, 300)];
 /// Bytes in front of a value by which its column is chosen.
@@ -103,7 +106,7 @@ impl<'t> TableBuilder<'t> {
                 (done..self.template_ids.len()).contains(&rows) && templates > templates_max
             };
             let has_many_templates = match depth {
-                0 => fails_probe(PROBE_LINES, PROBE_LINES / LINES_PER_TEMPLATE),
+                0 => fails_probe(PROBE_LINES, PROBE_LINES / PROBE_LINES_PER_TEMPLATE),
                 _ => VALUE_PROBES.iter().any(|(values, templates_max)| fails_probe(*values, *templates_max)),
             };
             if has_many_templates || templates > templates_max || self.columns.len() > COLUMNS_MAX {
@@ -177,7 +180,7 @@ impl<'t> TableBuilder<'t> {
             let (node, mut target) = (step.reached.node, step.reached.target);
             if step.reached.is_new {
                 match step.value {
-                    Some(_) => self.assign_column(node),
+                    Some(value) => self.assign_column(node, value),
                     None => self.assign_template(node),
                 }
                 target = self.trie.node(node).map_or(0, |node| node.target);
@@ -207,9 +210,9 @@ impl<'t> TableBuilder<'t> {
         self.trie.set_target(last_node, template, 0);
     }
 
-    /// Chooses the column for the values behind the new node `node`, or adds one.
+    /// Chooses the column for the values behind the new node `node`, of which `value` is the first, or adds one.
     #[cold]
-    fn assign_column(&mut self, node: u32) {
+    fn assign_column(&mut self, node: u32, value: Span) {
         let mut path = self.trie.path_up(node);
         let literal = path.next().map_or(&[][..], |node| node.literal.bytes_in(self.text));
         let mut previous = path.peekable();
@@ -219,7 +222,12 @@ impl<'t> TableBuilder<'t> {
             0
         };
         let literal_end = literal.get(literal.len().saturating_sub(COLUMN_KEY_BYTES)..).unwrap_or(&[]);
-        let key = xxhash_rust::xxh3::xxh3_64_with_seed(literal_end, seed);
+        let is_field = matches!(literal.last(), Some(b'=' | b'"'));
+        let key = if !is_field && is_uuid(value.bytes_in(self.text)) {
+            u64::from(value.len)
+        } else {
+            xxhash_rust::xxh3::xxh3_64_with_seed(literal_end, seed)
+        };
         let repetition = previous.filter(|node| node.column_key == key).count().min(REPEATED_KEY_COLUMNS);
         let next_column = self.columns.len() as u32;
         let repeated_key = key.wrapping_add((repetition as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15));

@@ -318,6 +318,14 @@ fn word_around_digit(text: &[u8], start_min: usize, digit: usize) -> (Range<usiz
     (start..value_end, word_end)
 }
 
+/// Whether `value` has the shape of a UUID, perhaps behind a short prefix such as `req-`.
+pub fn is_uuid(value: &[u8]) -> bool {
+    const LEN: usize = 36;
+    const PREFIX_LEN_MAX: usize = 8;
+    let has_dashes = |uuid: &[u8; LEN]| [8, 13, 18, 23].iter().all(|at| uuid[*at] == b'-');
+    value.len() <= LEN + PREFIX_LEN_MAX && value.last_chunk().is_some_and(has_dashes)
+}
+
 /// Whether a run of letters and digits is one value: a number, or mixed like an id.
 fn is_id(run: &[u8]) -> bool {
     let digits = run.iter().filter(|byte| byte.is_ascii_digit()).count();

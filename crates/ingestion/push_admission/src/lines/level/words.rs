@@ -94,8 +94,18 @@ impl Search<'_> {
     fn run(&mut self) -> bool {
         match self.line.len().checked_sub(BLOCK + 1) {
             Some(last) => {
+                for start in (0..last).step_by(BLOCK) {
+                    if !self.search_block(start) {
+                        return false;
+                    }
+                    // Most levels stand near the start. Only a field can still change the result.
+                    if self.found.is_some() {
+                        let (line, from) = (self.line, start + BLOCK);
+                        return memchr::memchr_iter(b'=', &line[from + 1..]).all(|at| self.check(from + at));
+                    }
+                }
                 // The last block may overlap the one before it: checking a position twice changes nothing.
-                (0..last).step_by(BLOCK).all(|start| self.search_block(start)) && self.search_block(last)
+                self.search_block(last)
             }
             None => {
                 let is_candidate = |pair: &[u8]| {
