@@ -11,6 +11,8 @@ use std::sync::Arc;
 
 /// Maximum number of body keys that are looked up in filters, each of which is wrong in one of 256 cases.
 const PROBED_KEYS_MAX: usize = 256;
+/// Maximum number of literals of an expression that are searched one by one. With more, its texts in lower case are searched.
+const SEARCHED_LITERALS_MAX: usize = 4;
 
 /// A prepared predicate.
 #[derive(Clone, Debug)]
@@ -86,6 +88,27 @@ impl PreparedRegex {
             is_unanchored: literals::is_unanchored(regex),
         }
     }
+
+    /// Few texts without which the expression cannot match; `None` if none are known.
+    pub fn required_texts(&self) -> Option<RequiredTexts<'_>> {
+        match self
+            .literals
+            .as_ref()
+            .map(Literals::all)
+            .filter(|literals| literals.len() <= SEARCHED_LITERALS_MAX)
+        {
+            Some(any_of) => Some(RequiredTexts { any_of, is_lowercase: false }),
+            None => Some(RequiredTexts { any_of: self.lowercase_texts.as_ref()?, is_lowercase: true }),
+        }
+    }
+}
+
+/// Texts of which each match of an expression contains at least one.
+#[derive(Clone, Copy, Debug)]
+pub struct RequiredTexts<'r> {
+    pub any_of: &'r [Vec<u8>],
+    /// Whether the texts are in lower case, and a match may have them in any case.
+    pub is_lowercase: bool,
 }
 
 /// Filter keys by which a page can be ruled out. A matching row has all keys of at least one alternative.

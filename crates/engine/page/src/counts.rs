@@ -14,18 +14,18 @@ mod table;
 pub use accumulator::CountAccumulator;
 pub use encode::encode;
 pub use query::CountQuery;
-pub use table::CountTable;
+pub use table::{CountTable, take_texts};
 
-const MINUTE_NS: i64 = 60_000_000_000;
+pub const MINUTE_NS: i64 = 60_000_000_000;
 
 /// Allowed widths of cells in minutes, ascending. Each is a multiple of the one before.
-const WIDTHS: [i64; 5] = [1, 5, 15, 60, 360];
+pub const WIDTHS: [i64; 5] = [1, 5, 15, 60, 360];
 
 /// Maximum number of levels of a page. Pages with more values of `detected_level` have no counts.
-const LEVELS_MAX: usize = 15;
+pub const LEVELS_MAX: usize = 15;
 
 /// Maximum number of metadata names of a page. Pages with more have no counts.
-const NAMES_MAX: usize = 256;
+pub const NAMES_MAX: usize = 256;
 
 #[cfg(test)]
 mod tests;

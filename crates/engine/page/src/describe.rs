@@ -97,7 +97,8 @@ impl PageDescription {
         match tag {
             Tag::FILTER => return "filter".to_owned(),
             Tag::WORD_FILTER => return "word filter".to_owned(),
-            Tag::COUNTS => return "counts".to_owned(),
+            Tag::COUNTS | Tag::BLOCK_COUNTS => return "counts".to_owned(),
+            Tag::TEMPLATE_INDEX => return "template index".to_owned(),
             _ => {}
         }
         if let Some((_, name, _)) = SECTIONS.iter().find(|(number, ..)| *number == tag.number()) {

@@ -9,12 +9,14 @@
 //! | `rows` | times, lengths and metadata of rows of any signal; scanning |
 //! | `line`, `sample`, `span` | bodies of the signals |
 //! | `summary`, `filter`, `counts` | hashes, filters and row counts, which avoid reading pages |
+//! | `template_index`, `block_sections` | the templates and the counts of all pages of a block |
 //! | `hidden_rows` | rows that scans and counts leave out |
 //! | `index_keys` | keys of rows and requests, which avoid opening blocks |
 //! | `dense` | pages of old blocks |
 //! | `section`, `codec`, `planes`, `tag` | stored form of columns |
 
 mod bitmap;
+mod block_sections;
 mod cached_page;
 mod codec;
 mod condition;
@@ -38,11 +40,13 @@ mod section;
 mod span;
 mod summary;
 mod tag;
+mod template_index;
 mod time_search;
 mod untrusted;
 mod value_ids;
 mod version_check;
 
+pub use block_sections::{add_block_sections, read_block_counts};
 pub use cached_page::CachedPage;
 pub use codec::Codec;
 pub use counts::{CountAccumulator, CountQuery, CountTable};
@@ -60,5 +64,6 @@ pub use scan_request::ScanRequest;
 pub use sealed::{SealedPage, seal, seal_as, seal_with};
 pub use section::{Section, Tag};
 pub use summary::is_read_by_key;
+pub use template_index::{RunMatch, TemplateIndex, TemplateIndexBuilder, TemplateMatches, has_templates};
 pub use untrusted::decode_untrusted;
 pub use version_check::VersionCheck;

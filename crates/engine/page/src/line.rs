@@ -25,6 +25,7 @@ pub use fields::{FieldTester, ProjectedLines, RangeFilter};
 pub use layout::reference::TimeFormat;
 pub use layout::streams::{ALPHABETS_TAG, is_section, long_stream_index};
 pub use read::{ColumnStats, Reader, RowValues, TemplateStats};
+pub use search::AnchorPlaces;
 pub use write::{EncodedLines, RowSources, encode, encode_with};
 
 #[cfg(test)]

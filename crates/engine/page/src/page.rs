@@ -1,7 +1,7 @@
 //! Page: its entry in the directory of a block, and how to read it.
 
 use crate::cached_page::CachedPage;
-use crate::codec::{self, DECODED_BYTES_MAX};
+use crate::codec::DECODED_BYTES_MAX;
 use crate::condition::Filters;
 use crate::counts::{CountQuery, CountTable};
 use crate::filter::Filter;
@@ -156,7 +156,8 @@ impl Page {
 
     /// Whether [`Page::may_match`] can tell more about `request` than the directory entry.
     pub fn has_filters_for(&self, request: &ScanRequest) -> bool {
-        request.can_use_filters_of(self.summary.is_none()) && self.search_len() > 0
+        request.can_use_filters_of(self.summary.is_none())
+            && self.sections.iter().any(|section| request.can_use_filter(section.tag))
     }
 
     /// Whether the filters of the page permit that a row matches `request`. `search` is the page's part of the search region.
@@ -177,6 +178,12 @@ impl Page {
             }
         }
         Ok(request.may_match(&filters))
+    }
+
+    /// Whether only the texts of this page's rows, and not their metadata, can fulfil the conditions on texts of `request`.
+    pub fn is_searched_by_text_alone(&self, request: &ScanRequest) -> bool {
+        request.conditions().iter().all(|condition| condition.record().is_none())
+            || !rows::has_attributes(&self.sections)
     }
 
     /// Filters with only the facts that the directory entry has.
@@ -242,12 +249,7 @@ impl Page {
     pub fn read_counts(&self, stored: &[u8]) -> Result<CountTable> {
         let section = self.sections.iter().find(|section| section.tag == Tag::COUNTS);
         let section = section.ok_or_else(|| Error::bug("page without counts"))?;
-        if section::checksum(stored) != section.checksum {
-            return Err(Error::corrupt("counts: wrong checksum"));
-        }
-        let mut raw = Vec::new();
-        codec::decompress(section.codec, stored, section.raw_len as usize, &mut raw)?;
-        CountTable::read(&raw, &self.run_rows)
+        CountTable::read(&section.decode(stored)?, &self.run_rows)
     }
 
     /// Prepares to answer `request` from row counts; `None` if rows must be read. Without `table`, only the number of rows of

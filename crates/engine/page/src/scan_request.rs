@@ -6,6 +6,7 @@ use crate::key_hash::WantedKeys;
 use crate::line::{FieldTester, RangeFilter};
 use crate::required_bytes::RequiredBytes;
 use crate::section::Tag;
+use crate::template_index::TemplateQuery;
 use model::{Direction, FieldProjection, Predicate, Projection, Reduction, SpanFields, TimeGrid, TimeRange};
 use std::ops::Range;
 use std::sync::{Arc, OnceLock};
@@ -38,11 +39,24 @@ struct PreparedPredicates {
     filter_probes: Vec<FilterProbe>,
     /// Computed for the first page with a summary, because a request may have a million keys.
     wanted_keys: OnceLock<Vec<WantedKeys>>,
+    /// Computed for the first block with a template index, with whether it is worth reading one.
+    template_query: OnceLock<(TemplateQuery, bool)>,
 }
 
 impl PreparedPredicates {
     fn new(conditions: Vec<Condition>, filter_probes: Vec<FilterProbe>) -> Self {
-        Self { conditions, filter_probes, wanted_keys: OnceLock::new() }
+        Self { conditions, filter_probes, wanted_keys: OnceLock::new(), template_query: OnceLock::new() }
+    }
+
+    fn template_query(&self) -> &(TemplateQuery, bool) {
+        self.template_query.get_or_init(|| {
+            let texts = self.conditions.iter().filter(|condition| matches!(condition, Condition::Text(_)));
+            // Few pages have an id, and their filters find them.
+            let has_id = texts.filter_map(Condition::filter_probe).any(|probe| probe.has_ids());
+            let query = TemplateQuery::new(&self.conditions);
+            let is_useful = query.is_useful() && !has_id;
+            (query, is_useful)
+        })
     }
 }
 
@@ -135,6 +149,16 @@ impl ScanRequest {
         let conditions = self.conditions().iter().filter(is_open).cloned().collect();
         let prepared = PreparedPredicates::new(conditions, Vec::new());
         Self { prepared: Arc::new(prepared), ..self.clone() }
+    }
+
+    /// The same request for rows that are known to match its conditions on texts.
+    #[must_use]
+    pub fn without_text_conditions(&self) -> Self {
+        let others = self.conditions().iter().filter(|condition| !matches!(condition, Condition::Text(_)));
+        Self {
+            prepared: Arc::new(PreparedPredicates::new(others.cloned().collect(), Vec::new())),
+            ..self.clone()
+        }
     }
 
     /// The same request with another projection and without a reduction.
@@ -233,6 +257,16 @@ impl ScanRequest {
     /// Whether filters can rule out pages, given whether they contain the keys of bodies.
     pub(crate) fn can_use_filters_of(&self, has_body_keys: bool) -> bool {
         self.prepared.filter_probes.iter().any(|probe| has_body_keys || !probe.has_body_keys)
+    }
+
+    /// Whether a template index can rule out pages that their filters cannot.
+    pub fn can_use_templates(&self) -> bool {
+        self.prepared.template_query().1
+    }
+
+    /// The conditions on texts, prepared for a template index.
+    pub(crate) fn template_query(&self) -> &TemplateQuery {
+        &self.prepared.template_query().0
     }
 
     /// Keys of each condition on the keys of bodies.

@@ -17,6 +17,11 @@ impl Tag {
     /// Row counts by run, time cell and level.
     pub const COUNTS: Self = Self(3 << 2 | Self::IN_SEARCH | Self::OPTIONAL);
 
+    /// Row counts of all pages of a block, instead of their [`Tag::COUNTS`].
+    pub const BLOCK_COUNTS: Self = Self(4 << 2 | Self::IN_SEARCH | Self::OPTIONAL);
+    /// Templates of the lines of all pages of a block.
+    pub const TEMPLATE_INDEX: Self = Self(5 << 2 | Self::IN_SEARCH | Self::OPTIONAL);
+
     /// Empty section that marks a dense page.
     pub const DENSE: Self = Self::optional(27);
 
@@ -38,6 +43,11 @@ impl Tag {
     /// Whether the section is in the block's search region and not in the page's body.
     pub fn in_search(self) -> bool {
         self.0 & Self::IN_SEARCH != 0
+    }
+
+    /// Whether the section describes the whole block, and not the page that lists it.
+    pub fn is_of_block(self) -> bool {
+        matches!(self, Self::BLOCK_COUNTS | Self::TEMPLATE_INDEX)
     }
 
     /// Whether readers that do not know the section may ignore it.

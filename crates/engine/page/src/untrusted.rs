@@ -1,11 +1,12 @@
 //! Decodes arbitrary bytes as a page, for fuzz targets and tests.
 
 use crate::cached_page::CachedPage;
-use crate::counts::{CountAccumulator, CountTable};
+use crate::counts::{CountAccumulator, CountQuery, CountTable};
 use crate::page::Page;
 use crate::rows::RunSummary;
 use crate::scan_request::ScanRequest;
 use crate::section::PageBody;
+use crate::template_index::TemplateIndex;
 use bytes::Bytes;
 use model::fields::{Comparisons, LineFormat, NumberReader, PatternPiece, TestedField};
 use model::go_regex::GoRegex;
@@ -52,6 +53,7 @@ pub fn decode_untrusted(mut bytes: &[u8]) {
         let _ = page.count_query(Some(&table), &request).and_then(|query| query.add(runs, &mut counts));
         let _ = counts.into_rows();
     }
+    search_template_index(&parts[0], page.run_rows.len(), key);
     scan(&some_runs, &[], &ScanRequest::all());
     let floats =
         ScanRequest::new(TimeRange::new(-5, i64::MAX), &[], Projection { body: true, metadata: false });
@@ -59,6 +61,19 @@ pub fn decode_untrusted(mut bytes: &[u8]) {
     // Floats are decoded only when they are used.
     for (_, rows) in page.scan_body(&body, &runs, &[], &floats, &ScanStats::default()).unwrap_or_default() {
         let _ = rows.floats();
+    }
+}
+
+/// Reads `raw` as the template index of two pages with `runs` runs each, and counts its matches.
+fn search_template_index(raw: &Bytes, runs: usize, key: model::filter::BodyKey) {
+    let Ok(index) = TemplateIndex::read(raw, [runs; 2].into_iter()) else { return };
+    let stats = RunStats { min_ns: i64::MIN, max_ns: i64::MAX, rows: 1, bytes: 0 };
+    for matches in search_requests(key).iter().filter_map(|request| index.search(request).ok()) {
+        matches.of_run(1, 0, TimeRange::ALL);
+        let (table, request) = (matches.counts(0), count_request());
+        let runs = (0..runs as u32).map(|run| (run, stats, 0));
+        CountQuery::new(table.as_ref(), &request)
+            .and_then(|query| query.add(runs, &mut CountAccumulator::new(&request)));
     }
 }
 

@@ -4,7 +4,7 @@
 //! footer. The functions here work on bytes and do not access the bucket. To read rows, the caller
 //!
 //! 1. fetches the tail ([`BlockMeta::tail_range`]) once and passes it to [`Block::open`];
-//! 2. calls [`Block::plan`], which lists the pages to read. If [`ScanPlan::needs_filters`] is set, the caller
+//! 2. calls [`Block::plan`], which lists the pages to read, and for a search [`Block::decide_by_templates`]. If [`ScanPlan::needs_filters`] is set, the caller
 //!    fetches [`Block::planned_search_range`] and passes it to [`Block::prune`], which removes pages without
 //!    matching rows;
 //! 3. for selections that only count rows, calls [`Block::count_pages`] and [`Block::count_block`], which
@@ -21,6 +21,7 @@ mod run_table;
 mod scan;
 mod slices;
 mod tail;
+mod templates;
 
 pub(crate) use build::object_name;
 pub use build::{BlockBuilder, BlockOptions, SortedRows, build};
@@ -34,6 +35,7 @@ pub use scan::{PagePlan, PlannedRun, ScanPlan, SearchRegions};
 pub(crate) use slices::SlicePlanner;
 pub(crate) use tail::with_received_min;
 pub use tail::{FOOTER_BYTES, Layout, tail_len, tail_parts};
+pub use templates::DecidedPages;
 
 /// Maximum bytes of labels in a block, far below the limit of its index.
 pub(crate) const LABEL_BYTES_MAX: usize = 32 << 20;

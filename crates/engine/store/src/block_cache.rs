@@ -11,7 +11,7 @@ use config::MemoryPlan;
 use hashbrown::HashSet;
 use index::keys::{LabelSummary, PartMeta};
 use model::ScanStats;
-use page::{CachedPage, ScanRequest};
+use page::{CachedPage, ScanRequest, TemplateIndex};
 use parking_lot::Mutex;
 use quick_cache::sync::{Cache, DefaultLifecycle};
 use quick_cache::{DefaultHashBuilder, OptionsBuilder};
@@ -39,6 +39,9 @@ const KEY_SHARE: u64 = 8;
 /// The positions of hidden rows get this fraction (1/16) of the memory for filters.
 const VERDICT_SHARE: u64 = 16;
 
+/// Template indexes get this fraction (1/4) of the memory for tables.
+const TEMPLATE_SHARE: u64 = 4;
+
 /// Cache of blocks, filters and pages. Concurrent queries for one block fetch it once. Clones share the
 /// cache.
 #[derive(Clone, Debug)]
@@ -47,6 +50,8 @@ pub struct BlockCache {
     blocks: Arc<Cache<String, Arc<Block>, ByteWeighter>>,
     /// Filters and counts of all pages of a block, or only their filters of words.
     filters: Arc<Cache<FilterKey, SearchRegions, ByteWeighter>>,
+    /// Template indexes by the names of their blocks.
+    templates: Arc<Cache<Arc<str>, Arc<TemplateIndex>, ByteWeighter>>,
     pages: Arc<Cache<PageKey, WeighedPage, ByteWeighter>>,
     /// Directories, segments and label summaries of key indexes, and comparisons of the times of two blocks.
     keys: Arc<Cache<KeyRange, Bytes, ByteWeighter>>,
@@ -112,6 +117,12 @@ impl quick_cache::Weighter<FilterKey, SearchRegions> for ByteWeighter {
     }
 }
 
+impl quick_cache::Weighter<Arc<str>, Arc<TemplateIndex>> for ByteWeighter {
+    fn weight(&self, name: &Arc<str>, index: &Arc<TemplateIndex>) -> u64 {
+        name.len() as u64 + index.held_bytes()
+    }
+}
+
 impl quick_cache::Weighter<PageKey, WeighedPage> for ByteWeighter {
     fn weight(&self, (block, _): &PageKey, page: &WeighedPage) -> u64 {
         block.len() as u64 + page.weight
@@ -173,7 +184,8 @@ where
 impl BlockCache {
     /// Creates a cache over `bucket` with the sizes in `memory`.
     pub fn new(bucket: Bucket, memory: &MemoryPlan, caches_results: bool, registry: &Registry) -> Self {
-        let blocks = undivided_cache(memory.table_cache_bytes);
+        let template_bytes = memory.table_cache_bytes / TEMPLATE_SHARE;
+        let blocks = undivided_cache(memory.table_cache_bytes - template_bytes);
         let key_bytes = memory.filter_cache_bytes / KEY_SHARE;
         let keys = Arc::new(undivided_cache(key_bytes));
         let verdict_bytes = memory.filter_cache_bytes / VERDICT_SHARE;
@@ -184,6 +196,7 @@ impl BlockCache {
             bucket,
             blocks,
             filters,
+            templates: Arc::new(undivided_cache(template_bytes)),
             pages,
             keys,
             verdicts: Arc::new(Mutex::new(undivided_cache(verdict_bytes))),
@@ -297,6 +310,18 @@ impl BlockCache {
         self.filters.get_or_insert_async(&key, read(all)).await
     }
 
+    /// Returns the template index of `block`. Runs `read` if it is not cached.
+    ///
+    /// # Errors
+    /// Errors of `read`.
+    pub async fn template_index(
+        &self,
+        block: &Block,
+        read: impl Future<Output = Result<TemplateIndex>>,
+    ) -> Result<Arc<TemplateIndex>> {
+        self.templates.get_or_insert_async(block.name(), async { read.await.map(Arc::new) }).await
+    }
+
     /// Reads `ranges` of a block at the same time and adds the cost to `stats`.
     ///
     /// # Errors
@@ -400,6 +425,7 @@ impl BlockCache {
     pub async fn retain(&self, names: &HashSet<&str>) -> Result<()> {
         self.blocks.retain(|name, _| names.contains(&**name));
         self.filters.retain(|(name, _), _| names.contains(&**name));
+        self.templates.retain(|name, _| names.contains(&**name));
         self.pages.retain(|(name, _), _| names.contains(&**name));
         self.verdicts.lock().retain(|name, _| names.contains(&**name));
         self.bucket.retain_cached(&Vec::from_iter(names.iter().copied())).await
@@ -414,6 +440,7 @@ impl BlockCache {
         for part in [SearchPart::All, SearchPart::WordFilters] {
             self.filters.remove(&(Arc::<str>::from(name), part));
         }
+        self.templates.remove(name);
         self.verdicts.lock().remove(name);
         self.bucket.note_deleted(name);
     }

@@ -144,7 +144,7 @@ impl Inspection {
             Error::invalid(format!("there is no page {at}: the block has {pages} pages, numbered from 0"))
         })?;
         let described = page.describe(body)?;
-        let sections = sections(page, |section| described.section_name(section));
+        let sections = sections(&self.block, at as u32, |section| described.section_name(section));
         Ok(InspectedBody { sections, templates: described.templates, columns: described.columns })
     }
 }
@@ -160,19 +160,21 @@ fn page_of(block: &Block, at: u32) -> Option<InspectedPage> {
         raw_bytes = raw_bytes.saturating_add(run.bytes);
     }
     let unnamed = page::PageDescription::default();
+    let sections = sections(block, at, |section| unnamed.section_name(section));
     Some(InspectedPage {
         kind: page.kind(),
         runs: page.run_rows().len(),
         rows: page.rows(),
         raw_bytes,
-        stored_bytes: page.body_len() + page.search_len(),
+        stored_bytes: sections.iter().map(|section| section.stored_bytes).sum(),
         min_ns,
         max_ns,
-        sections: sections(page, |section| unnamed.section_name(section)),
+        sections,
     })
 }
 
-fn sections(page: &Page, name: impl Fn(&Section) -> String) -> Vec<InspectedSection> {
+/// Sections of page `at`. The last page also lists those of the block.
+fn sections(block: &Block, at: u32, name: impl Fn(&Section) -> String) -> Vec<InspectedSection> {
     let inspected = |section: &Section| InspectedSection {
         name: name(section),
         kind: section.kind(),
@@ -180,7 +182,8 @@ fn sections(page: &Page, name: impl Fn(&Section) -> String) -> Vec<InspectedSect
         stored_bytes: section.stored_len.into(),
         raw_bytes: section.raw_len.into(),
     };
-    page.sections().iter().map(inspected).collect()
+    let of_block = block.sections().filter(|_| at as usize + 1 == block.page_count());
+    block.page(at).into_iter().flat_map(Page::sections).chain(of_block).map(inspected).collect()
 }
 
 #[cfg(test)]

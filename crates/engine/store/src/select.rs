@@ -24,6 +24,7 @@
 mod deletions;
 mod estimate;
 mod late_blocks;
+mod page_choice;
 mod page_search;
 mod pieces;
 mod plan;

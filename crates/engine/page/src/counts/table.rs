@@ -59,7 +59,40 @@ impl CountTable {
         if !names.is_sorted_by(|a, b| a < b) {
             return Err(corrupt("names not ascending"));
         }
-        let mut table = Self {
+        let mut table = Self::empty(names, levels, width_ns);
+        table.take_cells(input, run_rows)?;
+        table.take_counts(input)?;
+        if !input.is_empty() || !table.has_run_rows(run_rows) {
+            return Err(corrupt("do not add up to the rows of the page"));
+        }
+        Ok(table)
+    }
+
+    /// The table of `runs`, each of which has the numbers of its cells, ascending, with their rows: first those without a level, then
+    /// those of each of `levels`.
+    pub(crate) fn of_cells<'c>(
+        names: &[String],
+        levels: &[String],
+        width_ns: i64,
+        runs: impl Iterator<Item = impl Iterator<Item = (i64, &'c [u32])>>,
+    ) -> Self {
+        let mut table = Self::empty(names.to_vec(), levels.to_vec(), width_ns);
+        let mut sums = vec![0u32; table.stride()];
+        for cells in runs {
+            sums.fill(0);
+            for (number, rows) in cells {
+                sums.iter_mut().zip(rows).for_each(|(sum, rows)| *sum = sum.saturating_add(*rows));
+                table.cells.push(number);
+                table.sums.extend_from_slice(&sums);
+                table.totals.push(sums.iter().fold(0, |total, sum| sum.saturating_add(total)));
+            }
+            table.run_ends.push(table.cells.len() as u32);
+        }
+        table
+    }
+
+    fn empty(names: Vec<String>, levels: Vec<String>, width_ns: i64) -> Self {
+        Self {
             names,
             levels,
             width_ns,
@@ -67,13 +100,12 @@ impl CountTable {
             cells: Vec::new(),
             sums: Vec::new(),
             totals: Vec::new(),
-        };
-        table.take_cells(input, run_rows)?;
-        table.take_counts(input)?;
-        if !input.is_empty() || !table.has_run_rows(run_rows) {
-            return Err(corrupt("do not add up to the rows of the page"));
         }
-        Ok(table)
+    }
+
+    /// Number of rows of the run at the position `run`.
+    pub fn rows_of(&self, run: u32) -> u64 {
+        self.cells_of(run as usize).totals.last().map_or(0, |total| u64::from(*total))
     }
 
     fn take_cells(&mut self, input: &mut &[u8], run_rows: &[u32]) -> Result<()> {
@@ -150,30 +182,12 @@ impl CountTable {
         }
         let rows = self.sum_groups(groups, &spans, &ends)?;
         let stride = self.stride();
-        let mut merged = Self {
-            names: self.names.clone(),
-            levels: self.levels.clone(),
-            width_ns: self.width_ns,
-            run_ends: Vec::with_capacity(group_count),
-            cells: Vec::new(),
-            sums: Vec::new(),
-            totals: Vec::new(),
+        let by_cell = |(first, end): &(i64, i64), end_position: &usize| {
+            let own = &rows[(end_position - (end - first) as usize) * stride..end_position * stride];
+            (*first..*end).zip(own.chunks_exact(stride)).filter(|(_, rows)| rows.iter().any(|rows| *rows > 0))
         };
-        let mut cells = rows.chunks_exact(stride);
-        for (first, end) in spans {
-            let (mut sums, mut total) = (vec![0u32; stride], 0u32);
-            for (number, rows) in (first..end).zip(cells.by_ref()) {
-                if rows.iter().any(|rows| *rows > 0) {
-                    sums.iter_mut().zip(rows).for_each(|(sum, rows)| *sum = sum.saturating_add(*rows));
-                    total = rows.iter().fold(total, |total, rows| total.saturating_add(*rows));
-                    merged.cells.push(number);
-                    merged.sums.extend_from_slice(&sums);
-                    merged.totals.push(total);
-                }
-            }
-            merged.run_ends.push(merged.cells.len() as u32);
-        }
-        Some(merged)
+        let groups = spans.iter().zip(&ends).map(|(span, end)| by_cell(span, end));
+        Some(Self::of_cells(&self.names, &self.levels, self.width_ns, groups))
     }
 
     /// Rows by level of each cell from the first to the last cell of each group. `spans` has these cells, and `ends` the end
@@ -287,7 +301,8 @@ fn take(input: &mut &[u8]) -> Result<u64> {
     varint::take(input).ok_or_else(|| corrupt("cut"))
 }
 
-fn take_texts(input: &mut &[u8], count_max: usize) -> Result<Vec<String>> {
+/// Reads a list of at most `count_max` names or levels.
+pub fn take_texts(input: &mut &[u8], count_max: usize) -> Result<Vec<String>> {
     let count = take(input)?;
     if count > count_max as u64 {
         return Err(corrupt("too many names"));

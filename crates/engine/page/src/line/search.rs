@@ -5,14 +5,16 @@
 //! second literal starts with ` m`. So exactly those lines contain it whose value in column 0 is `5`. Such a
 //! way to fit is an *alignment*, and the search collects the conditions of all alignments:
 //!
-//! 1. `alignment` finds the alignments of the needle with each template, as conditions on columns.
-//! 2. `values` evaluates a condition once for each column and gives a bitmap of values.
-//! 3. `row_matcher` combines the bitmaps to a bitmap of rows.
+//! 1. `anchor` finds the templates and columns that have the longest word of the needle.
+//! 2. `alignment` finds the alignments of the needle with these templates, as conditions on columns.
+//! 3. `values` evaluates a condition once for each column and gives a bitmap of values.
+//! 4. `row_matcher` combines the bitmaps to a bitmap of rows.
 //!
 //! Work is charged to a budget. When it is used up, restoring and searching all lines is cheaper, and the
 //! caller does that. So the search is either exact or gives no answer.
 
 mod alignment;
+mod anchor;
 mod expression;
 mod lowercase;
 mod row_matcher;
@@ -21,9 +23,11 @@ mod values;
 
 use super::read::Reader;
 use crate::bitmap::Bitmap;
+pub use anchor::AnchorPlaces;
 use base::{Error, Result};
 use memchr::memmem::Finder;
 use std::cell::{Cell, OnceCell};
+use std::ops::Range;
 use std::rc::Rc;
 use table_search::TableSearch;
 use values::MatchKind;
@@ -101,9 +105,13 @@ impl Reader<'_> {
     /// Variant of [`Reader::find`] with another budget.
     pub(super) fn find_within_budget(&self, finder: &Finder<'_>, budget: u64) -> Result<Option<Bitmap>> {
         let table = &self.lines().table;
+        let places = self.anchor_places(finder.needle())?;
+        if places.is_nowhere() {
+            return Ok(Some(Bitmap::new(table.rows as usize)));
+        }
         let context = SearchContext::new(self, finder, budget);
         let needle = 0..finder.needle().len();
-        let matches = TableSearch::new(&context, table)
+        let matches = TableSearch::new(&context, table, places)
             .and_then(|mut search| search.find(MatchKind::Substring, needle));
         match matches {
             Ok(matches) => Ok(Some(matches.into_bits(table.rows as usize))),
@@ -117,6 +125,8 @@ impl Reader<'_> {
 struct SearchContext<'s, 'a> {
     reader: &'s Reader<'a>,
     finder: &'s Finder<'s>,
+    /// Position of the anchor in the needle.
+    anchor: Option<Range<usize>>,
     /// Remaining budget in bytes.
     budget: Cell<u64>,
     /// Whether the whole needle occurs anywhere in the WORDS section.
@@ -125,7 +135,8 @@ struct SearchContext<'s, 'a> {
 
 impl<'s, 'a> SearchContext<'s, 'a> {
     fn new(reader: &'s Reader<'a>, finder: &'s Finder<'s>, budget: u64) -> Self {
-        Self { reader, finder, budget: Cell::new(budget), is_in_words: OnceCell::new() }
+        let anchor = anchor::anchor_of(finder.needle());
+        Self { reader, finder, anchor, budget: Cell::new(budget), is_in_words: OnceCell::new() }
     }
 
     fn charge(&self, bytes: usize) -> Result<(), SearchStop> {
@@ -136,6 +147,11 @@ impl<'s, 'a> SearchContext<'s, 'a> {
 
     fn needle(&self) -> &'s [u8] {
         self.finder.needle()
+    }
+
+    /// Whether this part of the needle has all of its anchor.
+    fn has_anchor(&self, part: &Range<usize>) -> bool {
+        self.anchor.as_ref().is_some_and(|anchor| part.start <= anchor.start && anchor.end <= part.end)
     }
 
     fn is_in_words(&self) -> Result<bool, SearchStop> {

@@ -156,7 +156,7 @@ fn assert_found_in_any_case(lines: &[Vec<u8>], needle: &[u8]) {
     let contains_needle = |text: &[u8]| finder.find(&text.to_ascii_lowercase()).is_some();
     let (found, certain) = with_reader(&sections, |reader| {
         let found = reader.to_lowercase().unwrap().find_within_budget(&finder, u64::MAX).unwrap();
-        (found, reader.find_certain_matches(&|part| contains_needle(part)).unwrap())
+        (found, reader.find_certain_matches(&|part| contains_needle(part), AnchorPlaces::Anywhere).unwrap())
     });
     for (row, line) in lines.iter().enumerate() {
         if let Some(found) = &found {
@@ -174,7 +174,9 @@ fn certain_matches_lie_in_literals_and_dictionaries() {
     let sections = encode_sections(&lines).unwrap();
     let count_matches = |part: &[u8]| {
         let is_match = |text: &[u8]| memchr::memmem::find(text, part).is_some();
-        with_reader(&sections, |reader| reader.find_certain_matches(&is_match).unwrap().count())
+        with_reader(&sections, |reader| {
+            reader.find_certain_matches(&is_match, reader.anchor_places(part).unwrap()).unwrap().count()
+        })
     };
     assert_eq!(count_matches(b"Warn"), 100);
     assert_eq!(count_matches(b"quest "), 300);

@@ -5,8 +5,8 @@ use super::body_ends::BodyEnds;
 use super::text_search::{self, TextBlock};
 use crate::bitmap::Bitmap;
 use crate::codec::{self, Codec};
-use crate::condition::{Literals, PreparedRegex, TextCondition, TextPattern};
-use crate::line;
+use crate::condition::{PreparedRegex, RequiredTexts, TextCondition, TextPattern};
+use crate::line::{self, AnchorPlaces};
 use crate::sample;
 use crate::section::PageBody;
 use crate::span;
@@ -19,8 +19,6 @@ use std::ops::Range;
 
 /// If fewer than one row in this many is needed, only those bodies are restored from columns.
 const SPARSE_ONE_IN: usize = 4;
-/// Maximum number of literals of an expression that are searched in columns. With more, its texts in lower case are searched.
-const LITERALS_MAX: usize = 4;
 
 /// Reads bodies of a page.
 pub struct BodyReader<'b> {
@@ -107,13 +105,11 @@ pub fn search_columns(
                 None => return Ok(None),
             },
             TextPattern::Regex(expression) => {
-                let Some(rows) = find_candidates(columns, row_count, expression)? else { return Ok(None) };
-                if expression.is_unanchored && !rows.is_empty() {
-                    let is_match = |part: &[u8]| expression.regex.matches_valid_part(part);
-                    let matches = columns.find_certain_matches(&is_match)?;
-                    certain.union_with(&matches);
-                }
+                let Some((rows, matches)) = search_expression(columns, row_count, expression)? else {
+                    return Ok(None);
+                };
                 candidates.union_with(&rows);
+                certain.union_with(&matches);
             }
         }
     }
@@ -123,29 +119,33 @@ pub fn search_columns(
     Ok(Some(ColumnMatches { candidates, undecided }))
 }
 
-/// Rows that contain a text without which `expression` cannot match. `None` if no such text is known.
-fn find_candidates(
+/// Rows that contain a text without which `expression` cannot match, and rows that match for certain. `None` if columns cannot
+/// tell.
+fn search_expression(
     columns: &line::Reader<'_>,
     row_count: usize,
     expression: &PreparedRegex,
-) -> Result<Option<Bitmap>> {
-    let are_few = |literals: &&Literals| literals.all().len() <= LITERALS_MAX;
-    match (expression.literals.as_ref().filter(are_few), &expression.lowercase_texts) {
-        (Some(literals), _) => find_any(columns, row_count, literals.all()),
-        (None, Some(texts)) => find_any(&columns.to_lowercase()?, row_count, texts),
-        (None, None) => Ok(None),
-    }
-}
-
-fn find_any(columns: &line::Reader<'_>, row_count: usize, texts: &[Vec<u8>]) -> Result<Option<Bitmap>> {
-    let mut matching = Bitmap::new(row_count);
-    for text in texts {
-        match columns.find(&memchr::memmem::Finder::new(text))? {
-            Some(rows) => matching.union_with(&rows),
-            None => return Ok(None),
+) -> Result<Option<(Bitmap, Bitmap)>> {
+    let Some(RequiredTexts { any_of, is_lowercase }) = expression.required_texts() else { return Ok(None) };
+    let lowercase = is_lowercase.then(|| columns.to_lowercase()).transpose()?;
+    let searched = lowercase.as_ref().unwrap_or(columns);
+    let (mut candidates, mut places) = (Bitmap::new(row_count), Vec::new());
+    for text in any_of {
+        let Some(rows) = searched.find(&memchr::memmem::Finder::new(text))? else { return Ok(None) };
+        if expression.is_unanchored && !rows.is_empty() {
+            places.push(searched.anchor_places(text)?);
         }
+        candidates.union_with(&rows);
     }
-    Ok(Some(matching))
+    if places.iter().any(|places| matches!(places, AnchorPlaces::Anywhere)) {
+        places = vec![AnchorPlaces::Anywhere];
+    }
+    let (mut certain, is_match) =
+        (Bitmap::new(row_count), |part: &[u8]| expression.regex.matches_valid_part(part));
+    for places in places {
+        certain.union_with(&columns.find_certain_matches(&is_match, places)?);
+    }
+    Ok(Some((candidates, certain)))
 }
 
 impl<'b> BodyReader<'b> {

@@ -9,6 +9,7 @@ mod logs;
 mod metrics;
 mod random;
 mod search;
+mod templates;
 mod traces;
 
 use answer::Answer;

@@ -9,7 +9,7 @@ use hashbrown::HashMap;
 use model::segment::Segment;
 use model::{Labels, RowColumns, RunStats, Signal, Stream, Tenant};
 use page::index_keys::BlockKeys;
-use page::{MetadataSets, Page, RunSlice, SealOptions, SealedPage, VersionCheck};
+use page::{MetadataSets, Page, RunSlice, SealOptions, SealedPage, TemplateIndexBuilder, VersionCheck};
 use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 
@@ -53,6 +53,8 @@ pub struct BlockBuilder {
     raw_bytes: u64,
     /// Keys of the sealed pages, if they are wanted.
     keys: Option<Box<BlockKeys>>,
+    /// Templates of the sealed pages, in a block of logs.
+    templates: Option<Box<TemplateIndexBuilder>>,
     /// Present as long as the rows of a block with time slices have passed it.
     version_check: Option<VersionCheck>,
 }
@@ -114,6 +116,7 @@ impl BlockBuilder {
             rows: 0,
             raw_bytes: 0,
             keys: None,
+            templates: page::has_templates(signal).then(Box::default),
             version_check: (options.layout == Layout::TimeSlices).then(VersionCheck::default),
         }
     }
@@ -233,6 +236,9 @@ impl BlockBuilder {
         if let Some(keys) = &mut self.keys {
             keys.add_page(&slices, words);
         }
+        if let Some(templates) = &mut self.templates {
+            templates.add_page(&slices);
+        }
         if self.pages.len() == 1 {
             self.bytes.reserve(OBJECT_CAPACITY_BYTES);
         }
@@ -276,7 +282,8 @@ impl BlockBuilder {
 
     /// Approximate memory in bytes.
     pub fn held_bytes(&self) -> u64 {
-        (self.bytes.len() + self.search.len()) as u64 + self.pending_bytes
+        let templates = self.templates.as_ref().map_or(0, |templates| templates.held_bytes());
+        (self.bytes.len() + self.search.len()) as u64 + self.pending_bytes + templates
     }
 
     /// Bytes of text and structured metadata in the encoded pages.
@@ -312,6 +319,9 @@ impl BlockBuilder {
             return Err(Error::bug("cannot build a block without rows"));
         };
         let index = index::encode(self.streams.iter().map(|(stream, _)| stream.labels.as_ref()))?;
+        if let Some(templates) = self.templates {
+            page::add_block_sections(&mut self.pages, &mut self.search, *templates)?;
+        }
         let mut bytes = self.bytes;
         bytes.append(&mut self.search);
         let tail_start = bytes.len();

@@ -12,14 +12,22 @@ use super::scan::{PlannedRun, ScanPlan};
 use base::{Error, Result};
 use hashbrown::HashMap;
 use model::{ReducedRows, RunStats};
-use page::{CountAccumulator, CountTable, HiddenRows, Page, ScanRequest};
+use page::{CountAccumulator, CountTable, HiddenRows, Page, ScanRequest, Tag};
 use parking_lot::Mutex;
 use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::{Acquire, Release};
 
-/// Pages whose counts were not read yet, with the range of the counts in the object.
-pub type UnreadCounts = Vec<(u32, Range<u64>)>;
+/// Counts that were not read yet, with their ranges in the object.
+pub type UnreadCounts = Vec<(StoredCounts, Range<u64>)>;
+
+/// A section with counts.
+#[derive(Clone, Copy, Debug)]
+pub enum StoredCounts {
+    OfPage(u32),
+    OfBlock,
+}
 
 /// Rows computed from counts. Each stands for rows of one group of streams, and has the ordinal of one of
 /// them.
@@ -136,7 +144,7 @@ impl<'a> VisibleCounts<'a> {
 }
 
 impl Block {
-    /// Answers `request` for the pages of `plan` whose counts are sufficient. Returns the pages whose counts
+    /// Answers `request` for the pages of `plan` whose counts are sufficient. Returns the counts that
     /// must be read first and passed to [`Block::load_counts`]. `hidden` rows do not count.
     ///
     /// # Errors
@@ -147,10 +155,11 @@ impl Block {
         request: &ScanRequest,
         hidden: &HiddenPages,
     ) -> Result<UnreadCounts> {
-        let mut unread = Vec::new();
+        let (mut unread, mut lacks_counts) = (Vec::new(), false);
         if !request.is_count_only() {
             return Ok(unread);
         }
+        let has_loaded_counts = self.has_loaded_counts.load(Acquire);
         for page in plan.pages.iter_mut().filter(|page| page.counted.is_none() && hidden.knows(page.page)) {
             let Some(placed) = self.pages.get(page.page as usize) else { continue };
             let counts = placed.counts.get();
@@ -159,8 +168,16 @@ impl Block {
             if page.counted.is_none() && counts.is_none() {
                 let start = placed.search_start;
                 let range = placed.page.counts_range();
-                unread.extend(range.map(|range| (page.page, start + range.start..start + range.end)));
+                unread.extend(
+                    range.map(|range| {
+                        (StoredCounts::OfPage(page.page), start + range.start..start + range.end)
+                    }),
+                );
+                lacks_counts = true;
             }
+        }
+        if lacks_counts && !has_loaded_counts {
+            unread.extend(self.section(Tag::BLOCK_COUNTS).map(|(_, range)| (StoredCounts::OfBlock, range)));
         }
         if plan.pages.iter().all(|page| page.counted.is_some()) {
             plan.needs_filters = false;
@@ -254,18 +271,35 @@ impl Block {
         }
     }
 
-    /// Decodes and keeps the counts of `page`. `stored` has the bytes of the range that
-    /// [`Block::count_pages`] returned.
+    /// Decodes and keeps counts. `stored` has the bytes of the range that [`Block::count_pages`] returned for them.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
-    pub fn load_counts(&self, page: u32, stored: &[u8]) -> Result<()> {
+    pub fn load_counts(&self, counts: StoredCounts, stored: &[u8]) -> Result<()> {
+        let loaded = match counts {
+            StoredCounts::OfPage(page) => self.load_page_counts(page, stored),
+            StoredCounts::OfBlock => self.load_block_counts(stored),
+        };
+        loaded.map_err(|e| Error::new(e.kind(), format!("block {}", self.meta().name)).with_source(e))
+    }
+
+    fn load_page_counts(&self, page: u32, stored: &[u8]) -> Result<()> {
         let placed = self.pages.get(page as usize).ok_or_else(|| self.missing_page_error(page))?;
-        let counts = placed.page.read_counts(stored).map_err(|e| {
-            Error::new(e.kind(), format!("block {}: page {page}", self.meta().name)).with_source(e)
-        })?;
-        // Fails if another query has loaded the counts in the meantime.
-        let _ = placed.counts.set(counts);
+        let counts = placed.page.read_counts(stored)?;
+        placed.counts.get_or_init(|| counts);
+        Ok(())
+    }
+
+    fn load_block_counts(&self, stored: &[u8]) -> Result<()> {
+        let (section, _) = self.section(Tag::BLOCK_COUNTS).ok_or_else(|| Error::bug("no counts"))?;
+        let tables =
+            page::read_block_counts(&section.decode(stored)?, self.pages.iter().map(|placed| &placed.page))?;
+        for (placed, table) in self.pages.iter().zip(tables) {
+            if let Some(table) = table {
+                placed.counts.get_or_init(|| table);
+            }
+        }
+        self.has_loaded_counts.store(true, Release);
         Ok(())
     }
 }

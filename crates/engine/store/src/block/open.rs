@@ -8,9 +8,10 @@ use base::{Error, Result};
 use bytes::Bytes;
 use index::Index;
 use model::{Matcher, RunStats, Stream, StreamStats, TimeRange};
-use page::{CountTable, Page};
+use page::{CountTable, Page, Section, Tag};
 use parking_lot::Mutex;
 use std::ops::Range;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
 /// Approximate memory of a cached stream.
@@ -26,6 +27,10 @@ pub struct Block {
     name: Arc<str>,
     index: Index,
     pub(super) pages: Vec<PlacedPage>,
+    /// Sections that describe all pages, with their ranges in the object.
+    sections: Vec<(Section, Range<u64>)>,
+    /// Set when a query has read [`Tag::BLOCK_COUNTS`].
+    pub(super) has_loaded_counts: AtomicBool,
     /// Runs in the order of the pages.
     pub(super) runs: Vec<PlacedRun>,
     /// Number of the runs of all streams up to each ordinal.
@@ -113,11 +118,12 @@ impl Block {
     }
 
     /// Computes the positions of all parts from their lengths.
-    fn from_tail(meta: BlockMeta, decoded: Tail) -> Result<Self> {
+    fn from_tail(meta: BlockMeta, mut decoded: Tail) -> Result<Self> {
         let wrong = |what: &str| Error::corrupt(format!("block {}: {what}", meta.name));
         if decoded.facts.tenant != meta.tenant || decoded.facts.signal != meta.signal {
             return Err(wrong("its tenant or signal differs from the catalogue"));
         }
+        let sections = decoded.pages.last_mut().map_or_else(Vec::new, Page::split_off_block_sections);
         let mut body_start = tail::HEADER_BYTES as u64;
         let bodies: u64 = decoded.pages.iter().map(Page::body_len).sum();
         let mut search_start = body_start + bodies;
@@ -131,7 +137,8 @@ impl Block {
             body_start += body_len;
             search_start += search_len;
         }
-        if search_start + meta.tail_bytes != meta.size_bytes {
+        let sections = place_sections(sections, search_start);
+        if sections.last().map_or(search_start, |(_, last)| last.end) + meta.tail_bytes != meta.size_bytes {
             return Err(wrong(&format!(
                 "its size of {} bytes does not match the sum of its parts",
                 meta.size_bytes
@@ -148,6 +155,7 @@ impl Block {
         let held_bytes = decoded.index.held_bytes()
             + (size_of_val(runs.as_slice()) + size_of_val(run_ends.as_slice()) + slice_bytes) as u64
             + STREAM_BYTES * u64::from(decoded.index.stream_count())
+            + sections.iter().map(|(section, _)| decoded_counts_bytes(section)).sum::<u64>()
             + pages.iter().map(PlacedPage::held_bytes).sum::<u64>();
         let streams = (0..decoded.index.stream_count()).map(|_| OnceLock::new()).collect();
         let name = meta.name.as_str().into();
@@ -157,6 +165,8 @@ impl Block {
             name,
             index: decoded.index,
             pages,
+            sections,
+            has_loaded_counts: AtomicBool::new(false),
             runs,
             run_ends,
             slices,
@@ -206,6 +216,16 @@ impl Block {
     /// Page number `at`.
     pub fn page(&self, at: u32) -> Option<&Page> {
         self.pages.get(at as usize).map(|placed| &placed.page)
+    }
+
+    /// Sections that describe all pages. They follow the filters of the last page.
+    pub fn sections(&self) -> impl Iterator<Item = &Section> {
+        self.sections.iter().map(|(section, _)| section)
+    }
+
+    /// The one of [`Block::sections`] with this tag, and its range in the object.
+    pub fn section(&self, tag: Tag) -> Option<(Section, Range<u64>)> {
+        self.sections.iter().find(|(section, _)| section.tag == tag).cloned()
     }
 
     /// Range of the body of page `at` in the object.
@@ -304,6 +324,21 @@ impl Block {
     pub fn stream_stats(&self, ordinal: u32, range: TimeRange) -> Result<StreamStats> {
         Ok(StreamStats { stream: self.stream(ordinal)?, runs: self.run_stats(ordinal, range) })
     }
+}
+
+/// The ranges of `sections`, which follow each other from `start` on.
+fn place_sections(sections: Vec<Section>, mut start: u64) -> Vec<(Section, Range<u64>)> {
+    let place = |section: Section| {
+        let range = start..start + u64::from(section.stored_len);
+        start = range.end;
+        (section, range)
+    };
+    sections.into_iter().map(place).collect()
+}
+
+/// Memory that a block holds for `section` once it is read.
+fn decoded_counts_bytes(section: &Section) -> u64 {
+    if section.tag == Tag::BLOCK_COUNTS { COUNTS_FACTOR * u64::from(section.raw_len) } else { 0 }
 }
 
 impl PlacedPage {

@@ -83,6 +83,13 @@ impl PlannedRun {
     }
 }
 
+impl ScanPlan {
+    /// Numbers of the pages.
+    pub fn page_numbers(&self) -> impl DoubleEndedIterator<Item = u32> {
+        self.pages.iter().map(|page| page.page)
+    }
+}
+
 impl PagePlan {
     /// Time of the oldest row of the planned runs.
     pub fn min_ns(&self) -> i64 {
@@ -208,7 +215,7 @@ impl Block {
 
     /// Range of the filters and counts of the pages in `plan`.
     pub fn planned_search_range(&self, plan: &ScanPlan) -> Range<u64> {
-        self.search_range_of(plan.pages.iter().map(|plan| plan.page))
+        self.search_range_of(plan.page_numbers())
     }
 
     /// Range of the filters and counts of `pages`, which ascend.
@@ -326,7 +333,7 @@ impl Block {
 
     /// Completes a plan that needs filters with all the pages that it has. Until then, they name no rows to read.
     pub fn keep_pages(&self, plan: &mut ScanPlan, ordinals: &[u32], request: &ScanRequest) {
-        if !request.is_count_only() {
+        if plan.pages.first().is_some_and(|page| page.runs.is_empty()) {
             self.list_runs(&mut plan.pages, ordinals, request);
         }
         self.set_fetch_ranges(&mut plan.pages, request);

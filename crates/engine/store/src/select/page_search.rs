@@ -1,11 +1,12 @@
 //! Finds the rows that deletions hide in pages.
 //!
 //! ```text
-//! cached verdict ─▶ labels and times of runs ─▶ filters of the page ─▶ read once ─▶ prefilter ─▶ the deletion itself
+//! cached verdict ─▶ labels and times of runs ─▶ templates and filters ─▶ read once ─▶ prefilter ─▶ the deletion itself
 //! ```
 //!
 //! Each step leaves fewer deletions for the next. The verdict is cached, so a page is searched again only for new deletions.
 
+use super::page_choice::read_template_index;
 use crate::block::{Block, HiddenPage, HiddenPages, PagePlan, PageVerdict, PlannedRun, SearchRegions};
 use crate::block_cache::{BlockCache, RoundTrips};
 use crate::deletion::removed_rows;
@@ -95,6 +96,7 @@ impl PageDeletions {
         let (opened, verdicts) = (block.clone(), known.verdicts.clone());
         let searches = async {
             let searches = engine.pool.run(move || self.plan(&opened, &verdicts, &pages)).await??;
+            let searches = apply_templates(engine, block, searches, costs).await?;
             apply_filters(engine, block, searches, costs).await
         };
         let searches = match searches.await {
@@ -276,6 +278,38 @@ impl PageSearch {
             hidden: changed.or(self.earlier.hidden),
         }
     }
+}
+
+/// Removes the probes that the template index rules out.
+async fn apply_templates(
+    engine: &Engine,
+    block: &Arc<Block>,
+    mut searches: Vec<PageSearch>,
+    costs: (&ScanStats, &RoundTrips),
+) -> Result<Vec<PageSearch>> {
+    let mut probes: Vec<Arc<Probe>> = searches.iter().flat_map(|search| &search.probes).cloned().collect();
+    probes.sort_unstable_by_key(Arc::as_ptr);
+    probes.dedup_by_key(|probe| Arc::as_ptr(probe));
+    probes.retain(|probe| probe.request.can_use_templates());
+    let pages = searches.iter().filter(|search| !search.probes.is_empty()).map(PageSearch::page);
+    let Some(range) = probes.first().and_then(|probe| block.template_index_range(pages, &probe.request))
+    else {
+        return Ok(searches);
+    };
+    let Some(index) = read_template_index(engine, block, range, costs).await? else { return Ok(searches) };
+    let block = block.clone();
+    let prune = move || {
+        for probe in probes {
+            let matches = index.search(&probe.request)?;
+            for PageSearch { page, probes, .. } in &mut searches {
+                probes.retain(|own| {
+                    !Arc::ptr_eq(own, &probe) || block.templates_may_match(*page, &matches, &probe.request)
+                });
+            }
+        }
+        Ok(searches)
+    };
+    engine.pool.run(prune).await?
 }
 
 /// Removes the probes that the filters of their pages rule out.

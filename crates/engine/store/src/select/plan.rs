@@ -1,12 +1,11 @@
 //! Planning: finds the parts of heads and blocks that a selection has to read, and divides them into tasks.
 
+use super::page_choice::PageChoice;
 use super::page_search::PageDeletions;
 use super::read_order::{KeyRange, ReadOrder};
 use super::run_merger::{EXPECTED_RUN_BYTES, RunMerger, STREAM_BYTES};
 use super::task::{ExpectedRun, OpenBlock, ScanTask, TaskInput};
-use crate::block::{
-    Block, BlockMeta, CountedRows, HiddenPages, Layout, PagePlan, ScanPlan, SearchRegions, UnreadCounts,
-};
+use crate::block::{Block, BlockMeta, CountedRows, HiddenPages, Layout, PagePlan, ScanPlan, UnreadCounts};
 use crate::block_cache::RoundTrips;
 use crate::engine::Engine;
 use crate::head::{Head, RunView, StreamId, StreamView};
@@ -84,9 +83,9 @@ pub struct BlockPlan {
     /// Result for the whole block, if its counts are sufficient. `pages` is empty then, and `streams` has
     /// only the streams that this refers to.
     counted: Option<CountedBlock>,
-    /// Size of the filters that were read for this plan.
+    /// Size of the filters and the template index that were read for this plan.
     pub filter_bytes: u64,
-    /// Number of pages that the filters excluded.
+    /// Number of pages that these excluded.
     pub skipped_pages: u64,
     round_trips: RoundTrips,
 }
@@ -103,7 +102,7 @@ struct CountedBlock {
 /// First part of planning a block.
 enum BlockCandidates {
     Planned(BlockPlan),
-    /// Filters or counts have to be read before it is known which pages are needed.
+    /// Templates, filters or counts have to be read before it is known which pages are needed.
     Pages(Vec<u32>, ScanPlan, UnreadCounts),
 }
 
@@ -121,59 +120,29 @@ pub async fn plan_block(
 ) -> Result<BlockPlan> {
     let round_trips = RoundTrips::default();
     let block = engine.block_cache.get(meta, &plan.stats, &round_trips).await?;
-    if let Some((deletions, budget)) = deletions.filter(|_| plan.request.is_count_only()) {
-        plan.hidden = hidden_in_counts(engine, &block, &plan, (deletions, &budget), &round_trips).await?;
+    match deletions {
+        Some((deletions, budget)) if plan.request.is_count_only() => {
+            plan.hidden = hidden_in_counts(engine, &block, &plan, (deletions, &budget), &round_trips).await?;
+        }
+        Some((deletions, _)) => plan.hidden = deletions.known(&engine.block_cache, &block),
+        None => {}
     }
     let candidates = {
         let (block, plan) = (block.clone(), plan.clone());
         move || find_candidates(block, &plan, other_sources)
     };
-    let (ordinals, mut scan, unread) = match engine.pool.run(candidates).await?? {
+    let (ordinals, scan, unread) = match engine.pool.run(candidates).await?? {
         BlockCandidates::Planned(planned) => return Ok(BlockPlan { round_trips, ..planned }),
         BlockCandidates::Pages(ordinals, scan, unread) => (ordinals, scan, unread),
     };
-    let stats = &plan.stats;
-    let (count_pages, count_ranges): (Vec<u32>, Vec<_>) = unread.into_iter().unzip();
-    let read_counts = async {
-        if count_ranges.is_empty() {
-            Ok(Vec::new())
-        } else {
-            engine.block_cache.fetch_ranges(meta, &count_ranges, stats, &round_trips).await
-        }
-    };
-    let read_filters = async {
-        if !scan.needs_filters {
-            return Ok(None);
-        }
-        let range = block.planned_search_range(&scan);
-        engine.block_cache.search_regions(&block, range, &plan.request, stats, &round_trips).await.map(Some)
-    };
-    let (counts, filters) = match futures_util::future::try_join(read_counts, read_filters).await {
-        // The query continues without counts and filters: they only save work, and the pages may be cached.
-        Err(error) if engine.bucket.is_outage(&error) => (Vec::new(), None),
-        read => read?,
-    };
-    let filter_bytes = filters.as_ref().map_or(0, SearchRegions::bytes);
-    let finish = move || -> Result<BlockPlan> {
-        let mut skipped_pages = 0;
-        if let Some(filters) = filters {
-            skipped_pages = block.prune(&mut scan, &ordinals, &filters, &plan.request)?;
-            plan.stats.pages_skipped.fetch_add(skipped_pages, Relaxed);
-        } else if scan.needs_filters {
-            block.keep_pages(&mut scan, &ordinals, &plan.request);
-        }
-        if !count_pages.is_empty() {
-            for (page, stored) in count_pages.iter().zip(&counts) {
-                if let Err(error) = block.load_counts(*page, stored) {
-                    tracing::warn!(%error, "the row counts of a page are damaged; reading its rows instead");
-                }
-            }
-            block.count_pages(&mut scan, &plan.request, &plan.hidden)?;
-        }
-        let planned = BlockPlan::of_pages(block, scan)?;
-        Ok(BlockPlan { filter_bytes, skipped_pages, round_trips, ..planned })
-    };
-    engine.pool.run(finish).await?
+    let ReadPlan { request, hidden, stats, .. } = plan;
+    let choice = PageChoice { block, ordinals, request, hidden, scan, filter_bytes: 0, skipped_pages: 0 };
+    let PageChoice { block, scan, filter_bytes, skipped_pages, .. } =
+        choice.finish(engine, unread, (&stats, &round_trips)).await?;
+    stats.pages_skipped.fetch_add(skipped_pages, Relaxed);
+    let is_short = scan.pages.is_empty();
+    let planned = engine.pool.run_unless_short(is_short, move || BlockPlan::of_pages(block, scan)).await??;
+    Ok(BlockPlan { filter_bytes, skipped_pages, round_trips, ..planned })
 }
 
 /// Finds the hidden rows of the pages that `plan` counts. Pages whose rows are read are searched by their tasks instead, because a
@@ -229,7 +198,10 @@ fn find_candidates(
         times.add(SparseTime { interval_ns: downsampled.interval_ns, until_ns: meta.max_ns });
     }
     stats.pages_considered.fetch_add(scan.pages.len() as u64, Relaxed);
-    if scan.needs_filters || !unread.is_empty() {
+    if scan.needs_filters
+        || !unread.is_empty()
+        || block.template_index_range(scan.page_numbers(), &plan.request).is_some()
+    {
         return Ok(BlockCandidates::Pages(ordinals, scan, unread));
     }
     BlockPlan::of_pages(block, scan).map(BlockCandidates::Planned)

@@ -30,6 +30,7 @@ mod retention;
 mod signals;
 mod slices;
 mod spans;
+mod templates;
 mod twin;
 
 use super::*;

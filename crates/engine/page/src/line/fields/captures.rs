@@ -12,6 +12,8 @@
 //!
 //! A value in which captures end is kept whole if one of them is projected. Otherwise the texts between them
 //! replace it.
+//!
+//! If the proof fails, the front of the line is still shortened, up to the first place that depends on a value.
 
 mod elements;
 mod expression;
@@ -20,7 +22,7 @@ use super::flat_template::{FlatTemplate, Position, Segment};
 use crate::line::read::Reader;
 use base::Result;
 use elements::{Ambiguity, Element, Elements};
-use expression::CaptureExpression;
+use expression::{CaptureExpression, Unproven};
 use model::FieldProjection;
 use model::fields::{ByteSet, PatternPiece, RegexpPiece};
 use std::ops::Range;
@@ -49,7 +51,7 @@ enum PieceKind<'p> {
 }
 
 /// Segments of `template` with the projected captures of a pattern and the texts around them. `None` if
-/// values may change where captures end.
+/// nothing can be left out.
 ///
 /// # Errors
 /// [`base::ErrorKind::Corrupt`].
@@ -106,7 +108,11 @@ pub fn project_regexp<'p>(
             }
         }
     };
-    let pieces = regexp.iter().map(piece).collect();
+    // The bytes in front of the match leave one behind, because the expression may be anchored at the start of the line.
+    let starts_with_space = matches!(regexp.first(), Some(RegexpPiece::Text(text)) if text.starts_with(b" "));
+    let front = PieceKind::Capture { replacement: if starts_with_space { b"-" } else { b" " } };
+    let front = Piece { kind: front, is_projected: false };
+    let pieces = std::iter::once(front).chain(regexp.iter().map(piece)).collect();
     let expression = CaptureExpression::Regexp(regexp);
     CaptureProjector { pieces, expression, reader, variants: VARIANTS_MAX, budget }.project(template)
 }
@@ -129,27 +135,48 @@ impl<'p> CaptureProjector<'p, '_> {
         if template.len() > TEMPLATE_LEN_MAX {
             return Ok(None);
         }
-        self.project_elements(Elements::new(template, &self.reader.lines().table))
+        let mut elements = Elements::new(template, &self.reader.lines().table);
+        Ok(self.project_elements(&mut elements)?.or_else(|| self.project_front(&elements)))
     }
 
-    fn project_elements(&mut self, mut elements: Elements<'_>) -> Result<Option<Vec<Segment<'p>>>> {
+    /// Segments that shorten only the pieces in front of the first one that is not proven.
+    fn project_front(&mut self, elements: &Elements<'_>) -> Option<Vec<Segment<'p>>> {
+        let Unproven { front: mut ranges, .. } =
+            self.expression.find_pieces(elements, self.pieces.len()).err()?;
+        let is_left_out = |(range, piece): (&Range<usize>, &Piece<'_>)| {
+            !range.is_empty() && !piece.is_projected && matches!(piece.kind, PieceKind::Capture { .. })
+        };
+        if !ranges.iter().zip(&self.pieces).any(is_left_out) {
+            return None;
+        }
+        self.pieces.truncate(ranges.len());
+        self.pieces.push(Piece { kind: PieceKind::Capture { replacement: &[] }, is_projected: true });
+        ranges.push(ranges.last()?.end..elements.len());
+        self.segments(elements, &ranges)
+    }
+
+    fn project_elements(&mut self, elements: &mut Elements<'_>) -> Result<Option<Vec<Segment<'p>>>> {
         let ambiguous_value = loop {
             match self.budget.checked_sub(elements.len()) {
                 Some(rest) => *self.budget = rest,
                 None => return Ok(None),
             }
-            match self.expression.find_pieces(&elements, self.pieces.len()) {
-                Ok(Some(ranges)) => return Ok(self.segments(&elements, &ranges)),
-                Ok(None) => return Ok(None),
-                Err(Ambiguity { value }) if elements.read_bytes_of(value, self.reader)? => {}
-                Err(Ambiguity { value }) => break value,
+            match self
+                .expression
+                .find_pieces(elements, self.pieces.len())
+                .map_err(|unproven| unproven.ambiguity)
+            {
+                Ok(ranges) => return Ok(self.segments(elements, &ranges)),
+                Err(None) => return Ok(None),
+                Err(Some(Ambiguity { value })) if elements.read_bytes_of(value, self.reader)? => {}
+                Err(Some(Ambiguity { value })) => break value,
             }
         };
         let mut common: Option<Vec<Segment<'p>>> = None;
-        for variant in elements.variants(ambiguous_value, &self.reader.lines().literals) {
+        for mut variant in elements.variants(ambiguous_value, &self.reader.lines().literals) {
             let Some(variants) = self.variants.checked_sub(1) else { return Ok(None) };
             self.variants = variants;
-            let Some(segments) = self.project_elements(variant)? else { return Ok(None) };
+            let Some(segments) = self.project_elements(&mut variant)? else { return Ok(None) };
             if common.as_ref().is_some_and(|common| *common != segments) {
                 return Ok(None);
             }

@@ -231,6 +231,23 @@ const REQUEST: [&str; 11] = [
 ];
 
 #[test]
+fn the_front_of_a_line_is_left_out_where_the_rest_is_not_proven() {
+    let words = ["a b", "b", "c d e", "f"];
+    let line = |n: usize| {
+        format!("{} job {n} \"GET {} v{}\" status: {} took {n}", 1000 + n, words[n % 4], n % 7, 200 + n % 3)
+    };
+    let lines: Vec<String> = (0..600).map(line).collect();
+    let regexp = |expression: &str| LineFormat::Regexp(GoRegex::new(expression).unwrap().pieces().unwrap());
+    for (format, expected) in [
+        (pattern(r#"<_>"<_> <_> v1" status: <status> <_>"#), r#""GET b v1" status: 201 took 1"#),
+        (regexp(r"status: (?P<status>\d+)"), " status: 201"),
+        (regexp(r"absent (?P<status>\d+)"), " "),
+    ] {
+        assert_eq!(project(&lines, format, &["status"]).unwrap()[1], expected);
+    }
+}
+
+#[test]
 fn regexp_captures_are_projected() {
     let lines = requests();
     let regex = GoRegex::new(&REQUEST.concat()).unwrap();
@@ -258,8 +275,8 @@ fn regexp_captures_are_projected() {
     ] {
         assert!(GoRegex::new(other).unwrap().pieces().is_none(), "{other}");
     }
-    // A run that must give back bytes, and expressions that match behind the start of lines.
-    for expression in [r"(?P<ip>\S+)\d - (?P<user>\S+)", r"\] (?P<rest>.*)", r"(?P<ip>[^ ]+)- "] {
+    // Runs that must give back bytes.
+    for expression in [r"(?P<ip>\S+)\d - (?P<user>\S+)", r"(?P<ip>[^ ]+)- "] {
         let pieces = GoRegex::new(expression).unwrap().pieces().unwrap();
         assert_eq!(project(&lines, LineFormat::Regexp(pieces), &["user"]), None, "{expression}");
     }
@@ -271,6 +288,8 @@ proptest! {
 
     #[test]
     fn projected_lines_have_the_same_groups(
+        from in prop::sample::select(vec![0usize, 0, 1, 2, 3]),
+        start in prop::sample::select(vec!["", "", "^"]),
         to in 4usize..=11,
         other in prop::option::of((0usize..11, prop::sample::select(vec![
             r#"[^"]+"#, r"[^ ]+", r"\S+", r"\d+", r"\w+", r".*", r"[a-z/]*", r"\D+", r"[A-Z0-9]+",
@@ -282,7 +301,7 @@ proptest! {
         if let Some((at, class)) = other && let Some(piece) = pieces.get_mut(at) {
             *piece = format!("{}(?P<other>{class})", piece.split("(?P").next().unwrap_or(""));
         }
-        let regex = GoRegex::new(&pieces.concat()).unwrap();
+        let regex = GoRegex::new(&format!("{start}{}", pieces[from..].concat().trim_start_matches('^'))).unwrap();
         let all = ["ip", "user", "time", "method", "path", "more", "status", "size", "other"];
         let names: Vec<&str> = wanted.iter().map(|at| all[*at]).collect();
         if let Some(pieces) = regex.pieces() {

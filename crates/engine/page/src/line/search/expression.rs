@@ -8,7 +8,7 @@
 use super::alignment::ColumnCondition;
 use super::row_matcher::RowCondition;
 use super::table_search::TableSearch;
-use super::{BUDGET_PER_TEXT_BYTE, MatchSet, SearchContext, SearchStop};
+use super::{AnchorPlaces, BUDGET_PER_TEXT_BYTE, MatchSet, SearchContext, SearchStop};
 use crate::bitmap::Bitmap;
 use crate::line::layout::table::{Column, ColumnEncoding};
 use crate::line::read::{Reader, StreamBytes, value_spans};
@@ -22,18 +22,18 @@ const RAW_VALUES_MAX: usize = 2048;
 pub type Matcher<'m> = &'m dyn Fn(&[u8]) -> bool;
 
 impl Reader<'_> {
-    /// Rows whose lines have a literal or value that `is_match` accepts. Numbers, ids and columns with many
+    /// Rows whose lines have a literal or value in `places` that `is_match` accepts. Numbers, ids and columns with many
     /// distinct values are not evaluated, so other rows may match too.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
-    pub fn find_certain_matches(&self, is_match: Matcher<'_>) -> Result<Bitmap> {
+    pub fn find_certain_matches(&self, is_match: Matcher<'_>, places: AnchorPlaces) -> Result<Bitmap> {
         let table = &self.lines().table;
         let rows = table.rows as usize;
         let no_needle = Finder::new(b"");
         let budget = u64::from(table.text_bytes) * BUDGET_PER_TEXT_BYTE;
         let context = SearchContext::new(self, &no_needle, budget);
-        match TableSearch::new(&context, table).and_then(|search| search.evaluate(is_match)) {
+        match TableSearch::new(&context, table, places).and_then(|search| search.evaluate(is_match)) {
             Ok(matches) => Ok(matches.into_bits(rows)),
             Err(SearchStop::OverBudget) => Ok(Bitmap::new(rows)),
             Err(SearchStop::Failed(error)) => Err(error),
@@ -44,10 +44,14 @@ impl Reader<'_> {
 impl TableSearch<'_, '_, '_> {
     /// Texts with a literal or value that `is_match` accepts.
     fn evaluate(&self, is_match: Matcher<'_>) -> Result<MatchSet, SearchStop> {
-        let columns = self.table.columns.iter().map(|column| self.evaluate_column(column, is_match));
+        let columns = self.table.columns.iter().enumerate();
+        let columns =
+            columns.map(|(at, column)| self.evaluate_column(column, self.places.of_column(at), is_match));
         let columns = columns.collect::<Result<Vec<MatchSet>, SearchStop>>()?;
         let condition = |template: usize| {
-            let steps = self.assembler.steps(template as u32).iter();
+            let steps =
+                if self.places.has_template(template) { self.assembler.steps(template as u32) } else { &[] };
+            let steps = steps.iter();
             let literals = self.assembler.literals();
             let matches_all = steps.clone().any(|step| is_match(step.literal.bytes_in(literals)));
             let any_of = steps.enumerate().filter_map(|(at, step)| {
@@ -63,10 +67,16 @@ impl TableSearch<'_, '_, '_> {
         self.match_rows(&conditions)
     }
 
-    fn evaluate_column(&self, column: &Column, is_match: Matcher<'_>) -> Result<MatchSet, SearchStop> {
+    fn evaluate_column(
+        &self,
+        column: &Column,
+        places: &AnchorPlaces,
+        is_match: Matcher<'_>,
+    ) -> Result<MatchSet, SearchStop> {
         let (context, count) = (self.context, column.value_count as usize);
         let streams = &context.reader.streams;
         match &column.encoding {
+            _ if places.is_nowhere() => Ok(MatchSet::None),
             ColumnEncoding::Dictionary { entry_count, coding, indexes, lengths, words } => {
                 let (words, lengths) = (streams.get(*words)?, streams.get(*lengths)?.bytes);
                 let entry_count = *entry_count as usize;
@@ -78,7 +88,9 @@ impl TableSearch<'_, '_, '_> {
                 let (words, lengths) = (streams.get(*words)?, streams.get(*lengths)?.bytes);
                 context.evaluate_words(&words, lengths, count, is_match)
             }
-            ColumnEncoding::Table(table) => TableSearch::new(context, table)?.evaluate(is_match),
+            ColumnEncoding::Table(table) => {
+                TableSearch::new(context, table, places.clone())?.evaluate(is_match)
+            }
             // Constants are evaluated as part of the literals.
             _ => Ok(MatchSet::None),
         }

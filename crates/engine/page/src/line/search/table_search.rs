@@ -3,7 +3,7 @@
 use super::alignment::{Aligner, ColumnCondition, Conjunction};
 use super::row_matcher::RowCondition;
 use super::values::MatchKind;
-use super::{MatchSet, SearchContext, SearchStop};
+use super::{AnchorPlaces, MatchSet, SearchContext, SearchStop};
 use crate::line::layout::table::Table;
 use crate::line::read::{Assembler, AssemblyStep};
 use hashbrown::HashMap;
@@ -18,6 +18,8 @@ pub struct TableSearch<'t, 's, 'a> {
     /// State shared with the other tables.
     pub context: &'t SearchContext<'s, 'a>,
     pub table: &'s Table,
+    /// Places in the table that may have the anchor of the needle.
+    pub places: AnchorPlaces,
     /// Steps of the templates. Constant columns are part of their literals.
     pub assembler: Arc<Assembler>,
     /// For each column that is a table the search in it, once there is one.
@@ -29,12 +31,17 @@ pub struct TableSearch<'t, 's, 'a> {
 
 impl<'t, 's, 'a> TableSearch<'t, 's, 'a> {
     /// A search in `table`.
-    pub fn new(context: &'t SearchContext<'s, 'a>, table: &'s Table) -> Result<Self, SearchStop> {
+    pub fn new(
+        context: &'t SearchContext<'s, 'a>,
+        table: &'s Table,
+        places: AnchorPlaces,
+    ) -> Result<Self, SearchStop> {
         let assembler = context.reader.assembler(table);
         context.charge(assembler.literals().len() / 8 + assembler.step_count())?;
         Ok(Self {
             context,
             table,
+            places,
             assembler,
             nested: table.columns.iter().map(|_| None).collect(),
             column_matches: HashMap::default(),
@@ -53,7 +60,7 @@ impl<'t, 's, 'a> TableSearch<'t, 's, 'a> {
         let mut substring_matches: Vec<Option<MatchSet>> = vec![None; self.table.columns.len()];
         for (template, matches_all) in in_literals.into_iter().enumerate() {
             let mut condition = RowCondition { matches_all, any_of: Vec::new() };
-            if !matches_all {
+            if !matches_all && (self.places.has_template(template) || !self.context.has_anchor(&part)) {
                 if kind == MatchKind::Substring {
                     self.add_value_conditions(
                         template,

@@ -55,6 +55,9 @@ impl<'s> TableSearch<'_, 's, '_> {
         from: usize,
         to: usize,
     ) -> Result<MatchSet, SearchStop> {
+        if self.context.has_anchor(&(from..to)) && self.places.of_column(column as usize).is_nowhere() {
+            return Ok(MatchSet::None);
+        }
         let key = (column, kind, from as u32, to as u32);
         if let Some(known) = self.column_matches.get(&key) {
             return Ok(known.clone());
@@ -132,7 +135,7 @@ impl<'s> TableSearch<'_, 's, '_> {
             ColumnEncoding::Table(table) => {
                 let nested = match self.nested.get_mut(at).and_then(Option::take) {
                     Some(nested) => nested,
-                    None => Box::new(TableSearch::new(context, table)?),
+                    None => Box::new(TableSearch::new(context, table, self.places.of_column(at).clone())?),
                 };
                 let nested = self.nested.get_mut(at).map(|place| place.insert(nested));
                 nested.map_or(Ok(MatchSet::None), |nested| nested.find(kind, range))

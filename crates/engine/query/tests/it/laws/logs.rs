@@ -144,11 +144,11 @@ impl Grammar<'_> {
 }
 
 #[derive(Clone, Debug)]
-struct LogRequest {
-    text: String,
-    steps: Steps,
-    limit: usize,
-    direction: Direction,
+pub struct LogRequest {
+    pub text: String,
+    pub steps: Steps,
+    pub limit: usize,
+    pub direction: Direction,
 }
 
 impl LogRequest {

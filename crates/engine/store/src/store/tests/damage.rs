@@ -28,7 +28,7 @@ async fn with_blocks(setup: &TestSetup) -> Store {
 }
 
 /// Flips a bit of the byte at `position` in the object of the block `name`.
-async fn damage(setup: &TestSetup, name: &str, position: u64) {
+pub(super) async fn damage(setup: &TestSetup, name: &str, position: u64) {
     let mut bytes = setup.bucket.get(name).await.unwrap().to_vec();
     bytes[position as usize] ^= 16;
     setup.bucket.delete(name).await.unwrap();

@@ -9,6 +9,11 @@ use std::collections::BTreeMap;
 const ROWS: u64 = 10_000;
 
 async fn fill(setup: &TestSetup) {
+    fill_with(setup, |_| String::new()).await;
+}
+
+/// Pushes and flushes lines that end with the `suffix` of their number.
+async fn fill_with(setup: &TestSetup, suffix: impl Fn(u64) -> String) {
     let store = setup.open().await;
     let line = |row: u64| {
         let random = xxhash_rust::xxh3::xxh3_128(&row.to_le_bytes());
@@ -16,7 +21,7 @@ async fn fill(setup: &TestSetup) {
         let (id, level) =
             (xxhash_rust::xxh3::xxh3_128(&random.to_le_bytes()), ["info", "warn"][a as usize % 2]);
         let ts_ns = NOW_NS + (row << 20) as i64 + i64::from(b);
-        (ts_ns, format!("level={level} id={id:032x} a={a} b={b} c={c} d={d}"))
+        (ts_ns, format!("level={level} id={id:032x} a={a} b={b} c={c} d={d}{}", suffix(row)))
     };
     let lines: Vec<(i64, String)> = (0..ROWS).map(line).collect();
     let lines: Vec<(i64, &str)> = lines.iter().map(|(ts_ns, text)| (*ts_ns, text.as_str())).collect();
@@ -103,7 +108,8 @@ async fn counts_over_a_directory_fetch_only_the_large_sections_that_they_read() 
 async fn a_search_for_words_in_a_directory_fetches_no_filter_of_ids() {
     let mut setup = TestSetup::new();
     setup.bucket = Bucket::open(&setup.config, &Registry::default()).unwrap();
-    fill(&setup).await;
+    // Each line has other words, so the block gets no template index.
+    fill_with(&setup, |row| format!("{row:b}").replace('0', " off").replace('1', " on")).await;
     let search = async |store: &Store, text: &str| counts(store, &counting(&[], Some(text), SECOND_NS)).await;
     let store = setup.open().await;
     let (found, work) = search(&store, "absent").await;

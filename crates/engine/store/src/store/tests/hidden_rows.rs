@@ -139,6 +139,8 @@ enum Needs {
     Count,
     CountByLevel,
     CountByField,
+    /// A count that the template index can answer.
+    CountOfPhrase,
     Newest,
     Floats,
     Durations,
@@ -160,6 +162,12 @@ impl Needs {
         let spans = Some(SpanFields { durations: true, ..SpanFields::default() });
         let (body, metadata, reduction) = match self {
             Self::Count => (false, false, counts(&[])),
+            Self::CountOfPhrase => {
+                return Selection {
+                    predicates: vec![with_text("order=")],
+                    ..Self::Count.selection(signal, apps, range)
+                };
+            }
             Self::CountByLevel => (false, true, counts(&[DETECTED_LEVEL])),
             Self::CountByField => (true, false, Reduction { fields, ..counts(&[]) }),
             Self::Newest => {
@@ -188,7 +196,7 @@ impl Needs {
             for (at, row) in rows.rows().enumerate() {
                 let (text, cell_ns) = (String::from_utf8_lossy(row.body), GRID.cell_end_ns(row.ts_ns));
                 let key = match self {
-                    Self::Count => (cell_ns, String::new()),
+                    Self::Count | Self::CountOfPhrase => (cell_ns, String::new()),
                     Self::CountByLevel => (cell_ns, row.metadata.get(DETECTED_LEVEL).unwrap().to_owned()),
                     Self::CountByField => (
                         cell_ns,
@@ -243,6 +251,7 @@ async fn open(setup: &TestSetup, signal: Signal) -> Store {
 async fn results_equal_those_of_testing_every_row_while_deletions_come_and_go() {
     for (signal, all_needs) in [
         (Signal::Line, &LINE_NEEDS[..]),
+        (Signal::Line, &[Needs::CountOfPhrase]),
         (Signal::Sample, &[Needs::Floats]),
         (Signal::Span, &[Needs::Durations]),
     ] {
@@ -340,9 +349,12 @@ async fn filters_and_labels_spare_a_page_its_search() {
         store.engine.block_cache.cached_page(&block, 0).page.held_bytes()
             > page::CachedPage::new(true).held_bytes()
     };
-    for (apps, predicate, needs_rows) in
-        [("other", with_user(1), false), (".+", with_user(99), false), (".+", with_user(1), true)]
-    {
+    for (apps, predicate, needs_rows) in [
+        ("other", with_user(1), false),
+        (".+", with_user(99), false),
+        (".+", with_text("by=nobody"), false),
+        (".+", with_user(1), true),
+    ] {
         let deletions: Deletions = Arc::new([TestDeletion::new(apps, TimeRange::ALL, Some(predicate)) as _]);
         let counts =
             store.select_remaining(Needs::Count.selection(Signal::Line, ".+", TimeRange::ALL), deletions);

@@ -242,17 +242,17 @@ impl<'t> Elements<'t> {
         maybe_empty_value.map_or(Comparison::MatchUpTo(at), Comparison::DependsOn)
     }
 
-    /// First occurrence of `text` from `at` on.
-    pub fn find(&self, at: usize, text: &[u8]) -> Result<Option<Range<usize>>, Ambiguity> {
+    /// First occurrence of `text` from `at` on. An ambiguity comes with the first element at which the text may start.
+    pub fn find(&self, at: usize, text: &[u8]) -> Result<Option<Range<usize>>, (usize, Ambiguity)> {
         for (start, element) in self.0.iter().enumerate().skip(at) {
             match &element.kind {
                 ElementKind::Value(_, possible_bytes) if self.can_start_in(start, possible_bytes, text) => {
-                    return Err(Ambiguity { value: start });
+                    return Err((start, Ambiguity { value: start }));
                 }
                 ElementKind::Value(..) => {}
                 ElementKind::Byte(_) => match self.compare_text(start, text) {
                     Comparison::MatchUpTo(end) => return Ok(Some(start..end)),
-                    Comparison::DependsOn(value) => return Err(Ambiguity { value }),
+                    Comparison::DependsOn(value) => return Err((start, Ambiguity { value })),
                     Comparison::Mismatch => {}
                 },
             }

@@ -12,22 +12,26 @@ pub enum CaptureExpression<'p> {
     Regexp(&'p [RegexpPiece]),
 }
 
+/// The pieces of an expression could not all be found in a template.
+pub struct Unproven {
+    /// Elements of the first pieces, or of a part of the last of them, whatever the values are. What follows them must be kept.
+    pub front: PieceRanges,
+    /// The value on which the other pieces depend, if there is one.
+    pub ambiguity: Option<Ambiguity>,
+}
+
 impl CaptureExpression<'_> {
-    /// Elements that the pieces match; of a pattern only the first `count` pieces. `None` if that cannot be
-    /// told for a regular expression.
-    pub fn find_pieces(
-        &self,
-        elements: &Elements<'_>,
-        count: usize,
-    ) -> Result<Option<PieceRanges>, Ambiguity> {
+    /// Elements that the pieces match; of a pattern only the first `count` pieces. For a regular expression, the elements in front
+    /// of its match count as the first piece.
+    pub fn find_pieces(&self, elements: &Elements<'_>, count: usize) -> Result<PieceRanges, Unproven> {
         match self {
-            Self::Pattern(pieces) => find_pattern(elements, pieces.get(..count).unwrap_or(pieces)).map(Some),
+            Self::Pattern(pieces) => find_pattern(elements, pieces.get(..count).unwrap_or(pieces)),
             Self::Regexp(pieces) => find_regexp(elements, pieces),
         }
     }
 }
 
-fn find_pattern(elements: &Elements<'_>, pieces: &[PatternPiece]) -> Result<PieceRanges, Ambiguity> {
+fn find_pattern(elements: &Elements<'_>, pieces: &[PatternPiece]) -> Result<PieceRanges, Unproven> {
     let mut ranges: PieceRanges = Vec::with_capacity(pieces.len());
     let mut at = 0;
     for piece in pieces {
@@ -39,40 +43,61 @@ fn find_pattern(elements: &Elements<'_>, pieces: &[PatternPiece]) -> Result<Piec
         let Some(capture) = ranges.last_mut() else {
             match elements.compare_text(0, text) {
                 Comparison::MatchUpTo(end) => at = end,
-                Comparison::DependsOn(value) => return Err(Ambiguity { value }),
+                Comparison::DependsOn(value) => {
+                    return Err(Unproven { front: ranges, ambiguity: Some(Ambiguity { value }) });
+                }
                 // Lines of this template do not match, and have no fields.
                 Comparison::Mismatch => return Ok(Vec::new()),
             }
             ranges.push(0..at);
             continue;
         };
-        let Some(range) = elements.find(at, text)? else { break };
-        (capture.end, at) = (range.start, range.end);
-        ranges.push(range);
+        match elements.find(at, text) {
+            Ok(Some(range)) => {
+                (capture.end, at) = (range.start, range.end);
+                ranges.push(range);
+            }
+            Ok(None) => break,
+            Err((start, ambiguity)) => {
+                capture.end = start;
+                return Err(Unproven { front: ranges, ambiguity: Some(ambiguity) });
+            }
+        }
     }
     Ok(ranges)
 }
 
-/// Only finds matches at the start of the line. There the first match is certain to be the leftmost one.
-fn find_regexp(elements: &Elements<'_>, pieces: &[RegexpPiece]) -> Result<Option<PieceRanges>, Ambiguity> {
-    let mut ranges: PieceRanges = Vec::with_capacity(pieces.len());
-    let mut at = 0;
+/// Only finds a match at the first place where one can start, because that is certain to be the leftmost one. This is the first
+/// occurrence of the text that the expression begins with, or else the start of the line.
+fn find_regexp(elements: &Elements<'_>, pieces: &[RegexpPiece]) -> Result<PieceRanges, Unproven> {
+    let front_until = |end: usize| Vec::from_iter(std::iter::once(0..end));
+    let start = match pieces.first() {
+        Some(RegexpPiece::Text(text)) => match elements.find(0, text) {
+            Ok(Some(range)) => range.start,
+            // Lines of this template do not match, and have no fields.
+            Ok(None) => return Ok(front_until(elements.len())),
+            Err((start, ambiguity)) => {
+                return Err(Unproven { front: front_until(start), ambiguity: Some(ambiguity) });
+            }
+        },
+        _ => 0,
+    };
+    let unproven = |ambiguity: Option<Ambiguity>| Unproven { front: front_until(start), ambiguity };
+    let (mut ranges, mut at) = (front_until(start), start);
     for piece in pieces {
         let comparison = match piece {
             RegexpPiece::Text(text) => elements.compare_text(at, text),
             RegexpPiece::One(bytes) => elements.compare_byte(at, bytes),
             RegexpPiece::End if at == elements.len() => Comparison::MatchUpTo(at),
             RegexpPiece::End => Comparison::Mismatch,
-            RegexpPiece::Run { bytes, at_least_one, .. } => match elements.run(at, bytes)? {
-                (end, Some(Ambiguity { value })) if *at_least_one => {
-                    if end > at {
-                        // The run has only values that may be empty.
-                        Comparison::DependsOn(value)
-                    } else {
-                        Comparison::Mismatch
-                    }
+            RegexpPiece::Run { bytes, at_least_one, .. } => match elements.run(at, bytes) {
+                Err(Ambiguity { value }) => Comparison::DependsOn(value),
+                // The run has only values that may be empty.
+                Ok((end, Some(Ambiguity { value }))) if *at_least_one && end > at => {
+                    Comparison::DependsOn(value)
                 }
-                (end, _) => Comparison::MatchUpTo(end),
+                Ok((_, Some(_))) if *at_least_one => Comparison::Mismatch,
+                Ok((end, _)) => Comparison::MatchUpTo(end),
             },
         };
         match comparison {
@@ -80,11 +105,11 @@ fn find_regexp(elements: &Elements<'_>, pieces: &[RegexpPiece]) -> Result<Option
                 ranges.push(at..end);
                 at = end;
             }
-            Comparison::DependsOn(value) => return Err(Ambiguity { value }),
-            Comparison::Mismatch => return Ok(None),
+            Comparison::DependsOn(value) => return Err(unproven(Some(Ambiguity { value }))),
+            Comparison::Mismatch => return Err(unproven(None)),
         }
     }
-    Ok(Some(ranges))
+    Ok(ranges)
 }
 
 /// A printable byte of `included` that is not in `excluded`; empty if there is none.

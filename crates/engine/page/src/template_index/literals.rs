@@ -1,0 +1,55 @@
+//! Divides templates into their literals, and writes the distinct literals with the templates that have each.
+
+use super::{TERMINATOR, VARIABLE};
+use hashbrown::HashMap;
+use model::varint;
+use std::ops::Range;
+
+/// The literals of `template`, each with the variables beside it: `a0b0` has `a0`, `0b0` and `0`.
+pub fn literals_of(template: &[u8]) -> impl Iterator<Item = &[u8]> {
+    let mut start = 0;
+    let variables = memchr::memchr_iter(VARIABLE, template);
+    variables.chain([template.len()]).map(move |variable| {
+        &template[std::mem::replace(&mut start, variable)..template.len().min(variable + 1)]
+    })
+}
+
+/// Appends the literals of `templates` in the order of their first use.
+pub fn put_literals<'t>(templates: impl Iterator<Item = &'t [u8]>, out: &mut Vec<u8>) {
+    let mut positions: HashMap<&[u8], usize, foldhash::fast::RandomState> = HashMap::default();
+    // Neighbouring templates are similar, so the templates of a literal form few ranges.
+    let mut literals: Vec<(&[u8], Vec<Range<u32>>)> = Vec::new();
+    for (number, template) in (0u32..).zip(templates) {
+        for literal in literals_of(template) {
+            let at = *positions.entry(literal).or_insert_with(|| {
+                literals.push((literal, Vec::new()));
+                literals.len() - 1
+            });
+            let ranges = &mut literals[at].1;
+            match ranges.last_mut() {
+                Some(last) if last.end >= number => last.end = number + 1,
+                _ => ranges.push(number..number + 1),
+            }
+        }
+    }
+    let (mut heads, mut lists, mut last_first) = (Vec::new(), Vec::new(), 0);
+    for (_, ranges) in &literals {
+        let start = lists.len();
+        varint::put(
+            &mut heads,
+            u64::from(ranges[0].start - std::mem::replace(&mut last_first, ranges[0].start)),
+        );
+        varint::put(&mut lists, ranges[0].len() as u64);
+        for pair in ranges.windows(2) {
+            varint::put(&mut lists, u64::from(pair[1].start - pair[0].end));
+            varint::put(&mut lists, pair[1].len() as u64);
+        }
+        varint::put(&mut heads, (lists.len() - start) as u64);
+    }
+    varint::put_bytes(out, &heads);
+    varint::put_bytes(out, &lists);
+    for (literal, _) in literals {
+        out.extend_from_slice(literal);
+        out.push(TERMINATOR);
+    }
+}

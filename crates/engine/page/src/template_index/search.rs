@@ -1,0 +1,93 @@
+//! The rows of a block that match a request, by the verdicts of their templates.
+
+use super::query::Verdict;
+use super::read::TemplateIndex;
+use crate::bitmap::Bitmap;
+use crate::counts::CountTable;
+use crate::scan_request::ScanRequest;
+use base::Result;
+use model::TimeRange;
+
+/// The rows of a block that match the conditions on texts of a request, as far as templates can tell.
+#[derive(Debug)]
+pub struct TemplateMatches<'i> {
+    index: &'i TemplateIndex,
+    /// For each cell its matching rows without a level, then those of each level.
+    rows: Vec<u32>,
+    /// Cells with rows that match or may match.
+    candidates: Bitmap,
+    /// Cells with rows whose variables decide.
+    undecided: Bitmap,
+}
+
+/// The answer of an index for a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RunMatch {
+    /// No row matches.
+    None,
+    /// The rows must be read to find those that match.
+    Undecided,
+    /// [`TemplateMatches::counts`] has exactly the matching rows.
+    Counted,
+}
+
+impl TemplateIndex {
+    /// Tests the conditions on texts of `request`. Metadata is not searched.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`].
+    pub fn search(&self, request: &ScanRequest) -> Result<TemplateMatches<'_>> {
+        let (cell_count, stride) = (self.cells.len(), 1 + self.levels.len());
+        let (mut candidates, mut undecided) = (Bitmap::new(cell_count), Bitmap::new(cell_count));
+        let mut rows = vec![0u32; cell_count * stride];
+        for (template, verdict) in request.template_query().verdicts(self)?.into_iter().enumerate() {
+            let level = self.level(template);
+            match verdict {
+                Verdict::Never => {}
+                Verdict::Maybe => self.for_each_posting(template, |cell, _| undecided.insert(cell))?,
+                Verdict::Always => self.for_each_posting(template, |cell, count| {
+                    candidates.insert(cell);
+                    rows[cell * stride + level] = rows[cell * stride + level].saturating_add(count);
+                })?,
+            }
+        }
+        candidates.union_with(&undecided);
+        Ok(TemplateMatches { index: self, rows, candidates, undecided })
+    }
+}
+
+impl TemplateMatches<'_> {
+    /// Whether the index has the rows of `page`.
+    pub fn has_page(&self, page: u32) -> bool {
+        self.index.pages.get(page as usize).is_some_and(Option::is_some)
+    }
+
+    /// The answer for the rows in `range` of the run at the position `run` of `page`.
+    pub fn of_run(&self, page: u32, run: u32, range: TimeRange) -> RunMatch {
+        let Some(Some(cells)) = self.index.pages.get(page as usize) else { return RunMatch::Undecided };
+        let Some(of_run) = cells.runs.get(run as usize) else { return RunMatch::Undecided };
+        let is_in_range = |cell: &usize| {
+            let number = self.index.cells[*cell];
+            let [start_ns, end_ns] =
+                [number, number.saturating_add(1)].map(|edge| edge.saturating_mul(cells.width_ns));
+            range.overlaps(start_ns.saturating_add(i64::from(start_ns > i64::MIN)), end_ns)
+        };
+        let mut candidates = self.candidates.iter(of_run.clone()).filter(is_in_range).peekable();
+        if candidates.peek().is_none() {
+            RunMatch::None
+        } else if candidates.any(|cell| self.undecided.contains(cell)) {
+            RunMatch::Undecided
+        } else {
+            RunMatch::Counted
+        }
+    }
+
+    /// The rows of `page` that match for certain; `None` if the index leaves the page out.
+    pub fn counts(&self, page: u32) -> Option<CountTable> {
+        let (index, stride) = (self.index, 1 + self.index.levels.len());
+        let cells = index.pages.get(page as usize)?.as_ref()?;
+        let with_rows = |cell: usize| (index.cells[cell], &self.rows[cell * stride..][..stride]);
+        let runs = cells.runs.iter().map(|of_run| self.candidates.iter(of_run.clone()).map(with_rows));
+        Some(CountTable::of_cells(&index.names, &index.levels, cells.width_ns, runs))
+    }
+}
