@@ -49,6 +49,14 @@ impl Bucket {
         Ok(Self { inner: OpaqueArc::new(inner), prefix: self.prefix.clone() })
     }
 
+    /// Like [`Bucket::reconnect`], with the disk cache, faults and prefix of `config`, for tests.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`] when the directory of the cache cannot be created.
+    pub fn reconnect_as(&self, config: &config::Config, registry: &Registry) -> Result<Self> {
+        Self::open_backend(self.inner.backend.clone(), config, registry)
+    }
+
     /// Reads ranges like [`Bucket::get_ranges_counted`], but waits only as long as [`Bucket::unless_away`], and then reads the caches
     /// of other nodes.
     ///
