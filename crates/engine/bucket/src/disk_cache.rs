@@ -1,22 +1,25 @@
-//! Disk cache for remote objects. Objects are divided into pages of 256 KiB. A page is fetched once, however
-//! many readers need it at the same time, and kept in a file until other pages are read more often.
+//! Disk cache for remote objects. Objects are divided into pages of 256 KiB, each with a file for those of its chunks of 4 KiB that
+//! were fetched. A range is fetched once, however many readers need it at the same time, and kept until other pages are read more
+//! often.
 //!
 //! Files are verified when they are read, so nothing has to be synced: a damaged page is fetched again. A
 //! failing disk makes reads slower, never wrong.
 
 mod files;
 pub mod page;
+mod reader;
 mod single_flight;
 
 use crate::fetch::fetch_ranges;
 use crate::metrics::BucketMetrics;
 use crate::ranges;
 use base::{Error, Result};
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use files::CacheFiles;
-use page::{PAGE_BYTES, PageKey};
+use page::{CHUNK_BYTES, PAGE_BYTES, PageKey, in_object, pages_of};
 use parking_lot::Mutex;
-use single_flight::{Leader, PageFuture, Role, SingleFlight};
+use reader::Reader;
+use single_flight::{Leader, SingleFlight};
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::ops::Range;
 use std::path::Path;
@@ -41,8 +44,20 @@ pub struct DiskCache {
     metrics: BucketMetrics,
 }
 
-/// Pages of one object by their number.
-type Pages = BTreeMap<u32, Bytes>;
+/// Size of the largest object whose pages have numbers.
+const OBJECT_BYTES_MAX: u64 = (PAGE_BYTES as u64) << u32::BITS;
+
+/// Unit to which a read widens the ranges that it has to fetch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Rounding {
+    /// For readers that know all they need. An object of a single page is still fetched whole, which saves the later requests.
+    Chunks,
+    /// For readers that will probably need the neighbouring bytes next.
+    Pages,
+}
+
+/// Disjoint ranges of one object by their start.
+type Pieces = BTreeMap<u64, Bytes>;
 
 impl DiskCache {
     /// Opens a cache of at most `bytes_max` in `directory`, for the backend called `address`. A background
@@ -65,8 +80,8 @@ impl DiskCache {
         Ok(Self { address: address.to_owned(), files, single_flight, spared, metrics })
     }
 
-    /// Reads `ranges` of the object `name`, which has `object_bytes`. Missing pages are requested from `fetch`.
-    /// The ranges must lie inside the object.
+    /// Reads `ranges` of the object `name`, which has `object_bytes`. Missing bytes are requested from `fetch`. The ranges must lie
+    /// inside the object.
     ///
     /// # Errors
     /// Errors of `fetch`.
@@ -75,30 +90,45 @@ impl DiskCache {
         name: &str,
         object_bytes: u64,
         ranges: &[Range<u64>],
+        rounding: Rounding,
         fetch: impl Fn(Range<u64>) -> F,
     ) -> Result<Vec<Bytes>>
     where
         F: Future<Output = Result<Bytes>>,
     {
-        let object = self.object(name);
-        let mut needed = page_numbers(ranges)?;
-        let mut pages = Pages::new();
-        let mut is_first_round = true;
-        while !needed.is_empty() {
-            let (cached, missing) = needed
-                .iter()
-                .partition::<Vec<u32>, _>(|page| self.files.contains(PageKey { object, page: **page }));
-            if std::mem::take(&mut is_first_round) {
-                self.metrics.cache_hits.add(cached.len() as f64);
-                self.metrics.cache_misses.add(missing.len() as f64);
+        check_offset(object_bytes)?;
+        let is_exact = rounding == Rounding::Chunks && object_bytes > PAGE_BYTES as u64;
+        let unit = if is_exact { CHUNK_BYTES } else { PAGE_BYTES } as u64;
+        let (object, mut pieces) = (self.object(name), Pieces::new());
+        // Only overlapping ranges are joined, so that each of the others is read into its own buffer.
+        let (mut cached, mut missing) = self.partition(object, &ranges::join(ranges, 0, 0));
+        self.count_lookups(&cached, &missing);
+        loop {
+            missing.extend(self.load(object, cached, &mut pieces).await?);
+            let rounded = missing.iter().flat_map(pages_of).map(|(page, within)| {
+                let Range { start, end } = in_object(page, &within);
+                start / unit * unit..end.next_multiple_of(unit).min(object_bytes)
+            });
+            for (range, bytes) in self.fetch_once(object, rounded.collect(), &fetch).await? {
+                for part in ranges::remove(&mut missing, &range) {
+                    pieces.insert(part.start, cut(range.start, &bytes, &part)?);
+                }
             }
-            // Another round is needed for pages that were evicted meanwhile, are damaged, or whose fetch by
-            // another reader failed.
-            self.load(object, cached, &mut pages).await?;
-            self.fetch_missing(object, object_bytes, missing, &mut pages, &fetch).await?;
-            needed.retain(|page| !pages.contains_key(page));
+            if missing.is_empty() {
+                return ranges.iter().map(|range| assemble(range, &pieces)).collect();
+            }
+            // The request of another reader has failed.
+            (cached, missing) = self.partition(object, &missing);
         }
-        ranges.iter().map(|range| assemble(range, &pages)).collect()
+    }
+
+    /// Whether all `ranges` of the object `name` are cached.
+    pub fn contains(&self, name: &str, ranges: &[Range<u64>]) -> bool {
+        let object = self.object(name);
+        let has_chunks = |(page, within): (u32, Range<usize>)| {
+            page::chunk_mask(&within) & !self.files.mask(PageKey { object, page }) == 0
+        };
+        ranges.iter().all(|range| range.end <= OBJECT_BYTES_MAX && pages_of(range).all(has_chunks))
     }
 
     /// Reads `range` of the object `name` if all of it is cached.
@@ -106,12 +136,12 @@ impl DiskCache {
     /// # Errors
     /// [`base::ErrorKind::Limit`] for a range beyond the largest object.
     pub async fn read_cached(&self, name: &str, range: &Range<u64>) -> Result<Option<Bytes>> {
-        let (object, needed) = (self.object(name), page_numbers(std::slice::from_ref(range))?);
-        let mut pages = Pages::new();
-        if needed.iter().all(|page| self.files.contains(PageKey { object, page: *page })) {
-            self.load(object, needed.into_iter().collect(), &mut pages).await?;
+        check_offset(range.end)?;
+        let mut pieces = Pieces::new();
+        if !range.is_empty() && self.contains(name, std::slice::from_ref(range)) {
+            self.load(self.object(name), vec![range.clone()], &mut pieces).await?;
         }
-        Ok(assemble(range, &pages).ok())
+        Ok(assemble(range, &pieces).ok())
     }
 
     /// Adds the `bytes` from `start` on of the new object `name`, which has `object_bytes`.
@@ -124,15 +154,10 @@ impl DiskCache {
         if !is_border(range.start) || !is_border(range.end) || range.end > object_bytes {
             return Err(Error::invalid(format!("{range:?} are no whole pages of {name}")));
         }
-        let (object, files, numbers) = (self.object(name), Arc::clone(&self.files), page_numbers(&[range])?);
+        check_offset(object_bytes)?;
+        let object = self.object(name);
         self.spared.lock().insert(object, Instant::now());
-        let write = move || {
-            for (page, payload) in numbers.into_iter().zip(bytes.chunks(PAGE_BYTES)) {
-                files.write(PageKey { object, page }, payload);
-            }
-        };
-        let written = task::spawn_blocking_job("disk_cache", write).await;
-        written.map_err(|e| Error::bug("writing the disk cache panicked").with_source(e))
+        self.store(object, vec![(range, bytes)]).await
     }
 
     /// Shrinks the cache if others have filled its disk since the last write.
@@ -176,117 +201,139 @@ impl DiskCache {
         xxh3_128(format!("{}\n{name}", self.address).as_bytes())
     }
 
-    /// Adds the undamaged ones of the `cached` pages.
-    async fn load(&self, object: u128, cached: Vec<u32>, pages: &mut Pages) -> Result<()> {
-        if cached.is_empty() {
-            return Ok(());
+    /// Divides `ranges` into their cached and their missing parts.
+    fn partition(&self, object: u128, ranges: &[Range<u64>]) -> (Vec<Range<u64>>, Vec<Range<u64>>) {
+        let (mut cached, mut missing): (Vec<Range<u64>>, Vec<Range<u64>>) = Default::default();
+        for range in ranges {
+            for (page, within) in pages_of(range) {
+                let mask = self.files.mask(PageKey { object, page });
+                for chunk in within.start / CHUNK_BYTES..within.end.div_ceil(CHUNK_BYTES) {
+                    let (start, end) = (chunk * CHUNK_BYTES, (chunk + 1) * CHUNK_BYTES);
+                    let part = in_object(page, &(start.max(within.start)..end.min(within.end)));
+                    let parts = if mask >> chunk & 1 == 1 { &mut cached } else { &mut missing };
+                    match parts.last_mut() {
+                        Some(last) if last.end == part.start && part.start != range.start => {
+                            last.end = part.end
+                        }
+                        _ => parts.push(part),
+                    }
+                }
+            }
         }
-        let files = Arc::clone(&self.files);
-        let read = move || -> Vec<(u32, Bytes)> {
-            let read_one = |page: u32| Some((page, files.read(PageKey { object, page })?));
-            cached.into_iter().filter_map(read_one).collect()
-        };
-        let read = task::spawn_blocking_job("disk_cache", read).await;
-        pages.extend(read.map_err(|e| Error::bug("reading the disk cache").with_source(e))?);
-        Ok(())
+        (cached, missing)
     }
 
-    /// Fetches the `missing` pages that no other reader is fetching, then waits for the others.
-    async fn fetch_missing<F>(
+    /// Counts the pages of a read. A page that lacks any of the bytes is a miss.
+    fn count_lookups(&self, cached: &[Range<u64>], missing: &[Range<u64>]) {
+        let [cached, missing]: [BTreeSet<u32>; 2] =
+            [cached, missing].map(|ranges| ranges.iter().flat_map(pages_of).map(|(page, _)| page).collect());
+        self.metrics.cache_hits.add(cached.difference(&missing).count() as f64);
+        self.metrics.cache_misses.add(missing.len() as f64);
+    }
+
+    /// Adds the `cached` ranges to `pieces`. Returns those that were evicted meanwhile or are damaged.
+    async fn load(
         &self,
         object: u128,
-        object_bytes: u64,
-        missing: Vec<u32>,
-        pages: &mut Pages,
+        cached: Vec<Range<u64>>,
+        pieces: &mut Pieces,
+    ) -> Result<Vec<Range<u64>>> {
+        if cached.is_empty() {
+            return Ok(Vec::new());
+        }
+        // This thread allocates the buffers, for the reason that `local_file` gives.
+        let mut reader = Reader::new(Arc::clone(&self.files), object);
+        let with_buffer =
+            |range: Range<u64>| (range.clone(), Vec::with_capacity((range.end - range.start) as usize));
+        let buffers: Vec<_> = cached.into_iter().map(with_buffer).collect();
+        let read = move || {
+            let (mut found, mut lost) = (Vec::new(), Vec::new());
+            buffers.into_iter().for_each(|buffer| reader.read(buffer, &mut found, &mut lost));
+            (found, lost)
+        };
+        let read = task::spawn_blocking_job("disk_cache", read).await;
+        let (found, lost) = read.map_err(|e| Error::bug("reading the disk cache").with_source(e))?;
+        pieces.extend(found.into_iter().filter(|(_, bytes)| !bytes.is_empty()));
+        Ok(lost)
+    }
+
+    /// Fetches the `wanted` ranges that no other reader is fetching, then waits for the others. Returns the responses, which may
+    /// overlap, and lack the ranges whose fetch by another reader has failed.
+    async fn fetch_once<F>(
+        &self,
+        object: u128,
+        wanted: Vec<Range<u64>>,
         fetch: &impl Fn(Range<u64>) -> F,
-    ) -> Result<()>
+    ) -> Result<Vec<(Range<u64>, Bytes)>>
     where
         F: Future<Output = Result<Bytes>>,
     {
-        let (mut leaders, mut followers): (Vec<Leader>, Vec<(u32, PageFuture)>) = Default::default();
-        for page in missing {
-            match self.single_flight.join(PageKey { object, page }) {
-                Role::Leader(leader) => leaders.push(leader),
-                Role::Follower(future) => followers.push((page, future)),
-            }
+        if wanted.is_empty() {
+            return Ok(Vec::new());
         }
-        let wanted: Vec<_> =
-            leaders.iter().map(|leader| page_range(leader.key().page, object_bytes)).collect();
-        // Only adjacent pages are joined: the pages in a gap are cached already.
-        let joined = ranges::join(&wanted, 1, ranges::FETCH_BYTES_MAX);
-        let fetched = fetch_ranges(joined, fetch).await?;
-        let slices = ranges::slice(&wanted, &fetched)
-            .ok_or_else(|| Error::bug("joined pages do not contain the requested ones"))?;
-        for (leader, bytes) in leaders.iter().zip(slices) {
-            leader.publish(bytes.clone());
-            pages.insert(leader.key().page, bytes);
+        let (leaders, followers) = self.single_flight.join(object, wanted);
+        let mut fetched = fetch_ranges(leaders.iter().map(Leader::range).collect(), fetch).await?;
+        leaders.iter().zip(&fetched).for_each(|(leader, (_, bytes))| leader.publish(bytes.clone()));
+        if !fetched.is_empty()
+            && let Err(error) = self.store(object, fetched.clone()).await
+        {
+            tracing::error!(%error, "fetched bytes are not cached");
         }
-        self.store(leaders, pages).await;
-        for (page, future) in followers {
-            pages.extend(future.await.map(|bytes| (page, bytes)));
-        }
-        Ok(())
-    }
-
-    /// Writes fetched pages to disk. Leadership ends only then, so that no other reader fetches them again in
-    /// between.
-    async fn store(&self, leaders: Vec<Leader>, pages: &Pages) {
-        if leaders.is_empty() {
-            return;
-        }
-        let fetched: Vec<_> = leaders
-            .iter()
-            .filter_map(|leader| Some((leader.key(), pages.get(&leader.key().page)?.clone())))
-            .collect();
-        let files = Arc::clone(&self.files);
-        let write = move || fetched.iter().for_each(|(key, bytes)| files.write(*key, bytes));
-        if let Err(error) = task::spawn_blocking_job("disk_cache", write).await {
-            tracing::error!(%error, "writing the disk cache panicked");
-        }
+        // Leadership ends only now, so that no other reader fetches the ranges again before they are on the disk.
         drop(leaders);
-    }
-}
-
-/// Numbers of the pages that contain `ranges`.
-fn page_numbers(ranges: &[Range<u64>]) -> Result<BTreeSet<u32>> {
-    let mut numbers = BTreeSet::new();
-    for range in ranges.iter().filter(|range| !range.is_empty()) {
-        let number = |offset: u64| {
-            u32::try_from(offset / PAGE_BYTES as u64).map_err(|_| {
-                Error::limit(format!("offset {offset} is beyond the largest object the disk cache takes"))
-            })
-        };
-        numbers.extend(number(range.start)?..=number(range.end - 1)?);
-    }
-    Ok(numbers)
-}
-
-fn page_range(page: u32, object_bytes: u64) -> Range<u64> {
-    let start = u64::from(page) * PAGE_BYTES as u64;
-    start..(start + PAGE_BYTES as u64).min(object_bytes)
-}
-
-/// Assembles `range` from `pages`, without copying when it lies in one page.
-fn assemble(range: &Range<u64>, pages: &Pages) -> Result<Bytes> {
-    let mut parts = Vec::with_capacity(2);
-    let mut position = range.start;
-    while position < range.end {
-        let (page, offset) = ((position / PAGE_BYTES as u64) as u32, (position % PAGE_BYTES as u64) as usize);
-        let page = pages.get(&page).filter(|bytes| bytes.len() > offset);
-        let page =
-            page.ok_or_else(|| Error::corrupt(format!("a cached page ends before byte {position}")))?;
-        let length = (page.len() - offset).min((range.end - position) as usize);
-        parts.push(page.slice(offset..offset + length));
-        position += length as u64;
-    }
-    match parts.as_slice() {
-        [only] => Ok(only.clone()),
-        _ => {
-            let mut bytes = BytesMut::with_capacity((range.end - range.start) as usize);
-            parts.iter().for_each(|part| bytes.extend_from_slice(part));
-            Ok(bytes.freeze())
+        for follower in followers {
+            fetched.extend(follower.wait().await);
         }
+        Ok(fetched)
     }
+
+    /// Writes ranges that consist of whole chunks to the disk.
+    async fn store(&self, object: u128, ranges: Vec<(Range<u64>, Bytes)>) -> Result<()> {
+        let files = Arc::clone(&self.files);
+        let write = move || {
+            for (range, bytes) in ranges {
+                let mut rest = &bytes[..];
+                for (page, within) in pages_of(&range) {
+                    let Some(part) = rest.split_off(..within.len()) else { break };
+                    files.write(PageKey { object, page }, within.start, part);
+                }
+            }
+        };
+        let written = task::spawn_blocking_job("disk_cache", write).await;
+        written.map_err(|e| Error::bug("writing the disk cache panicked").with_source(e))
+    }
+}
+
+fn check_offset(offset: u64) -> Result<()> {
+    if offset > OBJECT_BYTES_MAX {
+        return Err(Error::limit(format!(
+            "offset {offset} is beyond the largest object the disk cache takes"
+        )));
+    }
+    Ok(())
+}
+
+/// The bytes of `part`, out of the `bytes` of the object from `start` on.
+fn cut(start: u64, bytes: &Bytes, part: &Range<u64>) -> Result<Bytes> {
+    ranges::cut(start, bytes, part).ok_or_else(|| Error::bug(format!("the disk cache has not read {part:?}")))
+}
+
+/// Assembles `range` from `pieces`.
+fn assemble(range: &Range<u64>, pieces: &Pieces) -> Result<Bytes> {
+    let (mut parts, mut position) = (Vec::with_capacity(1), range.start);
+    while position < range.end {
+        let piece = pieces.range(..=position).next_back();
+        let piece = piece.filter(|(start, bytes)| position - **start < bytes.len() as u64);
+        let (start, bytes) =
+            piece.ok_or_else(|| Error::bug(format!("the disk cache has not read byte {position}")))?;
+        let end = range.end.min(start + bytes.len() as u64);
+        parts.push(cut(*start, bytes, &(position..end))?);
+        position = end;
+    }
+    Ok(match parts.as_slice() {
+        [only] => only.clone(),
+        _ => parts.concat().into(),
+    })
 }
 
 #[cfg(test)]

@@ -50,7 +50,7 @@ mod wrong_setting;
 pub use access::Access;
 pub use changes::{ChangeCounters, ChangeCounts, ChangeCursor, ChangeMark, Coverage, OtherServers};
 pub use check::{Verdict, Writers};
-pub use disk_cache::page;
+pub use disk_cache::{Rounding, page};
 pub use fault_injection::Connection;
 pub use formats::StoredFormat;
 pub use lost_blocks::LostBlocks;
@@ -419,8 +419,8 @@ impl Bucket {
         })
     }
 
-    /// Reads `ranges` of the object `name`, which has `object_bytes`, and returns them in their order. A
-    /// deleted object may still be read from the cache.
+    /// Reads `ranges` of the object `name`, which has `object_bytes`, and returns them in their order. None keeps a much larger
+    /// buffer alive. A deleted object may still be read from the cache.
     ///
     /// # Errors
     /// [`ErrorKind::Missing`], [`ErrorKind::Unavailable`]; [`ErrorKind::Corrupt`] when the object has another
@@ -446,7 +446,7 @@ impl Bucket {
         ranges: &'a [Range<u64>],
         requests: &'a AtomicU64,
     ) -> BoxFuture<'a, Result<Vec<Bytes>>> {
-        self.read_ranges(name, object_bytes, ranges, requests, Sources::Backend)
+        self.read_ranges(name, object_bytes, ranges, Rounding::Pages, requests, Sources::Backend)
     }
 
     fn read_ranges<'a>(
@@ -454,6 +454,7 @@ impl Bucket {
         name: &'a str,
         object_bytes: u64,
         ranges: &'a [Range<u64>],
+        rounding: Rounding,
         requests: &'a AtomicU64,
         sources: Sources,
     ) -> BoxFuture<'a, Result<Vec<Bytes>>> {
@@ -472,7 +473,7 @@ impl Bucket {
                     requests.fetch_add(1, Ordering::Relaxed);
                     self.wait_for(sources, Box::pin(self.read_local(directory, &path, ranges))).await
                 }
-                (None, Some(cache)) => cache.read(path.as_ref(), object_bytes, ranges, fetch).await,
+                (None, Some(cache)) => cache.read(path.as_ref(), object_bytes, ranges, rounding, fetch).await,
                 (None, None) => {
                     let joined = ranges::join(ranges, ranges::GAP_BYTES, ranges::FETCH_BYTES_MAX);
                     fetch_ranges(joined, fetch).await.and_then(|fetched| {

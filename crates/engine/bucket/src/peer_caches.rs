@@ -1,7 +1,7 @@
 //! Reads that outlast an outage of the bucket: new objects are kept in the disk caches of their writer and of one more node, and a
 //! node that cannot reach the bucket reads the caches of the others.
 
-use crate::disk_cache::DiskCache;
+use crate::disk_cache::{DiskCache, Rounding};
 use crate::metrics::BucketMetrics;
 use crate::{Bucket, Inner};
 use base::metrics::Registry;
@@ -58,7 +58,7 @@ impl Bucket {
     }
 
     /// Reads ranges like [`Bucket::get_ranges_counted`], but waits only as long as [`Bucket::unless_away`], and then reads the caches
-    /// of other nodes.
+    /// of other nodes. `rounding` says how much more the disk cache fetches.
     ///
     /// # Errors
     /// Errors of [`Bucket::get_ranges`]. [`Bucket::is_outage`] tells those of an outage.
@@ -67,9 +67,17 @@ impl Bucket {
         name: &'a str,
         object_bytes: u64,
         ranges: &'a [Range<u64>],
+        rounding: Rounding,
         requests: &'a AtomicU64,
     ) -> BoxFuture<'a, Result<Vec<Bytes>>> {
-        self.read_ranges(name, object_bytes, ranges, requests, Sources::Any)
+        self.read_ranges(name, object_bytes, ranges, rounding, requests, Sources::Any)
+    }
+
+    /// Whether `ranges` of the object `name` can be read without a round trip, from a directory or from the disk cache.
+    pub fn is_on_disk(&self, name: &str, ranges: &[Range<u64>]) -> bool {
+        let contains =
+            |cache: &DiskCache| self.path(name).is_ok_and(|path| cache.contains(path.as_ref(), ranges));
+        self.local_directory().is_some() || self.inner.cache.as_ref().is_some_and(contains)
     }
 
     /// Fetches one range of a remote object from `sources`.
@@ -165,7 +173,7 @@ impl Bucket {
 #[cfg(test)]
 mod tests {
     use crate::page::PAGE_BYTES;
-    use crate::{Bucket, Connection};
+    use crate::{Bucket, Connection, Rounding};
     use base::ErrorKind;
     use bytes::Bytes;
     use std::sync::atomic::AtomicU64;
@@ -185,10 +193,14 @@ mod tests {
         bucket.set_connection(Connection::Refuses);
         let (ranges, requests) = ([range], AtomicU64::new(0));
         for name in ["listed", "deleted"] {
-            let error = bucket.get_ranges_anywhere(name, size, &ranges, &requests).await.unwrap_err();
+            let error = bucket
+                .get_ranges_anywhere(name, size, &ranges, Rounding::Chunks, &requests)
+                .await
+                .unwrap_err();
             assert!(bucket.is_outage(&error), "{error}");
         }
-        let read = bucket.get_ranges_anywhere("new", size, &ranges, &requests).await.unwrap();
+        let read =
+            bucket.get_ranges_anywhere("new", size, &ranges, Rounding::Chunks, &requests).await.unwrap();
         assert_eq!(read, [bytes.slice(PAGE_BYTES - 5..PAGE_BYTES + 5)]);
         for (start, length) in [(1, PAGE_BYTES), (0, 7), (PAGE_BYTES as u64, 101), (u64::MAX, 1)] {
             let put = bucket.put_cached("cut", size, start, bytes.slice(..length)).await;

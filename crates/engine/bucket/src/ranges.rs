@@ -9,6 +9,8 @@ pub const GAP_BYTES: u64 = 256 << 10;
 /// Maximum length of joined ranges, so that a long read consists of parallel requests. A single range can be
 /// longer, and so can overlapping ones.
 pub const FETCH_BYTES_MAX: u64 = 8 << 20;
+/// A range shares the buffer of a response if it lacks at most this fraction (1/16) of it.
+const SHARED_SLACK: usize = 16;
 
 /// Joins `ranges` where the gap between them is smaller than `gap_bytes`, up to a length of `fetch_bytes_max`.
 /// Overlapping ranges are always joined. The result is sorted and disjoint, and each non-empty range lies in
@@ -31,7 +33,32 @@ pub fn join(ranges: &[Range<u64>], gap_bytes: u64, fetch_bytes_max: u64) -> Vec<
     joined
 }
 
-/// Slices `ranges` out of `fetched`, the result of [`join`] with the bytes of each range. `None` when `fetched`
+/// Removes the bytes of `removed` from `ranges`, and returns the parts that they have lost.
+pub(crate) fn remove(ranges: &mut Vec<Range<u64>>, removed: &Range<u64>) -> Vec<Range<u64>> {
+    let mut lost = Vec::new();
+    for range in std::mem::take(ranges) {
+        let shared = range.start.max(removed.start)..range.end.min(removed.end);
+        if shared.is_empty() {
+            ranges.push(range);
+            continue;
+        }
+        let ends = [range.start..shared.start, shared.end..range.end];
+        ranges.extend(ends.into_iter().filter(|end| !end.is_empty()));
+        lost.push(shared);
+    }
+    lost
+}
+
+/// Returns `range` of an object, whose `bytes` from `start` on were fetched; `None` if they lack a part of it. A small part is
+/// copied, so that a cache which keeps it does not hold the whole response.
+pub(crate) fn cut(start: u64, bytes: &Bytes, range: &Range<u64>) -> Option<Bytes> {
+    let offset = |at: u64| usize::try_from(at.checked_sub(start)?).ok();
+    let part = bytes.get(offset(range.start)?..offset(range.end)?)?;
+    let is_most = part.len() >= bytes.len() - bytes.len() / SHARED_SLACK;
+    Some(if is_most { bytes.slice_ref(part) } else { Bytes::copy_from_slice(part) })
+}
+
+/// Cuts `ranges` out of `fetched`, the result of [`join`] with the bytes of each range. `None` when `fetched`
 /// does not contain all of them.
 pub fn slice(ranges: &[Range<u64>], fetched: &[(Range<u64>, Bytes)]) -> Option<Vec<Bytes>> {
     let slice_one = |range: &Range<u64>| {
@@ -40,9 +67,7 @@ pub fn slice(ranges: &[Range<u64>], fetched: &[(Range<u64>, Bytes)]) -> Option<V
         }
         let at = fetched.partition_point(|(joined, _)| joined.start <= range.start).checked_sub(1)?;
         let (joined, bytes) = fetched.get(at)?;
-        let start = usize::try_from(range.start - joined.start).ok()?;
-        let end = usize::try_from(range.end - joined.start).ok()?;
-        (end <= bytes.len()).then(|| bytes.slice(start..end))
+        cut(joined.start, bytes, range)
     };
     ranges.iter().map(slice_one).collect()
 }

@@ -1,11 +1,11 @@
 //! Cache of open blocks, their filters and their pages, shared by all stores of a process. Entries have the
 //! names of blocks, which contain tenant and signal.
 
-use crate::block::{Block, BlockMeta, PageVerdict, SearchRegions};
+use crate::block::{Block, BlockMeta, PagePlan, PageVerdict, SearchRegions};
 use crate::metrics::PageCacheMetrics;
 use base::metrics::Registry;
-use base::{Error, ErrorKind, Result};
-use bucket::Bucket;
+use base::{ByteBudget, Error, ErrorKind, Result};
+use bucket::{Bucket, Rounding};
 use bytes::Bytes;
 use config::MemoryPlan;
 use hashbrown::HashSet;
@@ -42,6 +42,9 @@ const VERDICT_SHARE: u64 = 16;
 /// Template indexes get this fraction (1/4) of the memory for tables.
 const TEMPLATE_SHARE: u64 = 4;
 
+/// All scans together fetch at most this fraction (1/8) of the memory for queries ahead.
+const READ_AHEAD_SHARE: u64 = 8;
+
 /// Cache of blocks, filters and pages. Concurrent queries for one block fetch it once. Clones share the
 /// cache.
 #[derive(Clone, Debug)]
@@ -59,6 +62,7 @@ pub struct BlockCache {
     verdicts: Arc<Mutex<VerdictCache>>,
     /// Whether pages keep the outcomes of filters, too.
     caches_results: bool,
+    read_ahead_memory: ByteBudget,
     metrics: PageCacheMetrics,
 }
 
@@ -94,6 +98,11 @@ impl WeighedPage {
     /// Whether the cache knows of no earlier read of the page.
     pub fn is_new(&self) -> bool {
         self.weight == 0
+    }
+
+    /// Whether the cache has nothing of the page, except perhaps the note of a read.
+    pub fn is_empty(&self) -> bool {
+        self.weight <= size_of::<CachedPage>() as u64
     }
 }
 
@@ -201,14 +210,43 @@ impl BlockCache {
             keys,
             verdicts: Arc::new(Mutex::new(undivided_cache(verdict_bytes))),
             caches_results,
+            read_ahead_memory: ByteBudget::new("read-ahead", memory.query_bytes / READ_AHEAD_SHARE),
             metrics: PageCacheMetrics::new(registry),
         }
     }
 
     /// Cached page number `position` of `block`. Empty if the page was not read before.
     pub fn cached_page(&self, block: &Block, position: u32) -> WeighedPage {
-        let empty = || WeighedPage { page: Arc::new(CachedPage::new(self.caches_results)), weight: 0 };
-        self.pages.get(&(block.name().clone(), position)).unwrap_or_else(empty)
+        self.pages.get(&(block.name().clone(), position)).unwrap_or_else(|| self.new_page())
+    }
+
+    /// An empty page that is not in the cache.
+    pub fn new_page(&self) -> WeighedPage {
+        WeighedPage { page: Arc::new(CachedPage::new(self.caches_results)), weight: 0 }
+    }
+
+    /// Size of the cache of pages.
+    pub fn page_capacity_bytes(&self) -> u64 {
+        self.pages.capacity()
+    }
+
+    /// Limit on the bytes that all scans have fetched ahead. They also count in the budgets of their queries.
+    pub fn read_ahead_memory(&self) -> &ByteBudget {
+        &self.read_ahead_memory
+    }
+
+    /// Ranges of `page` that are not in memory, unless the local disk has all of them. Does not count as a read of the page.
+    pub fn remote_ranges(&self, block: &Block, page: &PagePlan) -> Vec<Range<u64>> {
+        let is_on_disk = |ranges: &[Range<u64>]| self.bucket.is_on_disk(block.name(), ranges);
+        if is_on_disk(&page.parts) {
+            return Vec::new();
+        }
+        let Some(cached) = self.pages.peek(&(block.name().clone(), page.page)) else {
+            return page.parts.clone();
+        };
+        Some(block.missing_ranges(page, &cached.page))
+            .filter(|missing| !is_on_disk(missing))
+            .unwrap_or_default()
     }
 
     /// Puts a page back that [`BlockCache::cached_page`] returned, if it has grown.
@@ -270,7 +308,7 @@ impl BlockCache {
     }
 
     /// Returns filters and counts of `block` that contain `range`. Reads and caches all of them, unless only
-    /// a small part is needed, or `request` needs only the filters of words of a local file.
+    /// a small part is needed, or `request` needs only the filters of words and the local disk has them.
     ///
     /// # Errors
     /// Errors of [`BlockCache::fetch_ranges`].
@@ -297,9 +335,10 @@ impl BlockCache {
         if len(&range) * PARTIAL_READ_FACTOR < len(&all) {
             return read(range).await;
         }
-        // Only local files are read this way, because a request to an object store would also fetch the bytes between the word
-        // filters.
-        if request.needs_only_word_filters() && self.bucket.local_directory().is_some() {
+        // A request to an object store would also fetch the bytes between the word filters.
+        if request.needs_only_word_filters()
+            && self.bucket.is_on_disk(block.name(), std::slice::from_ref(&all))
+        {
             let read = async {
                 let filters =
                     self.fetch_ranges(block.meta(), &block.word_filter_ranges(), stats, round_trips).await?;
@@ -334,8 +373,24 @@ impl BlockCache {
         stats: &ScanStats,
         round_trips: &RoundTrips,
     ) -> Result<Vec<Bytes>> {
+        self.fetch_rounded(meta, ranges, Rounding::Chunks, stats, round_trips).await
+    }
+
+    /// Like [`BlockCache::fetch_ranges`]. `rounding` says how much more the disk cache fetches.
+    ///
+    /// # Errors
+    /// Errors of [`BlockCache::fetch_ranges`].
+    pub async fn fetch_rounded(
+        &self,
+        meta: &BlockMeta,
+        ranges: &[Range<u64>],
+        rounding: Rounding,
+        stats: &ScanStats,
+        round_trips: &RoundTrips,
+    ) -> Result<Vec<Bytes>> {
         let (requests, round) = (AtomicU64::new(0), round_trips.0.load(Ordering::Relaxed) + 1);
-        let fetched = self.bucket.get_ranges_anywhere(&meta.name, meta.size_bytes, ranges, &requests).await;
+        let fetched =
+            self.bucket.get_ranges_anywhere(&meta.name, meta.size_bytes, ranges, rounding, &requests).await;
         let requests = requests.into_inner();
         if requests > 0 {
             round_trips.0.fetch_max(round, Ordering::Relaxed);
@@ -372,12 +427,13 @@ impl BlockCache {
         let key = (part.hash, range.start);
         let read = async {
             let ranges = std::slice::from_ref(&range);
-            let fetched = self
+            // A lookup of many keys reads many neighbouring segments.
+            let mut fetched = self
                 .bucket
-                .get_ranges_anywhere(name, part.size_bytes, ranges, &stats.bucket_requests)
+                .get_ranges_anywhere(name, part.size_bytes, ranges, Rounding::Pages, &stats.bucket_requests)
                 .await?;
-            // A copy, because a slice would keep the whole page of the disk cache in memory.
-            let bytes = Bytes::from(fetched.concat());
+            let bytes =
+                fetched.pop().ok_or_else(|| Error::bug("the bucket returned no bytes for a range"))?;
             stats.fetched_bytes.fetch_add(bytes.len() as u64, Ordering::Relaxed);
             Ok(bytes)
         };

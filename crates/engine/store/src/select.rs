@@ -10,6 +10,8 @@
 //! no pending task can have rows before them, and merges rows of several sources. So runs of a stream never
 //! overlap, a row that is stored several times is returned once, and little is held in memory.
 //!
+//! Over an object store, the [`block_window`] opens blocks and the [`task_queue`] fetches pages before tasks need them.
+//!
 //! Heads are viewed before the catalogue is read. Rows that are flushed in between are seen twice and merged;
 //! in the other order they would be missed. Recent rows of other nodes are put into temporary heads, see
 //! [`windows`].
@@ -21,6 +23,7 @@
 //!
 //! Rows of deletions are left out by their positions in pages, which [`page_search`] finds once.
 
+mod block_window;
 mod deletions;
 mod estimate;
 mod late_blocks;
@@ -28,6 +31,7 @@ mod page_choice;
 mod page_search;
 mod pieces;
 mod plan;
+mod read_ahead;
 mod read_order;
 mod row_hash;
 mod row_sources;
@@ -37,6 +41,7 @@ mod shared_times;
 mod span_runs;
 mod stream_table;
 mod task;
+mod task_queue;
 mod time_parts;
 mod windows;
 
@@ -64,8 +69,6 @@ use tokio::task::JoinHandle;
 /// Capacity of the channel to the client, in vectors of runs. Further runs wait in the scan, where they count
 /// against the memory budget of the selection.
 const QUEUED_RUNS: usize = 1;
-/// Number of blocks that are opened in parallel for statistics and estimates.
-const PARALLEL_BLOCKS: usize = 16;
 /// The memory of collected streams is charged in steps of at least this size.
 const LEASE_STEP_BYTES: u64 = 64 << 10;
 
@@ -183,6 +186,7 @@ pub async fn streams(
             find_blocks(engine, (&query.tenant, query.range), wanted, &stats, &query.completeness).await?
         }
     };
+    let parallel_blocks = block_window::parallel_blocks(&engine.bucket, &metas, false, &query.budget);
     let blocks = futures_util::stream::iter(metas).map(|meta| {
         let (query, deletions) =
             (query.clone(), concerning(&deletions, (meta.received_min_ns, meta.received_max_ns)));
@@ -194,7 +198,7 @@ pub async fn streams(
             }
         }
     });
-    let mut blocks = blocks.buffer_unordered(PARALLEL_BLOCKS);
+    let mut blocks = blocks.buffer_unordered(parallel_blocks);
     while let Some(found) = blocks.try_next().await? {
         if let Some((streams, lease)) = found {
             drop(lease);

@@ -1,15 +1,14 @@
 //! Files of the disk cache, within a budget of bytes that follows the free space of the disk.
 
-use super::page::{self, OVERHEAD_BYTES, PAGE_BYTES, PageKey};
+use super::page::{self, HEADER_BYTES, Header, PAGE_BYTES, PageKey};
 use base::disk::DiskSpace;
 use base::metrics::Gauge;
 use base::{Error, Result};
-use bytes::Bytes;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use quick_cache::sync::Cache;
 use quick_cache::{DefaultHashBuilder, Lifecycle, Weighter};
-use std::fs;
-use std::io;
+use std::fs::{self, File};
+use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -21,8 +20,9 @@ use tokio::time::Instant;
 #[derive(Debug)]
 pub struct CacheFiles {
     directory: PathBuf,
-    /// Length of each file in bytes.
-    index: Cache<PageKey, u32, FileLength, DefaultHashBuilder, EvictionList>,
+    index: Cache<PageKey, Entry, FileLength, DefaultHashBuilder, EvictionList>,
+    /// Each lock keeps the files of some pages from being opened while they are replaced. An open file never changes.
+    locks: [RwLock<()>; LOCKS],
     evicted: EvictionList,
     bytes_max: u64,
     bytes: AtomicU64,
@@ -31,13 +31,22 @@ pub struct CacheFiles {
     last_warning: Mutex<Option<Instant>>,
 }
 
+/// A file in the index.
+#[derive(Clone, Copy, Debug)]
+struct Entry {
+    /// Length in bytes.
+    length: u32,
+    /// One bit for each chunk that it has.
+    mask: u64,
+}
+
 /// Weighs a file by its length.
 #[derive(Clone, Copy, Debug)]
 struct FileLength;
 
-impl Weighter<PageKey, u32> for FileLength {
-    fn weight(&self, _: &PageKey, length: &u32) -> u64 {
-        u64::from(*length)
+impl Weighter<PageKey, Entry> for FileLength {
+    fn weight(&self, _: &PageKey, entry: &Entry) -> u64 {
+        u64::from(entry.length)
     }
 }
 
@@ -45,13 +54,15 @@ impl Weighter<PageKey, u32> for FileLength {
 #[derive(Clone, Debug, Default)]
 struct EvictionList(Arc<Mutex<Vec<(PageKey, u32)>>>);
 
-impl Lifecycle<PageKey, u32> for EvictionList {
+impl Lifecycle<PageKey, Entry> for EvictionList {
     type RequestState = ();
 
-    fn on_evict(&self, (): &mut (), key: PageKey, length: u32) {
-        self.0.lock().push((key, length));
+    fn on_evict(&self, (): &mut (), key: PageKey, entry: Entry) {
+        self.0.lock().push((key, entry.length));
     }
 }
+
+const LOCKS: usize = 32;
 
 /// Disk errors are logged at most once in this time.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
@@ -66,12 +77,13 @@ impl CacheFiles {
             Error::unavailable(format!("cannot create the cache directory {}", directory.display()))
                 .with_source(e)
         })?;
-        let items = bytes_max / (PAGE_BYTES + OVERHEAD_BYTES) as u64 + 1;
+        let items = bytes_max / PAGE_BYTES as u64 + 1;
         let items = usize::try_from(items).unwrap_or(usize::MAX);
         let evicted = EvictionList::default();
         Ok(Self {
             directory: directory.to_owned(),
             index: Cache::with(items, bytes_max, FileLength, DefaultHashBuilder::default(), evicted.clone()),
+            locks: Default::default(),
             evicted,
             bytes_max,
             bytes: AtomicU64::new(0),
@@ -95,59 +107,85 @@ impl CacheFiles {
         self.delete_evicted();
     }
 
-    /// Whether the page is cached. Does not count as a read of it.
-    pub fn contains(&self, key: PageKey) -> bool {
-        self.index.contains_key(&key)
+    /// One bit for each cached chunk of the page. Does not count as a read of it.
+    pub fn mask(&self, key: PageKey) -> u64 {
+        self.index.peek(&key).map_or(0, |entry| entry.mask)
     }
 
-    /// The page when it is cached and undamaged. A damaged file is removed.
-    pub fn read(&self, key: PageKey) -> Option<Bytes> {
-        self.index.get(&key)?;
-        let page = match fs::read(self.path(key)) {
-            Ok(file) => {
-                let decoded = page::decode(&Bytes::from(file));
-                decoded.filter(|(found, _)| *found == key).map(|(_, payload)| payload)
-            }
-            Err(e) => {
-                self.warn("read from", &e);
-                None
-            }
+    /// Opens the file of a cached page. A file of an older version is converted, and a damaged one is removed.
+    pub fn open_page(&self, key: PageKey) -> Option<(File, Header)> {
+        let open = || {
+            self.index.get(&key)?;
+            let (file, header) = self.read_header(key).inspect_err(|e| self.warn("read from", e)).ok()?;
+            Some((file, header.filter(|header| header.key == key)?))
         };
-        if page.is_none()
-            && let Some((_, length)) = self.index.remove(&key)
-        {
-            self.delete(key, length);
-        }
-        page
+        open().or_else(|| {
+            self.write(key, 0, &[]);
+            open()
+        })
     }
 
-    /// Writes the page to a file and evicts others when the budget is exceeded. A disk error is logged.
-    pub fn write(&self, key: PageKey, payload: &[u8]) {
-        let path = self.path(key);
-        let file = page::encode(key, payload);
-        let written = fs::write(&path, &file).or_else(|e| match (e.kind(), path.parent()) {
+    fn read_header(&self, key: PageKey) -> io::Result<(File, Option<Header>)> {
+        let _reading = self.lock(key).read();
+        let (mut file, mut header) = (File::open(self.path(key))?, [0; HEADER_BYTES]);
+        let length = file.read(&mut header)?;
+        Ok((file, header.get(..length).and_then(Header::decode)))
+    }
+
+    /// Adds the chunks in `bytes`, which begin at the offset `start` of the page, to its file. Evicts other files when the budget is
+    /// exceeded. A disk error is logged.
+    pub fn write(&self, key: PageKey, start: usize, bytes: &[u8]) {
+        let (path, _writing) = (self.path(key), self.lock(key).write());
+        let keeps_chunks = bytes.len() < PAGE_BYTES && self.index.contains_key(&key);
+        let earlier = if keeps_chunks { fs::read(&path).unwrap_or_default() } else { Vec::new() };
+        let decoded = page::decode(&earlier).filter(|(found, _)| *found == key);
+        let mut chunks = decoded.map(|(_, chunks)| chunks).unwrap_or_default();
+        chunks.extend(page::divide(start, bytes));
+        // Readers may have the earlier file open, so it must not be overwritten.
+        let _ = fs::remove_file(&path);
+        let file = page::encode(key, &chunks);
+        let header = Header::decode(&file).filter(|_| self.create(&path, &file));
+        if let Some((_, earlier)) = self.index.remove(&key) {
+            self.bytes.fetch_sub(u64::from(earlier.length), Ordering::Relaxed);
+        }
+        if let Some(header) = header {
+            self.add(key, Entry { length: file.len() as u32, mask: header.mask });
+            self.follow_free_space();
+        }
+        self.update_gauge();
+    }
+
+    /// Writes a file, and returns whether that has worked.
+    fn create(&self, path: &Path, file: &[u8]) -> bool {
+        let written = fs::write(path, file).or_else(|e| match (e.kind(), path.parent()) {
             (io::ErrorKind::NotFound, Some(parent)) => {
                 fs::create_dir_all(parent)?;
-                fs::write(&path, &file)
+                fs::write(path, file)
             }
             _ => Err(e),
         });
-        if let Err(e) = written {
-            self.warn("write to", &e);
-            let _ = fs::remove_file(&path);
-            return;
+        if let Err(e) = &written {
+            self.warn("write to", e);
+            let _ = fs::remove_file(path);
         }
-        self.add(key, file.len() as u32);
-        self.follow_free_space();
+        written.is_ok()
+    }
+
+    /// Deletes the file of a page.
+    pub fn remove(&self, key: PageKey) {
+        let _writing = self.lock(key).write();
+        if let Some((_, entry)) = self.index.remove(&key) {
+            self.delete(key, entry.length);
+        }
     }
 
     /// Adds an existing file to the index and deletes those that are evicted.
-    fn add(&self, key: PageKey, length: u32) {
+    fn add(&self, key: PageKey, entry: Entry) {
         if self.index.contains_key(&key) {
             return;
         }
-        self.bytes.fetch_add(u64::from(length), Ordering::Relaxed);
-        self.index.insert(key, length);
+        self.bytes.fetch_add(u64::from(entry.length), Ordering::Relaxed);
+        self.index.insert(key, entry);
         self.delete_evicted();
         self.update_gauge();
     }
@@ -162,10 +200,10 @@ impl CacheFiles {
     /// Deletes the files of all pages for which `is_kept` is false.
     pub fn retain(&self, is_kept: impl Fn(PageKey) -> bool) {
         let removed = Mutex::new(Vec::new());
-        self.index.retain(|key, length| {
+        self.index.retain(|key, entry| {
             let is_kept = is_kept(*key);
             if !is_kept {
-                removed.lock().push((*key, *length));
+                removed.lock().push((*key, entry.length));
             }
             is_kept
         });
@@ -193,9 +231,16 @@ impl CacheFiles {
         };
         files.sort_unstable();
         for (_, key, length) in &files {
-            self.add(*key, *length);
+            // Only a file that is shorter than a page can lack chunks, and one of version 1 never does.
+            let header = (*length < PAGE_BYTES as u32).then(|| self.read_header(*key).ok()?.1).flatten();
+            let _writing = self.lock(*key).write();
+            self.add(*key, Entry { length: *length, mask: header.map_or(u64::MAX, |header| header.mask) });
         }
         tracing::debug!(files = files.len(), directory = %self.directory.display(), "loaded the disk cache");
+    }
+
+    fn lock(&self, key: PageKey) -> &RwLock<()> {
+        &self.locks[(key.object as usize ^ key.page as usize) % LOCKS]
     }
 
     fn path(&self, key: PageKey) -> PathBuf {
@@ -204,7 +249,8 @@ impl CacheFiles {
         self.directory.join(&name[..2]).join(name)
     }
 
-    fn warn(&self, action: &str, error: &io::Error) {
+    /// Logs a disk error, unless another one was logged recently.
+    pub fn warn(&self, action: &str, error: &io::Error) {
         let mut last_warning = self.last_warning.lock();
         if last_warning.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
             *last_warning = Some(Instant::now());

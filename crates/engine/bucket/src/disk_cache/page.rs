@@ -1,18 +1,20 @@
 //! Format of a file in the disk cache (`docs/internals/format/cache-page.md`).
 
-use bytes::Bytes;
-use xxhash_rust::xxh3::xxh3_64;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-/// Size of a page. The last page of an object may be shorter. A request takes about as long as the transfer of
-/// this many bytes, so smaller pages would save nothing.
+/// Size of a page. The last page of an object may be shorter. A request takes about as long as the transfer of this many bytes.
 pub const PAGE_BYTES: usize = 256 << 10;
-/// Bytes of a file in addition to the page.
-pub const OVERHEAD_BYTES: usize = HEADER_BYTES + CHECKSUM_BYTES;
+/// Size of the parts of a page that are stored and verified on their own. The last chunk of an object may be shorter.
+pub const CHUNK_BYTES: usize = PAGE_BYTES / u64::BITS as usize;
+/// Size of a [`Header`] in the file.
+pub const HEADER_BYTES: usize = 44;
 
 const MAGIC: [u8; 8] = *b"TREFPAGE";
-const VERSION: u32 = 1;
-const HEADER_BYTES: usize = 40;
+const VERSION: u32 = 2;
 const CHECKSUM_BYTES: usize = 8;
+const STORED_CHUNK_BYTES: usize = CHUNK_BYTES + CHECKSUM_BYTES;
 
 /// Identifies a page of an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -23,38 +25,139 @@ pub struct PageKey {
     pub page: u32,
 }
 
-/// Encodes the file of a page. `payload` has at most [`PAGE_BYTES`].
-pub fn encode(key: PageKey, payload: &[u8]) -> Vec<u8> {
-    let mut file = Vec::with_capacity(payload.len() + OVERHEAD_BYTES);
+/// Number of each page with bytes of `range` of an object, and the range of these bytes in the page.
+pub fn pages_of(range: &Range<u64>) -> impl Iterator<Item = (u32, Range<usize>)> + use<> {
+    let (start, end, size) = (range.start, range.end, PAGE_BYTES as u64);
+    let pages = if start < end { start / size..end.div_ceil(size) } else { 0..0 };
+    pages.map(move |page| {
+        (page as u32, start.saturating_sub(page * size) as usize..size.min(end - page * size) as usize)
+    })
+}
+
+/// The range of an object that lies `within` its `page`.
+pub fn in_object(page: u32, within: &Range<usize>) -> Range<u64> {
+    let start = u64::from(page) * PAGE_BYTES as u64;
+    start + within.start as u64..start + within.end as u64
+}
+
+/// Chunks of a page by their number.
+pub type Chunks<'a> = BTreeMap<usize, &'a [u8]>;
+
+/// Divides `bytes`, which begin at the offset `start` of a page, into chunks. `start` is the beginning of a chunk.
+pub fn divide(start: usize, bytes: &[u8]) -> Chunks<'_> {
+    (start / CHUNK_BYTES..).zip(bytes.chunks(CHUNK_BYTES)).collect()
+}
+
+/// One bit for each chunk with a byte of `within`, which is a range of a page and not empty.
+pub fn chunk_mask(within: &Range<usize>) -> u64 {
+    u64::MAX << (within.start / CHUNK_BYTES) & u64::MAX >> ((PAGE_BYTES - within.end) / CHUNK_BYTES)
+}
+
+/// Beginning of a file. It has no checksum: with a wrong header, the checksums of the chunks do not match.
+#[derive(Clone, Copy, Debug)]
+pub struct Header {
+    pub key: PageKey,
+    /// One bit for each chunk in the file.
+    pub mask: u64,
+    /// Bytes of these chunks, without their checksums.
+    length: usize,
+}
+
+impl Header {
+    /// Decodes the beginning of `file`. `None` unless it has the current version.
+    pub fn decode(file: &[u8]) -> Option<Self> {
+        let (version, length, key, rest) = decode_prefix(file)?;
+        let mask = u64::from_le_bytes(*rest.first_chunk()?);
+        let is_valid =
+            version == VERSION && mask != 0 && length.div_ceil(CHUNK_BYTES) == mask.count_ones() as usize;
+        is_valid.then_some(Self { key, mask, length })
+    }
+
+    fn file_bytes(&self) -> usize {
+        HEADER_BYTES + self.length + CHECKSUM_BYTES * self.mask.count_ones() as usize
+    }
+
+    /// Range of the file with the chunks that contain `within`, as in [`chunk_mask`]. `None` if the file lacks one of them.
+    pub fn locate(&self, within: &Range<usize>) -> Option<Range<usize>> {
+        let wanted = chunk_mask(within);
+        let earlier = self.mask & !(u64::MAX << wanted.trailing_zeros());
+        let start = HEADER_BYTES + earlier.count_ones() as usize * STORED_CHUNK_BYTES;
+        let end = self.file_bytes().min(start + wanted.count_ones() as usize * STORED_CHUNK_BYTES);
+        (self.mask & wanted == wanted).then_some(start..end)
+    }
+
+    /// Appends the bytes `within` of the page to `output`. `stored` has the bytes at [`Header::locate`]. `None` if they are damaged.
+    pub fn extract(&self, within: &Range<usize>, stored: &[u8], output: &mut Vec<u8>) -> Option<()> {
+        let mut stored = stored.chunks(STORED_CHUNK_BYTES);
+        for number in within.start / CHUNK_BYTES..within.end.div_ceil(CHUNK_BYTES) {
+            let (start, chunk) = (number * CHUNK_BYTES, verify(self.key, number, stored.next()?)?);
+            let wanted = within.start.saturating_sub(start)..CHUNK_BYTES.min(within.end - start);
+            output.extend_from_slice(chunk.get(wanted)?);
+        }
+        Some(())
+    }
+}
+
+/// Encodes the file with these `chunks` of a page. There is at least one, and only the last one may be short.
+pub fn encode(key: PageKey, chunks: &Chunks<'_>) -> Vec<u8> {
+    let mask = chunks.keys().fold(0, |mask, number| mask | 1 << number);
+    let header = Header { key, mask, length: chunks.values().map(|chunk| chunk.len()).sum() };
+    let mut file = Vec::with_capacity(header.file_bytes());
     file.extend(MAGIC);
     file.extend(VERSION.to_le_bytes());
-    file.extend((payload.len() as u32).to_le_bytes());
+    file.extend((header.length as u32).to_le_bytes());
     file.extend(key.object.to_le_bytes());
     file.extend(key.page.to_le_bytes());
-    file.extend([0; 4]);
-    file.extend(payload);
-    let checksum = xxh3_64(&file);
-    file.extend(checksum.to_le_bytes());
+    file.extend(mask.to_le_bytes());
+    for (number, chunk) in chunks {
+        file.extend_from_slice(chunk);
+        file.extend(checksum(key, *number, chunk).to_le_bytes());
+    }
     file
 }
 
-/// Decodes key and payload of a file. `None` when the file is damaged.
-pub fn decode(file: &Bytes) -> Option<(PageKey, Bytes)> {
+/// Decodes a whole file of any version. `None` when the file is damaged.
+pub fn decode(file: &[u8]) -> Option<(PageKey, Chunks<'_>)> {
+    let Some(header) = Header::decode(file) else { return decode_version_1(file) };
+    let stored = file.get(HEADER_BYTES..).filter(|_| file.len() == header.file_bytes())?;
+    let numbers = (0..u64::BITS as usize).filter(|number| header.mask >> number & 1 == 1);
+    let chunks = numbers.zip(stored.chunks(STORED_CHUNK_BYTES));
+    let chunks = chunks.map(|(number, stored)| Some((number, verify(header.key, number, stored)?)));
+    Some((header.key, chunks.collect::<Option<_>>()?))
+}
+
+/// A file of version 1 has a whole page and one checksum.
+fn decode_version_1(file: &[u8]) -> Option<(PageKey, Chunks<'_>)> {
     let (body, checksum) = file.split_last_chunk::<CHECKSUM_BYTES>()?;
-    let rest = body.strip_prefix(&MAGIC)?;
-    if xxh3_64(body) != u64::from_le_bytes(*checksum) {
-        return None;
-    }
-    let (version, rest) = rest.split_first_chunk()?;
+    let (version, length, key, rest) = decode_prefix(body)?;
+    let (_zero, payload) = rest.split_first_chunk::<4>()?;
+    let is_valid = version == 1
+        && length == payload.len()
+        && (1..=PAGE_BYTES).contains(&length)
+        && xxh3_64(body) == u64::from_le_bytes(*checksum);
+    is_valid.then(|| (key, divide(0, payload)))
+}
+
+/// Version, length and key, with which all versions begin, and the bytes behind them.
+fn decode_prefix(file: &[u8]) -> Option<(u32, usize, PageKey, &[u8])> {
+    let (version, rest) = file.strip_prefix(&MAGIC)?.split_first_chunk()?;
     let (length, rest) = rest.split_first_chunk()?;
     let (object, rest) = rest.split_first_chunk()?;
-    let (page, _) = rest.split_first_chunk()?;
-    let payload = body.get(HEADER_BYTES..)?;
-    let is_valid = u32::from_le_bytes(*version) == VERSION
-        && u32::from_le_bytes(*length) as usize == payload.len()
-        && payload.len() <= PAGE_BYTES;
+    let (page, rest) = rest.split_first_chunk()?;
     let key = PageKey { object: u128::from_le_bytes(*object), page: u32::from_le_bytes(*page) };
-    is_valid.then(|| (key, file.slice(HEADER_BYTES..HEADER_BYTES + payload.len())))
+    Some((u32::from_le_bytes(*version), u32::from_le_bytes(*length) as usize, key, rest))
+}
+
+/// The seed makes a chunk invalid at any other place.
+fn checksum(key: PageKey, number: usize, chunk: &[u8]) -> u64 {
+    let offset = u64::from(key.page) * PAGE_BYTES as u64 + (number * CHUNK_BYTES) as u64;
+    xxh3_64_with_seed(chunk, (key.object >> 64) as u64 ^ key.object as u64 ^ offset)
+}
+
+/// The chunk in `stored`, if the checksum behind it matches.
+fn verify(key: PageKey, number: usize, stored: &[u8]) -> Option<&[u8]> {
+    let (chunk, expected) = stored.split_last_chunk::<CHECKSUM_BYTES>()?;
+    (checksum(key, number, chunk) == u64::from_le_bytes(*expected)).then_some(chunk)
 }
 
 #[cfg(test)]

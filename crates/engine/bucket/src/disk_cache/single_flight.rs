@@ -1,70 +1,81 @@
-//! Ensures that a page is fetched once when several readers need it at the same time: the first one fetches,
-//! the others wait.
+//! Ensures that a range is fetched once when several readers need it at the same time: the first one fetches, the others wait.
 
-use super::page::PageKey;
+use crate::ranges;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use std::collections::HashMap;
-use std::pin::Pin;
+use std::ops::Range;
 use std::sync::Arc;
 use tokio::sync::watch;
 
-/// Each page being fetched, with the channel on which its bytes arrive.
-type Fetches = Mutex<HashMap<PageKey, watch::Receiver<Option<Bytes>>>>;
+/// The running requests of each object.
+type Fetches = Mutex<HashMap<u128, Vec<Follower>>>;
 
-/// The pages that are being fetched.
+/// The ranges that are being fetched.
 #[derive(Debug, Default)]
 pub struct SingleFlight(Arc<Fetches>);
 
-/// Role of a reader that needs a page.
-pub enum Role {
-    /// Fetches the page.
-    Leader(Leader),
-    /// Waits until another reader has fetched it.
-    Follower(PageFuture),
-}
-
-/// Waits for a page that another reader fetches. `None` when that fetch failed or was cancelled.
-pub type PageFuture = Pin<Box<dyn Future<Output = Option<Bytes>> + Send>>;
-
 impl SingleFlight {
-    /// Makes the caller leader for the page, unless another reader is.
-    pub fn join(&self, key: PageKey) -> Role {
+    /// Returns the requests that the caller has to send for the `wanted` ranges of `object`, and those of other readers that have
+    /// the rest.
+    pub fn join(&self, object: u128, mut wanted: Vec<Range<u64>>) -> (Vec<Leader>, Vec<Follower>) {
         let mut fetches = self.0.lock();
-        if let Some(receiver) = fetches.get(&key) {
-            let mut receiver = receiver.clone();
-            return Role::Follower(Box::pin(async move {
-                receiver.wait_for(Option::is_some).await.ok().and_then(|page| page.clone())
-            }));
-        }
-        let (sender, receiver) = watch::channel(None);
-        fetches.insert(key, receiver);
-        Role::Leader(Leader { fetches: Arc::clone(&self.0), key, sender })
+        let running = fetches.get(&object).into_iter().flatten();
+        let followers =
+            running.filter(|other| !ranges::remove(&mut wanted, &other.range).is_empty()).cloned().collect();
+        let lead = |range: Range<u64>| {
+            let (sender, receiver) = watch::channel(None);
+            fetches.entry(object).or_default().push(Follower { range: range.clone(), receiver });
+            Leader { fetches: Arc::clone(&self.0), object, range, sender }
+        };
+        let joined = ranges::join(&wanted, ranges::GAP_BYTES, ranges::FETCH_BYTES_MAX);
+        (joined.into_iter().map(lead).collect(), followers)
     }
 }
 
-/// The right to fetch a page. Dropping it lets the next reader become leader.
+/// A request of another reader.
+#[derive(Clone, Debug)]
+pub struct Follower {
+    range: Range<u64>,
+    receiver: watch::Receiver<Option<Bytes>>,
+}
+
+impl Follower {
+    /// Waits for the response. `None` when the request failed or was cancelled.
+    pub async fn wait(mut self) -> Option<(Range<u64>, Bytes)> {
+        let bytes = self.receiver.wait_for(Option::is_some).await.ok()?.clone()?;
+        Some((self.range, bytes))
+    }
+}
+
+/// The right to fetch a range. Dropping it lets the next reader become leader.
 #[derive(Debug)]
 pub struct Leader {
     fetches: Arc<Fetches>,
-    key: PageKey,
+    object: u128,
+    range: Range<u64>,
     sender: watch::Sender<Option<Bytes>>,
 }
 
 impl Leader {
-    /// The page to fetch.
-    pub fn key(&self) -> PageKey {
-        self.key
+    /// The range to fetch.
+    pub fn range(&self) -> Range<u64> {
+        self.range.clone()
     }
 
-    /// Passes the page to all followers.
-    pub fn publish(&self, page: Bytes) {
-        self.sender.send_replace(Some(page));
+    /// Passes the response to all followers.
+    pub fn publish(&self, bytes: Bytes) {
+        self.sender.send_replace(Some(bytes));
     }
 }
 
 impl Drop for Leader {
     fn drop(&mut self) {
-        self.fetches.lock().remove(&self.key);
+        let (mut fetches, own) = (self.fetches.lock(), self.sender.subscribe());
+        let running = fetches.entry(self.object).or_default();
+        running.retain(|other| !other.receiver.same_channel(&own));
+        if running.is_empty() {
+            fetches.remove(&self.object);
+        }
     }
 }

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 const PAGE: u64 = PAGE_BYTES as u64;
+const CHUNK: u64 = CHUNK_BYTES as u64;
 const SIZE: u64 = 10 * PAGE + 1000;
 
 /// A remote object that counts fetches.
@@ -39,7 +40,11 @@ impl RemoteObject {
 
     /// Reads `ranges` through the cache and compares them with the object.
     async fn check(&self, cache: &DiskCache, ranges: &[Range<u64>]) {
-        let found = cache.read("name", SIZE, ranges, |range| self.fetch(range)).await.unwrap();
+        self.check_rounded(cache, ranges, Rounding::Pages).await;
+    }
+
+    async fn check_rounded(&self, cache: &DiskCache, ranges: &[Range<u64>], rounding: Rounding) {
+        let found = cache.read("name", SIZE, ranges, rounding, |range| self.fetch(range)).await.unwrap();
         let expected: Vec<_> = ranges.iter().map(|range| self.bytes(range)).collect();
         assert!(found == expected, "{ranges:?}");
     }
@@ -53,7 +58,7 @@ fn open_cache(dir: &Path, size: u64) -> DiskCache {
 async fn the_cache_yields_to_other_files_on_its_disk_and_grows_again() {
     let (dir, remote) = (tempfile::tempdir().unwrap(), RemoteObject::new());
     let cache = open_cache(dir.path(), 1000 * PAGE);
-    let cached_bytes = || files(dir.path()).iter().map(|file| fs::metadata(file).unwrap().len()).sum::<u64>();
+    let cached_bytes = || bytes_on_disk(dir.path());
     for _ in 0..2 {
         remote.check(&cache, &[0..SIZE]).await;
         assert!(cached_bytes() > SIZE);
@@ -64,6 +69,10 @@ async fn the_cache_yields_to_other_files_on_its_disk_and_grows_again() {
         }
         cache.follow_free_space().await;
     }
+}
+
+fn bytes_on_disk(dir: &Path) -> u64 {
+    files(dir).iter().map(|file| fs::metadata(file).unwrap().len()).sum()
 }
 
 fn files(dir: &Path) -> Vec<PathBuf> {
@@ -85,8 +94,50 @@ async fn cached_pages_are_not_fetched_again() {
     object.check(&cache, &[0..SIZE]).await;
     assert_eq!(object.take_counts(), (1, SIZE - 2 * PAGE), "the last page is short");
     assert_eq!((cache.metrics.cache_hits.get(), cache.metrics.cache_misses.get()), (4.0, 11.0));
-    let on_disk: u64 = files(dir.path()).iter().map(|file| fs::metadata(file).unwrap().len()).sum();
-    assert_eq!(cache.metrics.cache_bytes.get(), on_disk as f64);
+    assert_eq!(cache.metrics.cache_bytes.get(), bytes_on_disk(dir.path()) as f64);
+}
+
+#[tokio::test]
+async fn small_reads_fetch_only_their_chunks() {
+    let dir = tempfile::tempdir().unwrap();
+    let (cache, object) = (open_cache(dir.path(), 1 << 30), RemoteObject::new());
+    let (first, second) = (PAGE + 10..PAGE + 20, PAGE + 9 * CHUNK - 1..PAGE + 9 * CHUNK + 1);
+    for (range, bytes) in [(&first, CHUNK), (&second, 2 * CHUNK)] {
+        assert!(!cache.contains("name", std::slice::from_ref(range)));
+        object.check_rounded(&cache, std::slice::from_ref(range), Rounding::Chunks).await;
+        assert_eq!(object.take_counts(), (1, bytes));
+    }
+    // Another process finds which chunks the file has.
+    let (cache, both) = (open_cache(dir.path(), 1 << 30), [first, second]);
+    cache.files.load_existing();
+    assert!(cache.contains("name", &both) && !cache.contains("name", &[PAGE..PAGE + CHUNK + 1]));
+    object.check(&cache, &both).await;
+    assert_eq!((object.take_counts(), files(dir.path()).len()), ((0, 0), 1));
+    object
+        .check_rounded(
+            &cache,
+            &[PAGE..PAGE + 2 * CHUNK, PAGE + 4 * CHUNK..PAGE + 5 * CHUNK],
+            Rounding::Chunks,
+        )
+        .await;
+    assert_eq!(object.take_counts(), (1, 4 * CHUNK), "a small gap is fetched too");
+    assert_eq!(cache.metrics.cache_bytes.get(), bytes_on_disk(dir.path()) as f64);
+    cache.read("small", PAGE, &[0..10], Rounding::Chunks, |range| object.fetch(range)).await.unwrap();
+    assert_eq!(object.take_counts(), (1, PAGE));
+}
+
+#[tokio::test]
+async fn files_of_version_1_are_read() {
+    let dir = tempfile::tempdir().unwrap();
+    let (cache, golden) = (open_cache(dir.path(), 1 << 30), include_bytes!("page/golden/v1.page"));
+    let (key, chunks) = page::decode(golden).unwrap();
+    fs::create_dir(dir.path().join("00")).unwrap();
+    fs::write(dir.path().join(format!("00/{:032x}-{:08x}", key.object, key.page)), golden).unwrap();
+    cache.files.load_existing();
+    let (mut pieces, start) = (Pieces::new(), u64::from(key.page) * PAGE);
+    assert_eq!(cache.load(key.object, vec![start + 5..start + 10], &mut pieces).await.unwrap(), []);
+    assert_eq!(pieces[&(start + 5)], chunks[&0][5..10]);
+    assert_eq!(cache.metrics.cache_bytes.get(), bytes_on_disk(dir.path()) as f64);
 }
 
 #[tokio::test]
@@ -95,12 +146,11 @@ async fn pages_of_deleted_objects_leave_the_disk() {
     let (cache, object) = (open_cache(dir.path(), 1 << 30), RemoteObject::new());
     object.check(&cache, &[0..SIZE]).await;
     let fetch = |range| object.fetch(range);
-    cache.read("deleted", SIZE, std::slice::from_ref(&(0..SIZE)), fetch).await.unwrap();
+    cache.read("deleted", SIZE, std::slice::from_ref(&(0..SIZE)), Rounding::Pages, fetch).await.unwrap();
     let all = files(dir.path()).len();
     cache.retain(["name".to_owned(), "other".to_owned()].into_iter()).await.unwrap();
     assert_eq!(files(dir.path()).len() * 2, all);
-    let on_disk: u64 = files(dir.path()).iter().map(|file| fs::metadata(file).unwrap().len()).sum();
-    assert_eq!(cache.metrics.cache_bytes.get(), on_disk as f64);
+    assert_eq!(cache.metrics.cache_bytes.get(), bytes_on_disk(dir.path()) as f64);
     object.take_counts();
     object.check(&cache, &[0..SIZE]).await;
     assert_eq!(object.take_counts(), (0, 0));
@@ -181,7 +231,7 @@ async fn concurrent_readers_cause_one_fetch() {
 async fn a_follower_fetches_when_the_leader_fails() {
     let dir = tempfile::tempdir().unwrap();
     let (cache, object) = (open_cache(dir.path(), 1 << 30), RemoteObject::new());
-    let failing = cache.read("name", SIZE, &[0..10], |_| async {
+    let failing = cache.read("name", SIZE, &[0..10], Rounding::Pages, |_| async {
         tokio::task::yield_now().await;
         Err(Error::unavailable("broken"))
     });
@@ -191,8 +241,8 @@ async fn a_follower_fetches_when_the_leader_fails() {
     assert_eq!(object.take_counts(), (1, PAGE));
 
     // A cancelled leader has the same effect.
-    let cancelled = cache.read("other", SIZE, &[0..10], |_| std::future::pending());
-    let waiting = cache.read("other", SIZE, &[0..10], |range| object.fetch(range));
+    let cancelled = cache.read("other", SIZE, &[0..10], Rounding::Pages, |_| std::future::pending());
+    let waiting = cache.read("other", SIZE, &[0..10], Rounding::Pages, |range| object.fetch(range));
     let mut cancelled = Box::pin(cancelled);
     assert!(futures_util::poll!(&mut cancelled).is_pending());
     let mut waiting = Box::pin(waiting);
@@ -221,20 +271,22 @@ proptest! {
     #[test]
     fn cached_reads_equal_direct_reads(
         reads in proptest::collection::vec(
-            proptest::collection::vec((0..SIZE, 0..3 * PAGE), 1..4), 1..12),
+            (proptest::collection::vec((0..SIZE, prop_oneof![0..3 * CHUNK, 0..3 * PAGE]), 1..4), any::<bool>()),
+            1..12),
         pages in 1u64..12,
         damaged_files in proptest::collection::vec(any::<proptest::sample::Index>(), 0..12),
     ) {
         let dir = tempfile::tempdir().unwrap();
-        let (cache, object) = (open_cache(dir.path(), pages * (PAGE + 48)), RemoteObject::new());
+        let (cache, object) = (open_cache(dir.path(), pages * (PAGE + 1000)), RemoteObject::new());
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
         let mut damaged_files = damaged_files.into_iter();
-        for ranges in reads {
+        for (ranges, is_exact) in reads {
+            let rounding = if is_exact { Rounding::Chunks } else { Rounding::Pages };
             let ranges: Vec<_> =
                 ranges.into_iter().map(|(start, length)| start..(start + length).min(SIZE)).collect();
-            runtime.block_on(object.check(&cache, &ranges));
+            runtime.block_on(object.check_rounded(&cache, &ranges, rounding));
             let files = files(dir.path());
-            prop_assert!(files.len() as u64 <= pages);
+            prop_assert!(bytes_on_disk(dir.path()) <= pages * (PAGE + 1000));
             if let (Some(damaged), false) = (damaged_files.next(), files.is_empty()) {
                 fs::write(damaged.get(&files), b"damaged").unwrap();
             }

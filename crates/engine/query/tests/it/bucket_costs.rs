@@ -57,9 +57,11 @@ fn batch(hour: i64) -> Batch {
         for line in 0..LINES {
             let word = if (hour % 8, app, line) == (0, "mail", 7) { "overflow" } else { "handled" };
             let mut text = format!("request {word} with status {}:", 200 + line % 3);
-            for _ in 0..NUMBERS {
+            for number in 0..NUMBERS {
                 random = random.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(0x1405_7b7e_f767_814f);
-                text += &format!(" {:08x}.{:08x}", random >> 32, (random >> 8) as u32);
+                // Some are long enough for the filter of ids, so that the counts of the pages lie between large filters.
+                let separator = if number % 4 == 0 { "" } else { "." };
+                text += &format!(" {:08x}{separator}{:08x}", random >> 32, (random >> 8) as u32);
             }
             text += &" ".repeat(LINE_BYTES - text.len());
             let metadata = Labels::from_pairs([("detected_level", ["info", "warn"][line as usize % 2])]);

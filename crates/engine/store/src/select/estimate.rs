@@ -1,5 +1,6 @@
 //! Estimate of the work for a selection. Reads the tails and filters of blocks, but no pages.
 
+use super::block_window::parallel_blocks;
 use super::plan::{self, BlockPlan, ReadPlan};
 use crate::block::BlockMeta;
 use crate::engine::Engine;
@@ -35,6 +36,7 @@ pub async fn estimate(engine: &Arc<Engine>, selection: Selection) -> Result<Esti
     let state = engine.known_state_of(&selection.tenant, range).unwrap_or_else(|| engine.known_state());
     let in_range = state.blocks_of(&selection.tenant).map_or(0, |all| all.overlapping(range).count());
     estimate.blocks_in_range = in_range.saturating_sub(metas.len()) as u64;
+    let parallel_blocks = parallel_blocks(&engine.bucket, &metas, estimate.uses_filters, &selection.budget);
     let blocks = futures_util::stream::iter(metas).map(|meta| {
         let plan = plan.clone();
         async move {
@@ -45,7 +47,7 @@ pub async fn estimate(engine: &Arc<Engine>, selection: Selection) -> Result<Esti
             }
         }
     });
-    let mut blocks = blocks.buffer_unordered(super::PARALLEL_BLOCKS);
+    let mut blocks = blocks.buffer_unordered(parallel_blocks);
     while let Some(planned) = blocks.try_next().await? {
         let Some((block, meta)) = planned else { continue };
         streams.extend(block.streams.iter().map(|(_, stream)| stream.fingerprint));

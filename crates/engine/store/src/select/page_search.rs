@@ -12,6 +12,7 @@ use crate::block_cache::{BlockCache, RoundTrips};
 use crate::deletion::removed_rows;
 use crate::engine::Engine;
 use base::{Error, ErrorKind, Result};
+use bucket::Rounding;
 use model::deletion::{DeletionId, DeletionPrefilter};
 use model::{Deletion, Matcher, Projection, RowColumns, RowRef, ScanStats, TimeRange};
 use page::{HiddenRows, ScanRequest};
@@ -226,14 +227,15 @@ impl PageSearch {
         let fetched = if missing.is_empty() {
             Vec::new()
         } else {
-            cache.fetch_ranges(block.meta(), &missing, stats, round_trips).await?
+            // Pages are searched one after the other, so the next one should come with this request.
+            cache.fetch_rounded(block.meta(), &missing, Rounding::Pages, stats, round_trips).await?
         };
         let block = block.clone();
         let search = move || -> Result<Self> {
             // These rows are not those of the query, so they count against none of its limits.
             let (all, uncounted) = (ScanRequest::all(), ScanStats::default());
             let fetched = (missing.as_slice(), fetched.as_slice());
-            let runs = block.scan_cached_page(&plan, &cached.page, fetched, false, &all, &uncounted);
+            let runs = block.scan_cached_page(&plan, &cached.page, fetched, true, &all, &uncounted);
             let runs = runs.inspect_err(|_| cache.remove_page(&block, plan.page))?;
             cache.insert_page(&block, plan.page, cached);
             self.search_rows(&block, &plan, runs.into_iter().map(|(_, rows)| rows.into_plain()).collect())?;

@@ -13,9 +13,9 @@ use base::{ByteBudget, Error, Result};
 use model::{Completeness, Matcher, ScanStats, Selection, SparseTime, Stream, TimeRange};
 use page::ScanRequest;
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-/// Approximate bytes of rows in one task: enough to be worth a request, few enough to be held in memory.
+/// Approximate bytes of rows in one task: enough to be worth a job, few enough to be held in memory.
 const TASK_BYTES: u64 = 8 << 20;
 /// Replaces [`TASK_BYTES`] for samples. Metric queries hold little else, so the rows of running tasks are a large part of their
 /// memory.
@@ -49,6 +49,8 @@ pub struct ReadPlan {
     pub completeness: Completeness,
     /// Rows that deletions hide, if the plan is for one block.
     pub hidden: HiddenPages,
+    /// Memory of the pages that the scan has found in the page cache or put there.
+    pub cached_bytes: Arc<AtomicU64>,
 }
 
 impl ReadPlan {
@@ -68,6 +70,7 @@ impl ReadPlan {
             stats: selection.stats.clone(),
             completeness: selection.completeness.clone(),
             hidden: HiddenPages::default(),
+            cached_bytes: Arc::default(),
         })
     }
 }

@@ -1,12 +1,15 @@
 //! Execution of a read plan. Starts tasks in read order, merges their runs and sends them to the client.
 
+use super::block_window::{BlockWindow, OPENING_MIN};
 use super::deletions::{ScanDeletions, SourceDeletions};
 use super::plan::{self, BlockPlan, ReadPlan};
+use super::read_ahead::{Prefetches, WindowLease};
 use super::read_order::KeyRange;
 use super::run_merger::{EXPECTED_RUN_BYTES, MergedRun, OverlapGroup, ReturnedStreams, RunMerger, keys_of};
 use super::shared_times::Overlap;
 use super::span_runs;
 use super::task::{ExpectedRun, ScanTask, StartedTask, TaskInput, TaskOutput};
+use super::task_queue::{TaskQueue, WindowShare};
 use super::time_parts;
 use crate::block::BlockMeta;
 use crate::engine::Engine;
@@ -19,17 +22,15 @@ use futures_util::stream::FuturesUnordered;
 use hashbrown::HashMap;
 use model::{Deletions, Projection, Run, Selection};
 use page::ScanRequest;
-use std::collections::{BTreeMap, BinaryHeap};
-use std::sync::Arc;
+use std::collections::BTreeMap;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, OnceLock};
 use tokio::sync::mpsc;
 
 /// Maximum number of parallel tasks.
 const TASKS_MAX: usize = 16;
 /// Number of parallel tasks at the start of a limited selection. It grows while more rows are needed.
 const LIMITED_TASKS: usize = 2;
-/// Maximum number of blocks that are opened in parallel.
-const OPENING_MAX: usize = 8;
 /// Most blocks with whose times those of a block are compared. With more, reading its rows once takes fewer requests.
 const COMPARED_BLOCKS_MAX: usize = 4;
 
@@ -43,6 +44,8 @@ struct UnopenedBlock {
     meta: Arc<BlockMeta>,
     source: u32,
     near: i64,
+    /// Whether the local disk had all of it when that was first asked.
+    is_on_disk: OnceLock<bool>,
 }
 
 /// Result of a background job.
@@ -64,6 +67,7 @@ enum JobOutput {
         expected: Vec<ExpectedRun>,
         output: TaskOutput,
         needs_merge: bool,
+        share: WindowShare,
         lease: Lease,
     },
 }
@@ -85,13 +89,14 @@ pub struct Scan {
     blocks: Vec<Arc<BlockMeta>>,
     /// Blocks that are not open yet. The nearest one is last.
     unopened: Vec<UnopenedBlock>,
+    block_window: BlockWindow,
     /// Near keys of the blocks that are being opened, by source.
     opening: BTreeMap<u32, i64>,
     /// Runs that stay expected from the blocks which are planned again, by source. Without them, the merger would return the rows of
     /// a running task before it knows that the block has duplicates of them.
     replanned: HashMap<u32, Vec<ExpectedRun>>,
     /// Tasks that have not started.
-    tasks: BinaryHeap<ScanTask>,
+    tasks: TaskQueue,
     /// Near keys of the running tasks, by task number.
     running: BTreeMap<u64, i64>,
     next_number: u64,
@@ -141,6 +146,8 @@ impl Scan {
             let mut scan = Self {
                 full_request: plan.request.for_merging(),
                 merger: RunMerger::new(plan.order, before.returned),
+                block_window: BlockWindow::new(&engine.block_cache, &plan, &selection.budget),
+                tasks: TaskQueue::new(&engine.block_cache, &plan, &selection.budget),
                 plan,
                 source_keys: Vec::new(),
                 deletions: HashMap::new(),
@@ -148,7 +155,6 @@ impl Scan {
                 unopened: Vec::new(),
                 opening: BTreeMap::new(),
                 replanned: HashMap::new(),
-                tasks: BinaryHeap::new(),
                 running: BTreeMap::new(),
                 next_number: 0,
                 parallel_tasks: if is_limited { LIMITED_TASKS } else { parallel_tasks_max },
@@ -204,11 +210,15 @@ impl Scan {
             self.plan_head(head, source).await?;
         }
         self.blocks.clone_from(&metas);
+        let mut far_keys = Vec::with_capacity(metas.len());
         for (source, meta) in (0..).zip(metas) {
             let keys = self.plan.order.key_range(meta.min_ns, meta.max_ns).intersection(self.plan.keys);
-            self.source_keys.extend(keys.map(|keys| (source, keys)));
-            self.unopened.extend(keys.map(|keys| UnopenedBlock { meta, source, near: keys.near }));
+            let Some(keys) = keys else { continue };
+            self.source_keys.push((source, keys));
+            self.unopened.push(UnopenedBlock { meta, source, near: keys.near, is_on_disk: OnceLock::new() });
+            far_keys.push(keys.far);
         }
+        self.block_window.set_blocks(far_keys);
         self.unopened.sort_by_key(|block| block.near);
         Ok(())
     }
@@ -236,7 +246,7 @@ impl Scan {
         let tasks = plan::head_tasks(head, views, &mut self.merger, source, &self.plan);
         let keys = tasks.iter().map(|task| task.keys).reduce(KeyRange::union);
         self.source_keys.extend(keys.map(|keys| (source, keys)));
-        self.tasks.extend(tasks);
+        self.tasks.extend(tasks, &Prefetches::default());
         Ok(())
     }
 
@@ -262,21 +272,16 @@ impl Scan {
         Ok(futures_util::future::try_join_all(filtered).await?.into_iter().flatten().collect())
     }
 
-    /// Opens blocks and starts tasks as far as limits and order allow.
+    /// Opens blocks, reads ahead and starts tasks as far as limits and order allow.
     fn start_jobs(&mut self) -> Result<()> {
+        self.block_window.advance(self.nearest_pending());
         loop {
-            let next = self.tasks.peek();
             // A task must wait until all blocks that overlap it in time are open.
-            let open_until = next.map(|task| task.requires_open_until());
-            let is_required = |near: i64| open_until.is_none_or(|far| near >= far);
-            if self.unopened.last().is_some_and(|block| is_required(block.near) || !self.plan.is_limited)
-                && self.opening.len() < OPENING_MAX
-            {
-                self.open_next();
-                continue;
-            }
-            let is_blocked = self.unopened.last().is_some_and(|block| is_required(block.near))
-                || self.opening.values().any(|near| is_required(*near));
+            let open_until = self.tasks.peek().map(ScanTask::requires_open_until);
+            self.open_blocks(open_until);
+            let unplanned = self.nearest_unplanned();
+            self.tasks.read_ahead(unplanned);
+            let is_blocked = open_until.is_none_or(|far| unplanned >= Some(far));
             // A further task would have to wait for a thread, and would only hold its rows in memory longer.
             let computes_enough = self.computing.len() > self.engine.pool.threads();
             // A limited selection must not run far ahead of a slow task. Later rows wait for that task, so the client cannot
@@ -284,7 +289,7 @@ impl Scan {
             let is_slow = |number: &u64| self.next_number - number >= 2 * self.parallel_tasks_max as u64;
             let is_far_ahead = self.plan.is_limited && self.running.keys().next().is_some_and(is_slow);
             let is_busy = self.running.len() >= self.parallel_tasks || computes_enough || is_far_ahead;
-            if is_blocked || next.is_none() || is_busy {
+            if is_blocked || is_busy {
                 return Ok(());
             }
             if !self.start_task()? {
@@ -293,24 +298,48 @@ impl Scan {
         }
     }
 
-    fn open_next(&mut self) {
-        let Some(UnopenedBlock { meta, source, near }) = self.unopened.pop() else { return };
+    /// Opens the nearest blocks. The next task, if there is one, needs those up to the key `open_until`.
+    fn open_blocks(&mut self, open_until: Option<i64>) {
+        while let Some(UnopenedBlock { meta, near, is_on_disk, .. }) = self.unopened.last() {
+            let is_required = open_until.is_some_and(|far| *near >= far);
+            if (is_required || open_until.is_none() || !self.plan.is_limited)
+                && self.opening.len() < OPENING_MIN
+            {
+                self.open_next(None);
+                continue;
+            }
+            let whole = 0..meta.size_bytes;
+            let is_worth_it = (is_required || self.block_window.has_next(self.unopened.len()))
+                && !is_on_disk.get_or_init(|| self.engine.bucket.is_on_disk(&meta.name, &[whole]));
+            let Some(lease) = is_worth_it.then(|| self.block_window.lease(meta)).flatten() else { return };
+            self.open_next(Some(lease));
+        }
+    }
+
+    fn open_next(&mut self, lease: Option<WindowLease>) {
+        let Some(UnopenedBlock { meta, source, near, .. }) = self.unopened.pop() else { return };
         let other_sources = self.plan.request.is_count_only().then(|| {
             let own = self.plan.order.key_range(meta.min_ns, meta.max_ns);
             let others =
                 self.source_keys.iter().filter(|(other, keys)| *other != source && keys.overlaps(&own));
             others.map(|(_, keys)| *keys).collect()
         });
-        self.open(meta, source, near, other_sources);
+        self.open(meta, (source, near), other_sources, lease);
     }
 
-    fn open(&mut self, meta: Arc<BlockMeta>, source: u32, near: i64, other_sources: Option<Vec<KeyRange>>) {
+    fn open(
+        &mut self,
+        meta: Arc<BlockMeta>,
+        (source, near): (u32, i64),
+        other_sources: Option<Vec<KeyRange>>,
+        lease: Option<WindowLease>,
+    ) {
         self.opening.insert(source, near);
         let (engine, plan) = (self.engine.clone(), self.plan.clone());
         let deletions = self.deletions.get(&source).and_then(|deletions| deletions.by_position.clone());
         let deletions = deletions.map(|deletions| (deletions, self.selection.budget.clone()));
         self.jobs.spawn_job("scan_plan", async move {
-            let completeness = plan.completeness.clone();
+            let (completeness, _lease) = (plan.completeness.clone(), lease);
             match plan::plan_block(&engine, &meta, plan, other_sources, deletions).await {
                 Ok(block) => Ok(JobOutput::BlockPlanned { source, block }),
                 Err(error) => engine
@@ -333,7 +362,7 @@ impl Scan {
             self.parallel_tasks = self.parallel_tasks_max;
         }
         let (tasks, streams) = block.into_tasks(&mut self.merger, source, &self.plan)?;
-        self.tasks.extend(tasks);
+        self.tasks.extend(tasks, &Prefetches::default());
         let may_compare = self.has_grid() && !self.replanned.contains_key(&source);
         let overlaps =
             if may_compare { self.merger.overlaps(&streams, source, self.plan.keys) } else { Vec::new() };
@@ -363,7 +392,7 @@ impl Scan {
     /// have duplicates in another source.
     fn plan_by_page(&mut self, task: ScanTask) {
         let TaskInput::CountedBlock(block, _) = &task.input else { return };
-        self.open(Arc::new(block.block.meta().clone()), task.source, task.keys.near, None);
+        self.open(Arc::new(block.block.meta().clone()), (task.source, task.keys.near), None, None);
         self.replanned.insert(task.source, task.expected);
     }
 
@@ -373,11 +402,18 @@ impl Scan {
         let lease = match self.selection.budget.lease(task.cost_bytes()) {
             Ok(lease) => lease,
             Err(_) if !self.running.is_empty() || !self.opening.is_empty() => return Ok(false),
-            Err(exceeded) => return Err(exceeded),
+            Err(exceeded) => {
+                let cost_bytes = task.cost_bytes();
+                if self.tasks.release() {
+                    self.selection.budget.lease(cost_bytes)?
+                } else {
+                    return Err(exceeded);
+                }
+            }
         };
-        let Some(task) = self.tasks.pop() else { return Ok(false) };
+        let Some((task, prefetches)) = self.tasks.pop() else { return Ok(false) };
         if self.selection.reduction.as_ref().is_some_and(|reduction| reduction.tolerates_duplicates) {
-            self.spawn(task, self.plan.request.clone(), false, lease);
+            self.spawn((task, prefetches), self.plan.request.clone(), false, lease);
             return Ok(true);
         }
         let source = task.source;
@@ -402,7 +438,7 @@ impl Scan {
             }
             _ => (has_overlap(&task), true),
         };
-        self.tasks.extend(later_tasks);
+        self.tasks.extend(later_tasks, &prefetches);
         if has_grid
             && has_overlap
             && let Some(parts) = time_parts::split(&task, &mut self.merger, self.plan.order)
@@ -411,7 +447,7 @@ impl Scan {
             let repeated =
                 parts.iter().map(ScanTask::page_count).sum::<u64>().saturating_sub(task.page_count());
             self.plan.stats.pages_considered.fetch_add(repeated, Relaxed);
-            self.tasks.extend(parts);
+            self.tasks.extend(parts, &prefetches);
             return Ok(true);
         }
         let mut request = if has_overlap && !self.plan.request.returns_spans() {
@@ -423,15 +459,21 @@ impl Scan {
             // Other tasks may read the other times of the same pages.
             request.range = self.plan.order.times_of(task.keys);
         }
-        self.spawn(task, request, needs_merge, lease);
+        self.spawn((task, prefetches), request, needs_merge, lease);
         Ok(true)
     }
 
-    fn spawn(&mut self, task: ScanTask, mut request: ScanRequest, needs_merge: bool, lease: Lease) {
+    fn spawn(
+        &mut self,
+        (task, prefetches): (ScanTask, Prefetches),
+        mut request: ScanRequest,
+        needs_merge: bool,
+        lease: Lease,
+    ) {
         let number = self.next_number;
         self.next_number += 1;
         self.running.insert(number, task.keys.near);
-        let expected = task.expected.clone();
+        let (expected, share) = (task.expected.clone(), self.tasks.note_start(&task, &prefetches));
         let deletions = self.deletions.get(&task.source);
         let by_content = deletions.filter(|deletions| !deletions.by_content.is_empty()).map(|deletions| {
             let streams = expected.iter().map(|(stream, _)| (*stream, self.merger.labels(*stream)));
@@ -441,18 +483,19 @@ impl Scan {
             request = request.with_projection(Projection::ALL).with_row_limit(self.selection.direction, None);
         }
         let pool = self.engine.pool.clone();
-        let StartedTask { fetches, output } =
-            match deletions.and_then(|deletions| deletions.by_position.clone()) {
-                Some(deletions) => task.start_without(deletions, &self.engine, request, &self.plan),
-                None => task.start(&self.engine, request, &self.plan),
-            };
+        let StartedTask { fetches, output } = match deletions
+            .and_then(|deletions| deletions.by_position.clone())
+        {
+            Some(deletions) => task.start_without(deletions, &self.engine, request, &self.plan, prefetches),
+            None => task.start(&self.engine, request, &self.plan, prefetches),
+        };
         let finished = async move {
             let mut output = output.await?;
             if let Some((deletions, streams, wanted)) = by_content {
                 output =
                     pool.run(move || output.without(&deletions, &streams).with_spans_for(&wanted)).await??;
             }
-            Ok(JobOutput::TaskFinished { number, expected, output, needs_merge, lease })
+            Ok(JobOutput::TaskFinished { number, expected, output, needs_merge, share, lease })
         };
         if fetches {
             drop(self.jobs.spawn_job("scan_fetch", finished));
@@ -480,7 +523,8 @@ impl Scan {
                 self.opening.remove(&source);
                 self.end_planning(source).await
             }
-            JobOutput::TaskFinished { number, expected, output, needs_merge, lease } => {
+            JobOutput::TaskFinished { number, expected, output, needs_merge, share, lease } => {
+                self.tasks.note_end(share);
                 self.running.remove(&number);
                 drop(lease);
                 if self.plan.request.returns_spans() && output.counted.is_empty() {
@@ -602,8 +646,11 @@ impl Scan {
     fn nearest_pending(&self) -> Option<i64> {
         let task = self.tasks.peek().map(|task| task.keys.near);
         let running = self.running.values().max().copied();
-        let unopened = self.unopened.last().map(|block| block.near);
-        let opening = self.opening.values().max().copied();
-        [task, running, unopened, opening].into_iter().flatten().max()
+        task.max(running).max(self.nearest_unplanned())
+    }
+
+    /// Nearest key of the blocks that have no tasks yet.
+    fn nearest_unplanned(&self) -> Option<i64> {
+        self.unopened.last().map(|block| block.near).max(self.opening.values().max().copied())
     }
 }

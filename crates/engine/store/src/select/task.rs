@@ -2,6 +2,7 @@
 
 use super::page_search::PageDeletions;
 use super::plan::ReadPlan;
+use super::read_ahead::Prefetches;
 use super::read_order::{KeyRange, ReadOrder};
 use super::run_merger::{RunOrigin, SourceRun};
 use crate::block::{Block, CountedRows, PagePlan};
@@ -19,10 +20,9 @@ use model::{
     SpanColumns, SpanRows,
 };
 use page::{HiddenRows, ScanRequest};
-use std::cmp::Ordering;
 use std::ops::Range;
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Instant;
 
 /// Memory of a row of a head in a task, in addition to its bytes.
@@ -35,8 +35,8 @@ const SHORT_SCAN_FLOATS: u64 = 4096;
 /// last one all.
 const ATTEMPTS_MAX: u32 = 3;
 
-/// Once a query has fetched this much from local files, further pages are cached only at their second read. A long scan then reuses
-/// the same few buffers, instead of paying a page fault for every 4 KiB and displacing the pages of dashboards.
+/// Once a query has fetched this much, further pages are cached only at their second read. A long scan then reuses the same few
+/// buffers, instead of paying a page fault for every 4 KiB and displacing the pages of dashboards.
 const FIRST_READ_CACHED_BYTES: u64 = 8 << 20;
 
 /// Unit of work of a scan. Returns the rows of some streams from one source.
@@ -109,6 +109,14 @@ impl ScanTask {
             TaskInput::HeadRuns(_, runs) => {
                 runs.iter().map(|(_, run)| run.stats.bytes + HEAD_ROW_BYTES * run.stats.rows).sum()
             }
+        }
+    }
+
+    /// Stored bytes of the sections that the task is planned to read.
+    pub fn stored_bytes(&self) -> u64 {
+        match &self.input {
+            TaskInput::Pages(_, pages) => pages.iter().map(PagePlan::fetch_bytes).sum(),
+            _ => 0,
         }
     }
 
@@ -202,11 +210,14 @@ impl ScanTask {
         engine: &Arc<Engine>,
         request: ScanRequest,
         plan: &ReadPlan,
+        prefetches: Prefetches,
     ) -> StartedTask {
-        let TaskInput::Pages(open, pages) = &self.input else { return self.start(engine, request, plan) };
+        let TaskInput::Pages(open, pages) = &self.input else {
+            return self.start(engine, request, plan, prefetches);
+        };
         let hidden = deletions.known(&engine.block_cache, &open.block);
         if pages.iter().all(|page| hidden.knows(page.page)) {
-            return self.start(engine, request, &ReadPlan { hidden, ..plan.clone() });
+            return self.start(engine, request, &ReadPlan { hidden, ..plan.clone() }, prefetches);
         }
         let (open, pages): (_, Vec<u32>) = (open.clone(), pages.iter().map(|page| page.page).collect());
         let (engine, plan) = (engine.clone(), plan.clone());
@@ -216,24 +227,30 @@ impl ScanTask {
             if let Err(error) = searched {
                 engine.skip_unreadable(open.block.meta(), error, &plan.completeness).await?;
             }
-            let started = self.start(&engine, request, &ReadPlan { hidden, ..plan });
+            let started = self.start(&engine, request, &ReadPlan { hidden, ..plan }, prefetches);
             started.output.await
         };
         StartedTask { fetches: true, output: Box::pin(output) }
     }
 
     /// Starts the task. Rows of blocks have the columns that `request` projects, rows of heads have all columns.
-    pub fn start(self, engine: &Arc<Engine>, request: ScanRequest, plan: &ReadPlan) -> StartedTask {
+    pub fn start(
+        self,
+        engine: &Arc<Engine>,
+        request: ScanRequest,
+        plan: &ReadPlan,
+        prefetches: Prefetches,
+    ) -> StartedTask {
         let stats = plan.stats.clone();
         let pool = engine.pool.clone();
         match self.input {
             TaskInput::Pages(block, pages) => {
-                let scan = CachedPagesScan::new(engine, self.source, block, pages, request, plan);
+                let scan = CachedPagesScan::new(engine, self.source, block, pages, request, plan, prefetches);
                 let engine = engine.clone();
                 if scan.needs_fetch() {
                     return StartedTask { fetches: true, output: Box::pin(scan.finish(engine)) };
                 }
-                // Further steps read only local files, which needs no polling.
+                // Further steps read only from the local disk, which needs no polling.
                 let first_step = pool.run(move || scan.run(&[]));
                 let output = async move { first_step.await??.finish(engine).await };
                 StartedTask { fetches: false, output: Box::pin(output) }
@@ -314,8 +331,9 @@ struct CachedPagesScan {
     /// Pages that are not in `output` yet.
     pages: Vec<PendingPage>,
     output: TaskOutput,
-    /// Whether the block is a local file, whose ranges are read into buffers of their own.
-    is_local: bool,
+    prefetches: Prefetches,
+    /// See [`ReadPlan::cached_bytes`].
+    cached_bytes: Arc<AtomicU64>,
     request: ScanRequest,
     stats: Arc<ScanStats>,
     cache: BlockCache,
@@ -333,6 +351,10 @@ struct PendingPage {
     missing: Vec<Range<u64>>,
     /// Number of scans that may still fail for lack of a section. The page is complete before the next one after them.
     attempts_left: u32,
+    /// Whether missing ranges were fetched ahead. They share a large buffer then.
+    is_prefetched: bool,
+    /// Whether the page stays out of the cache, which the scan has filled.
+    bypasses_cache: bool,
     /// Whether any range was not in the cache.
     is_miss: bool,
 }
@@ -345,6 +367,7 @@ impl CachedPagesScan {
         mut pages: Vec<PagePlan>,
         request: ScanRequest,
         plan: &ReadPlan,
+        prefetches: Prefetches,
     ) -> Self {
         let has_hidden = pages.iter().any(|page| plan.hidden.of(page.page).is_some());
         let request = if has_hidden { request.with_own_attribute_names() } else { request };
@@ -353,21 +376,33 @@ impl CachedPagesScan {
         // The request may project more columns than the one that the pages were planned for.
         open.block.set_fetch_ranges(&mut pages, &request);
         let cache = engine.block_cache.clone();
-        // A request to an object store takes as long as the transfer of a whole page.
-        let is_local = engine.bucket.local_directory().is_some();
+        // Further pages would displace the first ones of the same scan, so its repetition would find none of them.
+        let is_cache_full = plan.cached_bytes.load(Relaxed) >= cache.page_capacity_bytes();
         let pending = |plan: PagePlan| {
             let cached = cache.cached_page(&open.block, plan.page);
+            let bypasses_cache = is_cache_full && cached.is_empty();
+            let cached = if bypasses_cache { cache.new_page() } else { cached };
             let all = open.block.missing_ranges(&plan, &cached.page);
-            let first = if is_local && !all.is_empty() {
-                open.block.first_missing_ranges(&plan, &cached.page, &request)
-            } else {
-                None
-            };
+            let is_prefetched = all.iter().any(|range| prefetches.contains(range));
+            // A request to an object store takes as long as the transfer of a whole page, so only the disk is read by section.
+            let by_section =
+                !all.is_empty() && !is_prefetched && engine.bucket.is_on_disk(open.block.name(), &all);
+            let first =
+                by_section.then(|| open.block.first_missing_ranges(&plan, &cached.page, &request)).flatten();
             let (missing, attempts_left) = first.map_or((all, 0), |first| (first, ATTEMPTS_MAX));
             let hidden = hidden_pages.of(plan.page).map(|hidden| &hidden.rows);
             let hidden =
                 hidden.filter(|rows| plan.runs.iter().any(|run| rows.count_in(run.position) > 0)).cloned();
-            PendingPage { plan, hidden, cached, missing, attempts_left, is_miss: false }
+            PendingPage {
+                plan,
+                hidden,
+                cached,
+                missing,
+                attempts_left,
+                is_prefetched,
+                bypasses_cache,
+                is_miss: false,
+            }
         };
         let pages = pages.into_iter().map(pending).collect();
         let lost_blocks = engine.lost_blocks.clone();
@@ -377,7 +412,8 @@ impl CachedPagesScan {
             open,
             pages,
             output: TaskOutput::default(),
-            is_local,
+            prefetches,
+            cached_bytes: plan.cached_bytes.clone(),
             request,
             stats,
             cache,
@@ -393,24 +429,36 @@ impl CachedPagesScan {
     /// Fetches and scans until no page is left. If the block cannot be read, its remaining pages are left out.
     async fn finish(mut self, engine: Arc<Engine>) -> Result<TaskOutput> {
         while !self.pages.is_empty() {
-            let meta = self.open.block.meta();
-            let ranges: Vec<Range<u64>> = self.pages.iter().flat_map(|page| &page.missing).cloned().collect();
-            let fetched = if ranges.is_empty() {
-                Ok(Vec::new())
-            } else {
-                self.cache.fetch_ranges(meta, &ranges, &self.stats, &self.open.round_trips).await
-            };
-            let fetched = match fetched {
+            let fetched = match self.fetch_missing().await {
                 Ok(fetched) => fetched,
                 Err(error) => {
                     self.cache.record_lookups(0, self.pages.len());
-                    engine.skip_unreadable(meta, error, &self.completeness).await?;
+                    engine.skip_unreadable(self.open.block.meta(), error, &self.completeness).await?;
                     break;
                 }
             };
             self = engine.pool.run(move || self.run(&fetched)).await??;
         }
         Ok(self.output)
+    }
+
+    /// Returns the missing ranges of all pages. Fetches those that have not come ahead.
+    async fn fetch_missing(&self) -> Result<Vec<Bytes>> {
+        let (mut found, mut rest) = (Vec::new(), Vec::new());
+        for range in self.pages.iter().flat_map(|page| &page.missing) {
+            let bytes = self.prefetches.get(range).await;
+            rest.extend(bytes.is_none().then(|| range.clone()));
+            found.push(bytes);
+        }
+        let fetched = if rest.is_empty() {
+            Vec::new()
+        } else {
+            self.cache
+                .fetch_ranges(self.open.block.meta(), &rest, &self.stats, &self.open.round_trips)
+                .await?
+        };
+        let mut fetched = fetched.into_iter();
+        Ok(found.into_iter().filter_map(|bytes| bytes.or_else(|| fetched.next())).collect())
     }
 
     /// Scans the pages. `fetched` has their missing ranges. Pages that need another section stay pending.
@@ -433,6 +481,8 @@ impl CachedPagesScan {
     fn scan_page(&mut self, mut page: PendingPage, parts: &[Bytes]) -> Result<()> {
         let (block, number) = (&self.open.block, page.plan.page);
         page.is_miss |= !parts.is_empty();
+        let is_long_scan = self.stats.fetched_bytes.load(Relaxed) > FIRST_READ_CACHED_BYTES;
+        let is_kept = !(page.bypasses_cache || is_long_scan && page.cached.is_new());
         // The work of a scan that is repeated counts once.
         let attempt_stats = ScanStats::default();
         let stats: &ScanStats = if page.attempts_left > 0 { &attempt_stats } else { &self.stats };
@@ -442,7 +492,7 @@ impl CachedPagesScan {
             &page.plan,
             &page.cached.page,
             fetched,
-            self.is_local,
+            !(is_kept && page.is_prefetched),
             visible.as_ref().unwrap_or(&self.request),
             stats,
         );
@@ -471,13 +521,11 @@ impl CachedPagesScan {
                 return skip_damaged(block.meta(), part, error, &self.lost_blocks, &self.completeness);
             }
         };
-        if self.is_local
-            && page.cached.is_new()
-            && self.stats.fetched_bytes.load(Relaxed) > FIRST_READ_CACHED_BYTES
-        {
-            self.cache.note_read(block, number);
-        } else {
+        if is_kept {
+            self.cached_bytes.fetch_add(page.cached.page.held_bytes(), Relaxed);
             self.cache.insert_page(block, number, page.cached);
+        } else {
+            self.cache.note_read(block, number);
         }
         for (ordinal, mut rows) in runs {
             let Some(stream) = self.open.stream_number(ordinal) else { continue };
@@ -617,24 +665,3 @@ fn add_scan_time(started: Instant, stats: &ScanStats) {
     let elapsed_ns = u64::try_from(started.elapsed().as_nanos()).unwrap_or(u64::MAX);
     stats.scan_ns.fetch_add(elapsed_ns, Relaxed);
 }
-
-/// Tasks are ordered by their near keys. The scan takes the greatest one first.
-impl Ord for ScanTask {
-    fn cmp(&self, other: &Self) -> Ordering {
-        self.keys.near.cmp(&other.keys.near)
-    }
-}
-
-impl PartialOrd for ScanTask {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl PartialEq for ScanTask {
-    fn eq(&self, other: &Self) -> bool {
-        self.cmp(other) == Ordering::Equal
-    }
-}
-
-impl Eq for ScanTask {}

@@ -23,6 +23,7 @@ mod outline;
 mod overlap;
 mod pace;
 mod pins;
+mod read_ahead;
 mod requests;
 mod reserve;
 mod restore;

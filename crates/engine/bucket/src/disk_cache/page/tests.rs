@@ -1,39 +1,50 @@
 use super::*;
 use proptest::prelude::*;
 
-const GOLDEN: &[u8] = include_bytes!("golden/v1.page");
+const GOLDEN_V1: &[u8] = include_bytes!("golden/v1.page");
+const GOLDEN_V2: &[u8] = include_bytes!("golden/v2.page");
 
 const KEY: PageKey = PageKey { object: 0x0011_2233_4455_6677_8899_aabb_ccdd_eeff, page: 3 };
+const TEXT: &[u8] = b"some bytes of an object";
 
 #[test]
 fn the_layout_is_the_documented_one() {
-    assert_eq!(encode(KEY, b"some bytes of an object"), GOLDEN);
-    let (key, payload) = decode(&Bytes::from_static(GOLDEN)).unwrap();
-    assert_eq!((key, &payload[..]), (KEY, &b"some bytes of an object"[..]));
-}
-
-#[test]
-fn pages_round_trip() {
-    for length in [0, 1, PAGE_BYTES] {
-        let payload = vec![7; length];
-        let file = Bytes::from(encode(KEY, &payload));
-        assert_eq!(file.len(), length + OVERHEAD_BYTES);
-        assert_eq!(decode(&file).unwrap(), (KEY, Bytes::from(payload)));
-    }
-    assert_eq!(decode(&Bytes::from(encode(KEY, &vec![7; PAGE_BYTES + 1]))), None);
+    let chunks = Chunks::from([(2, &[7; CHUNK_BYTES][..]), (5, TEXT)]);
+    assert_eq!(encode(KEY, &chunks), GOLDEN_V2);
+    assert_eq!(decode(GOLDEN_V2), Some((KEY, chunks)));
+    assert_eq!(decode(GOLDEN_V1), Some((KEY, divide(0, TEXT))));
 }
 
 proptest! {
     #[test]
-    fn damaged_files_are_rejected(at in 0usize..GOLDEN.len(), bits in 1u8.., end in 0usize..GOLDEN.len()) {
-        let mut file = GOLDEN.to_vec();
+    fn a_range_is_read_if_the_file_has_its_chunks(
+        mask in prop_oneof![1u64.., Just(u64::MAX)], start in 0..PAGE_BYTES, length in 1..3 * CHUNK_BYTES,
+    ) {
+        let page: Vec<u8> = (0..PAGE_BYTES).map(|at| (at % 251) as u8).collect();
+        let mut chunks = divide(0, &page);
+        chunks.retain(|number, _| mask >> number & 1 == 1);
+        let (file, within) = (encode(KEY, &chunks), start..PAGE_BYTES.min(start + length));
+        let is_stored = within.clone().all(|at| chunks.contains_key(&(at / CHUNK_BYTES)));
+        let (header, mut read) = (Header::decode(&file).unwrap(), Vec::new());
+        let found = header.locate(&within).and_then(|place| header.extract(&within, &file[place], &mut read));
+        prop_assert_eq!(found.map(|()| &read[..]), is_stored.then(|| &page[within]));
+        prop_assert_eq!(decode(&file), Some((KEY, chunks)));
+    }
+
+    #[test]
+    fn damaged_files_are_rejected(
+        golden in prop_oneof![Just(GOLDEN_V1), Just(GOLDEN_V2)],
+        at in prop_oneof![0..HEADER_BYTES, 0..GOLDEN_V2.len()],
+        bits in 1u8..,
+    ) {
+        let (mut file, at) = (golden.to_vec(), at % golden.len());
         file[at] ^= bits;
-        prop_assert_eq!(decode(&Bytes::from(file)), None);
-        prop_assert_eq!(decode(&Bytes::from_static(&GOLDEN[..end])), None);
+        prop_assert_eq!(decode(&file), None);
+        prop_assert_eq!(decode(&golden[..at]), None);
     }
 
     #[test]
     fn decoding_arbitrary_bytes_never_panics(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
-        prop_assert_eq!(decode(&Bytes::from(bytes)), None);
+        prop_assert_eq!(decode(&bytes), None);
     }
 }

@@ -1,4 +1,4 @@
-//! Compares counts over a local directory, which fetch large sections only on demand, with those over a remote bucket.
+//! Compares counts over the local disk, which fetch large sections only on demand, with those over a remote bucket.
 
 use super::*;
 use model::fields::LineFormat;
@@ -63,11 +63,24 @@ async fn counts(store: &Store, selection: &Selection) -> (BTreeMap<(i64, Vec<u8>
 
 #[tokio::test(flavor = "multi_thread")]
 async fn counts_over_a_directory_fetch_only_the_large_sections_that_they_read() {
-    let (remote, mut local) = (TestSetup::new(), TestSetup::new());
+    let mut local = TestSetup::new();
     local.bucket = Bucket::open(&local.config, &Registry::default()).unwrap();
     assert!(local.bucket.local_directory().is_some());
+    check_sections(&local).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn counts_over_the_disk_cache_fetch_only_the_large_sections_that_they_read() {
+    let (mut local, cache) = (TestSetup::new(), tempfile::tempdir().unwrap());
+    local.bucket = local.bucket.reconnect_with_cache(cache.path()).unwrap();
+    check_sections(&local).await;
+}
+
+/// The bucket of `local` has the blocks that it writes on the local disk.
+async fn check_sections(local: &TestSetup) {
+    let remote = TestSetup::new();
     fill(&remote).await;
-    fill(&local).await;
+    fill(local).await;
     let (remote, day_ns) = (remote.open().await, 86_400 * SECOND_NS);
     let everything = counts(&remote, &selection(Direction::Forward)).await;
     // Each with the greatest percentage of the page that it may fetch.

@@ -128,21 +128,3 @@ async fn an_estimate_reads_no_page() {
         Selection { range: TimeRange::new(NOW_NS + 1_000, i64::MAX), ..selection(Direction::Forward) };
     assert_eq!(store.estimate(later).await.unwrap(), Estimate::default());
 }
-
-#[tokio::test]
-async fn a_long_scan_of_local_files_caches_a_page_at_its_second_read() {
-    for (fetched_before, expected) in [(0, [true, false, false]), (1 << 30, [true, true, false])] {
-        let mut setup = TestSetup::new();
-        setup.bucket = Bucket::open(&setup.config, &Registry::default()).unwrap();
-        let store = setup.open().await;
-        push(&store, "a", &[(1, "row")]).await;
-        store.flush(None).await.unwrap();
-        for fetches in expected {
-            let query = selection(Direction::Backward);
-            let stats = query.stats.clone();
-            stats.fetched_bytes.store(fetched_before, std::sync::atomic::Ordering::Relaxed);
-            assert_eq!(rows_of(&runs(&store, query).await).len(), 1);
-            assert_eq!(count(&stats.fetched_bytes) > fetched_before, fetches);
-        }
-    }
-}
