@@ -19,8 +19,10 @@ use std::sync::Arc;
 const COMPLETE_BYTES_PER_PROBE: u64 = 512 << 10;
 /// Bytes after which a probe stops, because its lines are much denser than the index suggests.
 const PROBE_BYTES_MAX: u64 = 4 * PROBE_BYTES;
-/// Probes that are read at a time.
-const PARALLEL_PROBES: usize = 4;
+/// Fewest and most probes that are read at a time. Over an object store, each waits for a round trip.
+const PARALLEL_PROBES: (u64, u64) = (4, 16);
+/// Memory of the query for each probe that is read at a time: several times that of its pages.
+const PROBE_MEMORY_BYTES: u64 = 32 << 20;
 /// Most runs of a job on the compute pool.
 const JOB_RUNS: usize = 8;
 /// Probes for each slice of time, on average.
@@ -136,8 +138,10 @@ impl Reader<'_> {
         for (at, probe) in probes.list.iter().enumerate() {
             reads.push(self.read(probe.narrow(&selections[probe.selection]), PROBE_BYTES_MAX, move |_| at));
         }
+        let memory_bytes = selections.first().map_or(0, |selection| selection.budget.limit_bytes());
+        let parallel = (memory_bytes / PROBE_MEMORY_BYTES).clamp(PARALLEL_PROBES.0, PARALLEL_PROBES.1);
         let amounts: Vec<Amount> =
-            futures_util::stream::iter(reads).buffered(PARALLEL_PROBES).try_collect().await?;
+            futures_util::stream::iter(reads).buffered(parallel as usize).try_collect().await?;
         let scale = move |at: usize, hash: u64, line: &mut SampledLine| {
             let (probe, Amount { rows, bytes }) = (&probes.list[at], amounts[at]);
             // The index also counts deleted lines and duplicates. Dividing by the count of the index, and not by the number of
