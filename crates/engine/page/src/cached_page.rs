@@ -51,8 +51,8 @@ pub enum CacheKey {
     Lines,
     /// Decoded indexes of a stream of a column page.
     Indexes(u32),
-    /// Values of the column of a column page that has this stream of offsets from the times of rows.
-    Ticks(u32),
+    /// Decoded offsets from the times of rows in this stream of a column page.
+    Offsets(u32),
     /// Values of the column of lines at this position, as the reader with this name gives them.
     Numbers(usize, &'static str),
     /// The place of a field in each template of lines.

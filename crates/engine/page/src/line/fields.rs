@@ -196,6 +196,9 @@ impl<'p> Projector<'p, '_> {
     /// Numbers the projected lines of `rows`. Without `compares_numbers`, lines that differ only in the number count as equal.
     fn number_lines(&self, rows: Positions<'_>, compares_numbers: bool) -> Result<ValueIds> {
         let table = &self.reader.lines().table;
+        if self.templates.iter().all(|template| template.equivalent.is_none()) {
+            return Ok(ValueIds::all_different(rows.map_or(self.template_ids.len(), <[u32]>::len)));
+        }
         let slots = slot_projection(table, &self.templates, |template| {
             let ignored = template.number_slot().filter(|_| !compares_numbers);
             let slots = template.parts.iter().filter_map(FlatPart::slot);

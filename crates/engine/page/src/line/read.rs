@@ -68,6 +68,11 @@ struct TableCache {
     all_slots: OnceLock<Arc<SlotProjection>>,
 }
 
+/// Number of templates from which it is worth leaving out those that no selected row has.
+const MANY_TEMPLATES: usize = 32;
+/// They are left out if at most one in this many remains.
+const FEW_TEMPLATES_ONE_IN: usize = 4;
+
 /// Estimated memory of a decoded TEMPLATES section with its assemblers, for each byte of the section.
 const MEMORY_PER_BYTE: usize = 20;
 /// Estimated memory for each byte of the section's literals, which an assembler copies at most once.
@@ -172,8 +177,8 @@ impl<'a> Reader<'a> {
     /// Assembles the texts of `table` at the positions `rows`.
     fn assemble(&self, table: &Table, rows: Positions<'_>, out: &mut AssembledTexts) -> Result<()> {
         let template_ids = self.template_ids(table)?;
-        let columns = self.read_columns(table, &self.all_slots(table), &template_ids, rows)?;
-        let assembler = self.assembler(table);
+        let (slots, assembler) = self.assembly_for(table, &template_ids, rows);
+        let columns = self.read_columns(table, &slots, &template_ids, rows)?;
         if rows.is_none() {
             assembler.assemble(&template_ids, &columns, table.text_bytes as usize, out)?;
             let is_complete = out.text_bytes() == table.text_bytes as usize;
@@ -182,6 +187,26 @@ impl<'a> Reader<'a> {
         let template_ids = select(Cow::Borrowed(template_ids.as_slice()), rows);
         let bytes_max = assembler.text_bytes_max(table, &template_ids, &columns)?;
         assembler.assemble(&template_ids, &columns, bytes_max, out)
+    }
+
+    /// The slots and the assembler for the texts of `table` at `rows`. If these have few of many templates, the others are left out.
+    fn assembly_for(
+        &self,
+        table: &Table,
+        template_ids: &[u32],
+        rows: Positions<'_>,
+    ) -> (Arc<SlotProjection>, Arc<Assembler>) {
+        let template_count = table.templates.len();
+        if rows.is_some() && template_count >= MANY_TEMPLATES {
+            let is_used = used_templates(template_ids, template_count, rows);
+            if is_used.iter().filter(|is_used| **is_used).count() * FEW_TEMPLATES_ONE_IN <= template_count {
+                let slots = SlotProjection::new(table, |template, _| is_used[template]);
+                let assembler =
+                    Assembler::of_templates(table, &self.lines().literals, |template| is_used[template]);
+                return (slots.into(), assembler.into());
+            }
+        }
+        (self.all_slots(table), self.assembler(table))
     }
 
     /// For each column of `table` the values in the projected `slots` of the texts at `rows`.

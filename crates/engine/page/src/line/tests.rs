@@ -233,6 +233,26 @@ proptest! {
         assert_found_in_any_case(&texts, &needle);
     }
 
+    /// The templates share columns, so the values of those that are left out must still be counted.
+    #[test]
+    fn a_few_of_many_templates_are_searched_and_restored(
+        rows in prop::collection::vec((0u8..64, 0u8..12, 0usize..3), 400..500),
+        needle in any_needle(),
+        wanted in 0u8..64,
+    ) {
+        let line = |(template, number, word): &(u8, u8, usize)| {
+            let name = [template / 8, template % 8].map(|digit| char::from(b'k' + digit));
+            let state = ["up", "gone away", "slow"][*word];
+            format!("{}{} reports the state of its node as \"{state}\" after {number} tries", name[0], name[1]).into_bytes()
+        };
+        let lines: Vec<Vec<u8>> = rows.iter().map(line).collect();
+        assert_found(&lines, &needle.resolve(&lines));
+        assert_found(&lines, &line(&(wanted, 1, 1))[..50]);
+        let selected = Vec::from_iter((0u32..).zip(&rows).filter(|(_, row)| row.0 / 4 == wanted / 4).map(|(at, _)| at));
+        let (text, _) = with_reader(&encode_sections(&lines).unwrap(), |reader| reader.rebuild_rows(&selected).unwrap());
+        prop_assert_eq!(text, Vec::from_iter(selected.iter().flat_map(|row| lines[*row as usize].clone())));
+    }
+
     #[test]
     fn selected_rows_are_restored(
         lines in prop::collection::vec(any_line(), 1..60),

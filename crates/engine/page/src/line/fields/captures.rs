@@ -152,7 +152,9 @@ impl<'p> CaptureProjector<'p, '_> {
         self.pieces.truncate(ranges.len());
         self.pieces.push(Piece { kind: PieceKind::Capture { replacement: &[] }, is_projected: true });
         ranges.push(ranges.last()?.end..elements.len());
-        self.segments(elements, &ranges)
+        let mut segments = self.segments(elements, &ranges)?;
+        segments.push(Segment::Unproven);
+        Some(segments)
     }
 
     fn project_elements(&mut self, elements: &mut Elements<'_>) -> Result<Option<Vec<Segment<'p>>>> {

@@ -52,6 +52,8 @@ pub enum Segment<'k> {
     },
     /// A note that adds nothing to the text: the value of a field lies between these positions, and is not just one slot.
     OtherValue(Position, Position),
+    /// A note that adds nothing to the text: the end of the line was kept although no field needs it, so lines hardly repeat.
+    Unproven,
 }
 
 /// A text or a value of a segment.
@@ -140,7 +142,7 @@ impl FlatTemplate {
     pub fn parts<'s>(&'s self, segment: &Segment<'s>) -> Vec<FlatPart<'s>> {
         let (from, to) = match segment {
             Segment::Replacement(text) => return vec![FlatPart::Text(text)],
-            Segment::WholeValue { .. } | Segment::OtherValue(..) => return Vec::new(),
+            Segment::WholeValue { .. } | Segment::OtherValue(..) | Segment::Unproven => return Vec::new(),
             Segment::Between(from, to) => (*from, *to),
         };
         let text = |from: usize, to: usize| FlatPart::Text(self.text.get(from..to).unwrap_or(&[]));

@@ -94,11 +94,14 @@ pub fn project<'f>(
         };
         let whole_values = segments.iter().flatten().filter_map(|segment| match segment {
             Segment::WholeValue { slot, field } => Some((*slot, fields.names.get(*field)?.as_str())),
-            Segment::Between(..) | Segment::Replacement(_) | Segment::OtherValue(..) => None,
+            Segment::Between(..) | Segment::Replacement(_) | Segment::OtherValue(..) | Segment::Unproven => {
+                None
+            }
         });
         let mut template =
             ProjectedTemplate { parts, equivalent: None, number: None, whole_values: whole_values.collect() };
-        if segments.is_some() && template.values().count() <= COMPARED_VALUES_MAX {
+        let is_proven = segments.as_ref().is_some_and(|segments| segments.last() != Some(&Segment::Unproven));
+        if is_proven && template.values().count() <= COMPARED_VALUES_MAX {
             template.equivalent =
                 Some(*first_with_parts.entry(flat_template::key(&template.parts)).or_insert(id));
         }

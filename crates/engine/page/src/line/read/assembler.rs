@@ -90,8 +90,18 @@ impl Assembler {
         if !table.columns.iter().any(|column| matches!(column.encoding, ColumnEncoding::Constant(_))) {
             return Self::with_shared_literals(table, literals);
         }
+        Self::of_templates(table, literals, |_| true)
+    }
+
+    /// Like [`Assembler::new`], but templates for which `is_used` is false have no steps.
+    pub fn of_templates(table: &Table, literals: &Bytes, is_used: impl Fn(usize) -> bool) -> Self {
         let mut assembler = Self::default();
         for template in 0..table.templates.len() {
+            if !is_used(template) {
+                assembler.step_ends.push(assembler.steps.len() as u32);
+                assembler.literal_bytes.push(0);
+                continue;
+            }
             let slots = table.templates.slots(template).iter();
             let values = slots.map(|column| match table.columns.get(*column as usize) {
                 Some(Column { encoding: ColumnEncoding::Constant(value), .. }) => {

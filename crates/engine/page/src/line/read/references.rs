@@ -5,7 +5,7 @@ use super::positions::{Positions, select};
 use super::{Reader, corrupt};
 use crate::cached_page::CacheKey;
 use crate::codec;
-use crate::line::layout::reference::{ID_LENS, Reference, Source, TimeFormat};
+use crate::line::layout::reference::{ID_LENS, Reference, Source};
 use crate::line::layout::span::Span;
 use crate::line::layout::streams::{PADDING_BYTES, StreamId};
 use base::Result;
@@ -54,11 +54,17 @@ impl Reader<'_> {
             (Vec::with_capacity(selected * VALUE_BYTES + PADDING_BYTES), Vec::with_capacity(selected));
         match source {
             Source::Time(format, offsets) => {
-                let decode = || self.read_ticks(*format, *rows, *offsets, count);
-                let ticks = self.streams.get_or_decode(CacheKey::Ticks(offsets.0), decode)?;
-                for ticks in &*select(Cow::Borrowed(ticks.as_slice()), positions) {
+                let (ts_ns, ticks_of) = (self.streams.body().row_times()?, format.ticks());
+                let rows =
+                    self.streams.get_or_decode(CacheKey::Indexes(rows.0), || self.read_rows(*rows, count))?;
+                let offsets = self
+                    .streams
+                    .get_or_decode(CacheKey::Offsets(offsets.0), || self.read_offsets(*offsets, count))?;
+                let offsets = select(Cow::Borrowed(offsets.as_slice()), positions);
+                for (row, offset) in select(Cow::Borrowed(rows.as_slice()), positions).iter().zip(&*offsets) {
+                    let row_ns = ts_ns.get(*row as usize).ok_or_else(|| corrupt("rows of a reference"))?;
                     let start = bytes.len();
-                    format.write(*ticks, &mut bytes);
+                    format.write(ticks_of(*row_ns, *offset), &mut bytes);
                     spans.push(Span::new(start..bytes.len()));
                 }
             }
@@ -95,20 +101,9 @@ impl Reader<'_> {
         (0..count).map(next).collect::<Option<_>>().ok_or_else(|| corrupt("rows of a reference"))
     }
 
-    fn read_ticks(
-        &self,
-        format: TimeFormat,
-        rows: StreamId,
-        offsets: StreamId,
-        count: usize,
-    ) -> Result<Vec<u64>> {
-        let (ts_ns, ticks_of) = (self.streams.body().row_times()?, format.ticks());
-        let mut numbers = vec![0u64; count];
-        codec::decompress_numbers(self.streams.get(offsets)?.bytes, &mut numbers)?;
-        for (number, row) in numbers.iter_mut().zip(self.read_rows(rows, count)?) {
-            let row_ns = ts_ns.get(row as usize).ok_or_else(|| corrupt("rows of a reference"))?;
-            *number = ticks_of(*row_ns, *number);
-        }
-        Ok(numbers)
+    fn read_offsets(&self, stream: StreamId, count: usize) -> Result<Vec<u64>> {
+        let mut offsets = vec![0u64; count];
+        codec::decompress_numbers(self.streams.get(stream)?.bytes, &mut offsets)?;
+        Ok(offsets)
     }
 }

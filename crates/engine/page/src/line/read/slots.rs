@@ -86,20 +86,19 @@ impl SlotProjection {
     /// Constant columns are never projected.
     pub fn new(table: &Table, is_projected: impl Fn(usize, usize) -> bool) -> Self {
         let slots_of = |template: usize| {
-            let columns = table.templates.slots(template).iter().copied().enumerate();
-            let slot = |(slot, column)| Slot { column, is_projected: is_projected(template, slot) };
-            columns.map(slot).collect::<Vec<_>>()
+            let (columns, is_projected) =
+                (table.templates.slots(template).iter().copied().enumerate(), &is_projected);
+            columns.map(move |(slot, column)| Slot { column, is_projected: is_projected(template, slot) })
         };
-        let templates: Vec<Vec<Slot>> = (0..table.templates.len()).map(slots_of).collect();
         let mut columns = vec![ColumnUsage::default(); table.columns.len()];
-        for (template, slots) in (0u32..).zip(&templates) {
-            for slot in slots {
+        for template in 0..table.templates.len() {
+            for slot in slots_of(template) {
                 if let Some(usage) = columns.get_mut(slot.column as usize) {
                     usage.is_projected |= slot.is_projected;
                     usage.has_other_slots |= !slot.is_projected;
-                    usage.is_repeated |= usage.slot_count > 0 && usage.template == template;
+                    usage.is_repeated |= usage.slot_count > 0 && usage.template == template as u32;
                     usage.slot_count += 1;
-                    usage.template = template;
+                    usage.template = template as u32;
                 }
             }
         }
@@ -109,10 +108,10 @@ impl SlotProjection {
         }
         let usage = |slot: &Slot| columns.get(slot.column as usize).copied().unwrap_or_default();
         let (mut slots, mut shared_slots) = (SlotsByTemplate::default(), SlotsByTemplate::default());
-        for template in &templates {
-            slots.push(template.iter().copied().filter(|slot| usage(slot).is_projected));
-            let is_shared = |slot: &Slot| usage(slot).is_projected && usage(slot).slot_count > 1;
-            shared_slots.push(template.iter().copied().filter(is_shared));
+        for template in 0..table.templates.len() {
+            slots.push(slots_of(template).filter(|slot| usage(slot).is_projected));
+            shared_slots
+                .push(slots.get(template as u32).iter().copied().filter(|slot| usage(slot).slot_count > 1));
         }
         Self { slots, shared_slots, columns, groups: OnceLock::new() }
     }

@@ -103,7 +103,7 @@ impl<'i, 't, 's, 'a> Aligner<'i, 't, 's, 'a> {
         let Some(last) = literal.last() else { return Vec::new() };
         let front = self.needle.get(start..self.part.end.saturating_sub(1)).unwrap_or(&[]);
         let front = &front[..front.len().min(literal.len())];
-        let ends = memchr::memchr_iter(*last, front).filter(|at| literal.ends_with(&front[..=*at]));
+        let ends = (0..front.len()).filter(|at| front[*at] == *last && literal.ends_with(&front[..=*at]));
         ends.map(|at| start + at + 1).collect()
     }
 
@@ -126,7 +126,7 @@ impl<'i, 't, 's, 'a> Aligner<'i, 't, 's, 'a> {
                     let len = literal.len().min(rest.len() - at);
                     rest[*at..at + len] == literal[..len]
                 };
-                memchr::memchr_iter(*first, rest).filter(agrees).map(|at| from + at).collect()
+                (0..rest.len()).filter(|at| rest[*at] == *first && agrees(at)).map(|at| from + at).collect()
             }
         }
     }

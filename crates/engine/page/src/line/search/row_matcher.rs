@@ -92,9 +92,21 @@ impl TableSearch<'_, '_, '_> {
             }
         }
         let steps_of = |template: usize| {
-            let steps = self.assembler.steps(template as u32).iter().enumerate();
-            let columns = steps.map(|(at, step)| (at, step.column as usize));
-            columns.filter(|(_, column)| has_condition.get(*column) == Some(&true)).collect()
+            let is_counted = |(_, column): &StepColumn| has_condition.get(*column) == Some(&true);
+            match self.assembler.steps(template as u32) {
+                // Such a template has no condition, so its values are only counted.
+                [] => self
+                    .table
+                    .templates
+                    .slots(template)
+                    .iter()
+                    .map(|column| (0, *column as usize))
+                    .filter(is_counted)
+                    .collect(),
+                steps => {
+                    steps.iter().map(|step| step.column as usize).enumerate().filter(is_counted).collect()
+                }
+            }
         };
         (0..conditions.len()).map(steps_of).collect()
     }

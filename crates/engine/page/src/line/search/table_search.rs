@@ -20,7 +20,7 @@ pub struct TableSearch<'t, 's, 'a> {
     pub table: &'s Table,
     /// Places in the table that may have the anchor of the needle.
     pub places: AnchorPlaces,
-    /// Steps of the templates. Constant columns are part of their literals.
+    /// Steps of the templates. Constant columns are part of their literals. Lines without the anchor may have no steps.
     pub assembler: Arc<Assembler>,
     /// For each column that is a table the search in it, once there is one.
     pub nested: Vec<Option<Box<Self>>>,
@@ -36,7 +36,13 @@ impl<'t, 's, 'a> TableSearch<'t, 's, 'a> {
         table: &'s Table,
         places: AnchorPlaces,
     ) -> Result<Self, SearchStop> {
-        let assembler = context.reader.assembler(table);
+        let lines = context.reader.lines();
+        // A nested table is also searched for parts of the needle that lack the anchor.
+        let assembler = if matches!(places, AnchorPlaces::Some(_)) && std::ptr::eq(table, &lines.table) {
+            Assembler::of_templates(table, &lines.literals, |template| places.has_template(template)).into()
+        } else {
+            context.reader.assembler(table)
+        };
         context.charge(assembler.literals().len() / 8 + assembler.step_count())?;
         Ok(Self {
             context,

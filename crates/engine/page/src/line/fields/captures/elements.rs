@@ -144,7 +144,9 @@ impl<'t> Elements<'t> {
                 is_never_empty &= length > 0;
             }
         }
-        let bytes = reader.streams.get(words)?.bytes.iter().copied().collect();
+        let mut occurs = [false; 256];
+        reader.streams.get(words)?.bytes.iter().for_each(|byte| occurs[usize::from(*byte)] = true);
+        let bytes = ByteSet::from_fn(|byte| occurs[usize::from(byte)]);
         *possible_bytes = PossibleBytes::Known { bytes, is_never_empty };
         Ok(true)
     }
