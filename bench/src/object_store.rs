@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 /// Objects in one answer of S3's listing. Longer listings count as several requests.
@@ -41,14 +42,20 @@ pub struct ObjectStore {
     pub latency: Mutex<Duration>,
     /// Traffic by the signal in the names of the objects; "" for the others.
     pub traffic: Mutex<BTreeMap<&'static str, Traffic>>,
+    /// Length of the longest chain of requests of which each began after the one before had ended.
+    pub round_trips: AtomicU64,
 }
 
 impl ObjectStore {
     /// Serves `folder` as a bucket of any name. Returns also the port.
     pub async fn start(folder: &Path) -> Result<(Arc<Self>, u16)> {
         std::fs::create_dir_all(folder)?;
-        let store =
-            Arc::new(Self { folder: folder.into(), latency: Mutex::default(), traffic: Mutex::default() });
+        let store = Arc::new(Self {
+            folder: folder.into(),
+            latency: Mutex::default(),
+            traffic: Mutex::default(),
+            round_trips: AtomicU64::new(0),
+        });
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
         let port = listener.local_addr()?.port();
         let router = axum::Router::new().fallback(answer).layer(DefaultBodyLimit::disable());
@@ -122,7 +129,7 @@ async fn answer(
     (method, uri, headers): (Method, Uri, HeaderMap),
     body: Bytes,
 ) -> Response {
-    let latency = *store.latency.lock();
+    let (latency, earlier_trips) = (*store.latency.lock(), store.round_trips.load(Relaxed));
     if !latency.is_zero() {
         tokio::time::sleep(latency).await;
     }
@@ -142,6 +149,7 @@ async fn answer(
             store.get(name, range).inspect_err(|_| store.count(name, 0, 0))
         }
     };
+    store.round_trips.fetch_max(earlier_trips + 1, Relaxed);
     answered.unwrap_or_else(|error| match error.kind() {
         std::io::ErrorKind::NotFound => StatusCode::NOT_FOUND.into_response(),
         std::io::ErrorKind::AlreadyExists => StatusCode::PRECONDITION_FAILED.into_response(),

@@ -26,10 +26,14 @@ pub struct Cost {
 /// Runs of a query with warm caches.
 const WARM_RUNS: u32 = 5;
 
+/// Prepares a server with an empty data directory.
+pub fn launch(program: &Path) -> Result<Launch> {
+    Ok(Launch::new(Kind::Trefoil, program)?.set("limits_config.max_query_series", 10_000))
+}
+
 /// Starts a server with an empty data directory.
 pub async fn start_server(program: &Path, settings: &[(&'static str, &str)]) -> Result<Server> {
-    let launch = Launch::new(Kind::Trefoil, program)?.set("limits_config.max_query_series", 10_000);
-    let launch = settings.iter().fold(launch, |launch, (key, value)| launch.set(key, *value));
+    let launch = settings.iter().fold(launch(program)?, |launch, (key, value)| launch.set(key, *value));
     launch.start().await
 }
 

@@ -2,9 +2,10 @@
 //! size and encoding, memmem for searching). It measures the CPU time of the server, so that other load on the
 //! host has little influence.
 //!
-//! `cargo x bench [--mb 200] [--streams 1000] [--lines FOLDER] [--keep] [--write-path] [--trefoil PROGRAM]`; see
-//! `docs/internals/design/speed.md`.
+//! `cargo x bench [--mb 200] [--streams 1000] [--lines FOLDER] [--keep] [--write-path] [--bucket-delay-ms 30]
+//! [--set KEY=VALUE] [--trefoil PROGRAM]`; see `docs/internals/design/speed.md`.
 
+mod bucket;
 mod cost;
 mod measure;
 
@@ -12,10 +13,11 @@ use anyhow::{Context, Result};
 use bench::corpus::Corpus;
 use bench::queries::logs as queries;
 use bench::row::Row;
-use bench::server::Server;
+use bench::server::{Launch, Server};
 use bench::{corpus, pushes, write_path};
 use measure::Yardsticks;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 /// The write path runs in this process, so it needs the allocator of the server.
 #[global_allocator]
@@ -29,6 +31,10 @@ struct Options {
     keep: bool,
     /// Measure only the write path.
     write_path: bool,
+    /// Measure only queries, over a bucket with this delay.
+    bucket_delay: Option<Duration>,
+    /// Settings of the servers whose blocks are queried.
+    settings: Vec<String>,
     /// The measured server. The write path is always that of this build.
     trefoil: PathBuf,
 }
@@ -40,6 +46,8 @@ fn options() -> Result<Options> {
         lines: std::env::var_os(testkit::Corpus::Loghub.variable()).map(PathBuf::from),
         keep: false,
         write_path: false,
+        bucket_delay: None,
+        settings: Vec::new(),
         trefoil: bench::built_server()?,
     };
     let mut args = std::env::args().skip(1);
@@ -50,11 +58,14 @@ fn options() -> Result<Options> {
             "--streams" => options.streams = value()?.parse()?,
             "--lines" => options.lines = Some(value()?.into()),
             "--trefoil" => options.trefoil = value()?.into(),
+            "--bucket-delay-ms" => options.bucket_delay = Some(Duration::from_millis(value()?.parse()?)),
+            "--set" => options.settings.push(value()?),
             "--keep" => options.keep = true,
             "--write-path" => options.write_path = true,
             _ => {
                 anyhow::bail!(
-                    "unknown option {arg}; known are --mb, --streams, --lines, --keep, --write-path, --trefoil"
+                    "unknown option {arg}; known are --mb, --streams, --lines, --keep, --write-path, \
+                     --bucket-delay-ms, --set, --trefoil"
                 )
             }
         }
@@ -70,20 +81,24 @@ async fn main() -> Result<()> {
     if options.write_path {
         return bench_write_path(&generated, real.as_ref().unwrap_or(&generated)).await;
     }
-    bench_server(&options.trefoil, "generated", &generated, options.keep).await?;
+    let launch = || cost::launch(&options.trefoil).map(|launch| launch.with_settings(&options.settings));
+    if let Some(delay) = options.bucket_delay {
+        return bucket::measure(launch()?, real.as_ref().unwrap_or(&generated), delay).await;
+    }
+    bench_server(launch()?, "generated", &generated, options.keep).await?;
     bench_write_path(&generated, real.as_ref().unwrap_or(&generated)).await?;
     bench_memory_queries(&options.trefoil, &generated).await?;
     drop(generated);
     bench_stream_overhead(&options.trefoil, 100_000).await?;
     match &real {
-        Some(real) => bench_server(&options.trefoil, "files", real, false).await?,
+        Some(real) => bench_server(launch()?, "files", real, false).await?,
         None => println!("skipped: no folder of real log lines (--lines FOLDER)"),
     }
     Ok(())
 }
 
 /// Stores `corpus` in a new server and measures queries.
-async fn bench_server(program: &Path, name: &str, corpus: &Corpus, keep: bool) -> Result<()> {
+async fn bench_server(launch: Launch, name: &str, corpus: &Corpus, keep: bool) -> Result<()> {
     let raw = corpus.raw_bytes();
     println!(
         "\n{name}: {} lines in {} streams, {:.1} MB raw",
@@ -91,7 +106,7 @@ async fn bench_server(program: &Path, name: &str, corpus: &Corpus, keep: bool) -
         corpus.streams.len(),
         raw as f64 / 1e6
     );
-    let mut server = cost::start_server(program, &[]).await?;
+    let mut server = launch.start().await?;
     let yardsticks = bench_storing(&server, corpus).await?;
     let needles = queries::needle_queries(corpus);
     Row::new("restart to ready", "ms", cost::restart(&mut server).await? * 1e3).print();
