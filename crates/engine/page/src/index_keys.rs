@@ -4,10 +4,13 @@
 
 mod collect;
 mod key_buckets;
+mod line_keys;
 mod number;
 mod runs;
 
 pub use collect::BlockKeys;
+pub use line_keys::LineKeys;
+pub(crate) use line_keys::LineParts;
 
 use crate::ScanRequest;
 use crate::condition::{Condition, TextPattern, lowercase_pieces, pieces_of_alternatives};

@@ -26,7 +26,9 @@ pub use layout::reference::TimeFormat;
 pub use layout::streams::{ALPHABETS_TAG, is_section, long_stream_index};
 pub use read::{ColumnStats, Reader, RowValues, TemplateStats};
 pub use search::AnchorPlaces;
-pub use write::{EncodedLines, RowSources, encode, encode_with};
+#[cfg(test)]
+pub use write::encode;
+pub use write::{EncodedLines, RowSources, encode_with};
 
 #[cfg(test)]
 mod tests;

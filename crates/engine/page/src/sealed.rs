@@ -2,7 +2,7 @@
 
 mod verification;
 
-use crate::filter::word::WordGrams;
+use crate::index_keys::LineKeys;
 use crate::page::{Page, PageKind};
 use crate::rows::{self, BodyEncoding, PAGE_ROWS_MAX, RowBuffer, RunSlice, SealOptions};
 use crate::section::PageBody;
@@ -25,8 +25,8 @@ pub struct SealedPage {
     pub search: Vec<u8>,
     /// Statistics of each run.
     pub run_stats: Vec<RunStats>,
-    /// Grams of the words of log lines, for [`crate::index_keys::BlockKeys::add_page`].
-    pub words: Option<WordGrams>,
+    /// For [`crate::index_keys::BlockKeys::add_page`], with [`SealOptions::has_keys`].
+    pub line_keys: Option<LineKeys>,
 }
 
 /// Seals rows of `signal` into a page. There must be 1 to [`PAGE_ROWS_MAX`] rows, no empty slice, and each run must be sorted
@@ -83,7 +83,7 @@ fn seal_rows(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Resu
             body,
             search: encoded.search,
             run_stats: rows.run_stats.clone(),
-            words: encoded.words,
+            line_keys: encoded.line_keys,
         }),
         Err(e) => {
             VERIFICATION.record_failure();

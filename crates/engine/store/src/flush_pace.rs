@@ -15,8 +15,9 @@ use std::sync::Arc;
 /// Fraction of `flush_bytes` by which the active head may grow before any row is encoded.
 const LEAD_SHARE: u64 = 8;
 /// Growth of the active head while the frozen one is encoded, relative to the size of the frozen one. Below 1, heads that have grown
-/// too large shrink again.
-const GROWTH_RATIO: f64 = 0.625;
+/// too large shrink again. With less, the peak of memory falls further, but a burst takes longer, because fewer pushes run beside the
+/// encoding.
+const GROWTH_RATIO: f64 = 0.375;
 /// Longest wait, as a fraction of the time that an append waits for memory.
 const TIMEOUT_SHARE: u32 = 10;
 

@@ -3,7 +3,7 @@
 use super::key_buckets::KeyBuckets;
 use super::number::{self, DIGITS_MIN};
 use super::runs::{ByteBitmaps, Lines, has_bit};
-use super::{Class, Kind, LONG, PERIOD_BITS, SHORT, attribute_marks, number_key, period_key};
+use super::{Class, Kind, LONG, LineKeys, PERIOD_BITS, SHORT, attribute_marks, number_key, period_key};
 use crate::RunSlice;
 use crate::filter::gram::{self, ID_BYTES_MIN};
 use crate::filter::{self, word::WordGrams};
@@ -117,8 +117,8 @@ impl BlockKeys {
         self.keys.insert(Kind::Label.key(filter::value_key(name.as_bytes(), value.as_bytes())));
     }
 
-    /// Adds the keys of the rows of one page. `words` saves work: it is [`crate::SealedPage::words`], if the page was just sealed.
-    pub fn add_page(&mut self, slices: &[RunSlice<'_>], words: Option<WordGrams>) {
+    /// Adds the keys of the rows of one page. `found` saves work: it is [`crate::SealedPage::line_keys`], if the page was just sealed.
+    pub fn add_page(&mut self, slices: &[RunSlice<'_>], found: Option<LineKeys>) {
         self.rows += slices.iter().map(|slice| slice.range.len() as u64).sum::<u64>();
         if !Self::needs_rows(self.signal) || !self.keys.is_complete() {
             return;
@@ -131,7 +131,14 @@ impl BlockKeys {
             .iter()
             .filter_map(|slice| Lines::new(&slice.rows.bodies, &slice.rows.ends, slice.range.clone()));
         let mut recent_ids = RecentTexts::new();
-        bodies.clone().for_each(|lines| self.add_lines(lines, &mut recent_ids));
+        let (words, parts) = found.map_or((None, None), |found| (Some(found.words), found.parts));
+        match &parts {
+            Some(parts) => {
+                parts.as_lines().into_iter().for_each(|parts| self.add_lines(parts, &mut recent_ids))
+            }
+            None => bodies.clone().for_each(|lines| self.add_lines(lines, &mut recent_ids)),
+        }
+        bodies.clone().for_each(|lines| self.add_escapes(lines));
         let words = words.unwrap_or_else(|| {
             let mut words = WordGrams::default();
             bodies.flat_map(Lines::iter).for_each(|line| words.add(line));
@@ -193,6 +200,7 @@ impl BlockKeys {
             Some(grams) => {
                 grams.iter().for_each(|gram| _ = self.keys.insert(Kind::Word.key(*gram)));
                 self.add_lines(values, &mut RecentTexts::new());
+                self.add_escapes(values);
             }
             None => self.covers_attributes = false,
         }
@@ -215,10 +223,13 @@ impl BlockKeys {
                 keys.insert(number_key(&line[place]).hash);
             }
         });
+        self.bitmaps = bitmaps;
+    }
+
+    fn add_escapes(&mut self, lines: Lines<'_>) {
         if has_escaped_id_byte(lines.text) {
             self.keys.insert(Kind::Escape.key(0));
         }
-        self.bitmaps = bitmaps;
     }
 
     fn add_id(&mut self, found: &[u8]) {

@@ -192,6 +192,42 @@ fn a_word_rules_out_only_blocks_that_have_the_keys_of_their_attributes() {
     assert!(may_have(&of_earlier_release, "deadlock"));
 }
 
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(200))]
+
+    /// The pieces give each kind of column, and ids and numbers that reach from a literal into a value.
+    #[test]
+    fn the_encoder_finds_each_key_that_a_search_of_all_lines_does(
+        templates in prop::collection::vec(prop::collection::vec(0usize..18, 1..7), 1..4),
+        distinct in prop::sample::select(vec![1u64, 5, 1000]),
+        is_dense: bool,
+    ) {
+        let line = |n: u64| -> String {
+            let random = xxh3_64(&(n % distinct).to_le_bytes());
+            let piece = |piece: &usize| match piece {
+                0 => format!("{random:016x}"),
+                1 => format!("{}", random % 10_000_000),
+                2 => format!("{random:08x}-{:04x}", random % 999),
+                3 => format!("00:00:{:02}.{:06}", n % 60, random % 1_000_000),
+                4 => format!("{}", random % 10),
+                _ => [" ", " ", ".", " .", "=", "\"", "\":", "-", "_", "order", "\\u0041", " long_name_of_a_function ", ","][piece - 5].to_owned(),
+            };
+            templates[n as usize % templates.len()].iter().map(piece).collect()
+        };
+        let lines: Vec<String> = (0..150).map(line).collect();
+        let metadata = model::LabelsRef::EMPTY;
+        let rows = RowColumns::from_rows(lines.iter().map(|line| RowRef { ts_ns: 0, body: line.as_bytes(), metadata }));
+        let slices = [RunSlice::new(&rows, 0..lines.len())];
+        let options = crate::SealOptions { is_dense, has_keys: true, ..Default::default() };
+        let mut keys = BlockKeys::new(Signal::Line, 4 << 20);
+        keys.add_label("app", "shop");
+        keys.add_page(&slices, crate::seal_with(Signal::Line, &slices, options).unwrap().line_keys);
+        let ((found, missing), expected) = (keys.finish(1 << 20), collect(Signal::Line, &slices, 1 << 20));
+        prop_assert_eq!(missing, expected.1);
+        prop_assert!(expected.0.iter().all(|key| found.binary_search(key).is_ok()));
+    }
+}
+
 #[test]
 fn too_many_fractions_leave_other_numbers_in_the_index() {
     let row =

@@ -43,6 +43,7 @@ use super::layout::table::{Table, Templates};
 use super::layout::{ROWS_MAX, TEXT_BYTES_MAX};
 use crate::filter::gram::{self, KeySet};
 use crate::filter::word::WordGrams;
+use crate::index_keys::LineParts;
 use crate::section::SectionWriter;
 use base::Result;
 pub use references::RowSources;
@@ -71,6 +72,8 @@ pub struct EncodedLines {
     pub word_grams: WordGrams,
     /// Keys of the ids in all lines, for the id filter.
     pub id_keys: KeySet<'static>,
+    /// Parts of the lines for the keys of a key index, if they are wanted.
+    pub parts: Option<LineParts>,
     /// Whether lines cannot be restored without the times and the metadata of their rows.
     pub has_references: bool,
 }
@@ -90,17 +93,13 @@ impl EncodedLines {
 /// Encodes the lines in `text`, which follow each other without separators and have these lengths in bytes.
 ///
 /// Returns `None` if lines have too few templates in common, and if there are fewer than 64 of them, unless
-/// `allow_few_lines`.
-pub fn encode(text: &[u8], lengths: &[u32], allow_few_lines: bool) -> Option<EncodedLines> {
-    encode_with(text, lengths, allow_few_lines, None)
-}
-
-/// Like [`encode`]. With `sources`, values that repeat the time or the metadata of their rows become references to these.
+/// `allow_few_lines`. With `sources`, values that repeat the time or the metadata of their rows become references to these.
 pub fn encode_with(
     text: &[u8],
     lengths: &[u32],
     allow_few_lines: bool,
     sources: Option<&RowSources<'_>>,
+    wants_parts: bool,
 ) -> Option<EncodedLines> {
     let has_few_lines = lengths.len() < ROWS_MIN && !allow_few_lines;
     if text.len() > TEXT_BYTES_MAX || lengths.len() > ROWS_MAX || has_few_lines {
@@ -123,6 +122,7 @@ pub fn encode_with(
         hasher: RandomState::default(),
         word_grams: WordGrams::default(),
         id_keys: KeySet::for_text_len(text.len()),
+        parts: wants_parts.then(LineParts::default),
     };
     let table = encoder.write_table(&rows, TokenizerMode::Words, 0);
     let table = table.or_else(|| encoder.write_reference_table(encoder.rows?, &rows, 0))?;
@@ -130,15 +130,22 @@ pub fn encode_with(
     encoder.streams.put_headers(&mut templates);
     table.put(&mut templates);
     templates.extend_from_slice(&encoder.literals);
-    let Encoder { streams, alphabets, word_grams, id_keys, .. } = encoder;
+    let Encoder { streams, alphabets, word_grams, id_keys, parts, .. } = encoder;
     Some(EncodedLines {
         streams,
         templates,
         alphabets,
         word_grams,
         id_keys,
+        parts,
         has_references: table.has_references(),
     })
+}
+
+/// Like [`encode_with`], without references and parts.
+#[cfg(test)]
+pub fn encode(text: &[u8], lengths: &[u32], allow_few_lines: bool) -> Option<EncodedLines> {
+    encode_with(text, lengths, allow_few_lines, None, false)
 }
 
 /// State that all tables of a page share.
@@ -159,6 +166,7 @@ struct Encoder<'a> {
     word_grams: WordGrams,
     /// Keys of the ids in all lines.
     id_keys: KeySet<'static>,
+    parts: Option<LineParts>,
 }
 
 impl Encoder<'_> {
@@ -208,6 +216,7 @@ impl Encoder<'_> {
                 let alphabet = self.alphabet(values, column);
                 self.alphabets.push(alphabet);
                 self.add_id_keys(values, column);
+                self.add_parts(values, column);
             }
         }
         keep_buffers(column_values);
@@ -216,7 +225,8 @@ impl Encoder<'_> {
     }
 
     /// Adds the keys of ids that lie in literals, or partly in a literal and partly in a value. For the
-    /// latter, all lines of their template are searched. Ids within values are added column by column.
+    /// latter, all lines of their template are searched. Ids within values are added column by column. The
+    /// same texts become [`LineParts`].
     fn add_id_keys_of_literals(&mut self, templates: &Templates, template_ids: &[u32], rows: &[Span]) {
         let text = self.text;
         // Whether an id may reach from a literal into a value, or from a value into the next one.
@@ -229,14 +239,19 @@ impl Encoder<'_> {
             })
         };
         let may_split_ids: Vec<bool> = (0..templates.len()).map(may_split_ids).collect();
+        let mut add = |span: &Span| {
+            self.id_keys.add_distinct_ids(span.bytes_in(text));
+            if let Some(parts) = &mut self.parts {
+                parts.extend([span.bytes_in(text)]);
+            }
+        };
         for (template, row) in template_ids.iter().zip(rows) {
             if may_split_ids.get(*template as usize) == Some(&true) {
-                self.id_keys.add_distinct_ids(row.bytes_in(text));
+                add(row);
             }
         }
         for template in (0..templates.len()).filter(|template| !may_split_ids[*template]) {
-            let literals = templates.literals(template).iter();
-            literals.for_each(|literal| self.id_keys.add_distinct_ids(literal.bytes_in(text)));
+            templates.literals(template).iter().for_each(&mut add);
         }
     }
 }

@@ -8,6 +8,7 @@ use super::{BODIES_TAG, LENGTHS_TAG, TIMES_TAG, times};
 use crate::codec::Codec;
 use crate::counts;
 use crate::filter::{self, gram::KeySet, word::WordGrams};
+use crate::index_keys::LineKeys;
 use crate::line::{self, EncodedLines, RowSources};
 use crate::sample;
 use crate::section::{Section, SectionWriter, Tag, checksum};
@@ -37,6 +38,8 @@ pub struct SealOptions {
     pub has_summary: bool,
     /// Whether more CPU time is spent for fewer bytes. Older releases cannot read all such pages.
     pub is_dense: bool,
+    /// Whether the keys of the rows are collected for a key index afterwards.
+    pub has_keys: bool,
 }
 
 /// Assumed compression ratio, for the initial capacity of buffers.
@@ -54,8 +57,8 @@ pub struct EncodedRows {
     pub has_references: bool,
     /// Stored bytes of the body, and all sections; those in the search region come last.
     pub writer: SectionWriter,
-    /// Grams of the words of log lines.
-    pub words: Option<WordGrams>,
+    /// Sources of the keys of log lines, if they are wanted.
+    pub line_keys: Option<LineKeys>,
     /// Stored bytes for the search region.
     pub search: Vec<u8>,
     /// Summary for the directory entry.
@@ -88,7 +91,7 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Res
     }
     writer.add_planes(LENGTHS_TAG, lengths)?;
     metadata.write(&mut writer)?;
-    let (mut filter_keys, mut has_references) = (PageFilterKeys::default(), false);
+    let (mut filter_keys, mut has_references, mut parts) = (PageFilterKeys::default(), false, None);
     let has_columns = match samples {
         Some(samples) => {
             writer.add(BODIES_TAG, text.len(), |_| Ok(Codec::Samples))?;
@@ -101,7 +104,8 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Res
             true
         }
         None if signal == Signal::Line => {
-            let lines = encode_lines(rows, options);
+            let mut lines = encode_lines(rows, options);
+            parts = lines.as_mut().and_then(|lines| lines.parts.take());
             let has_columns = write_lines(text, lengths, lines.as_ref(), encoding, &mut writer)?;
             has_references = has_columns && lines.as_ref().is_some_and(|lines| lines.has_references);
             filter_keys = PageFilterKeys::for_lines(text, lengths, lines);
@@ -115,7 +119,8 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Res
     if signal == Signal::Span {
         trace_id_keys(text, lengths).for_each(|key| filter_keys.ids.add(key));
     }
-    let words = filter_keys.words.clone();
+    let words = filter_keys.words.as_ref().filter(|_| options.has_keys);
+    let line_keys = words.map(|words| LineKeys { words: words.clone(), parts });
     let mut search = filter_keys.write(metadata, &mut writer);
     if signal == Signal::Line {
         // References may halve the size of the body. The limit is doubled then, so that the counts do not become coarser.
@@ -127,27 +132,19 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Res
             search.append(&mut counts.bytes);
         }
     }
-    Ok(EncodedRows { has_columns, has_references, words, writer, search, summary: None })
+    Ok(EncodedRows { has_columns, has_references, line_keys, writer, search, summary: None })
 }
 
 /// Templates and columns of log lines, if `options` permit them and the lines have enough in common.
 fn encode_lines(rows: &RowBuffer<'_>, options: SealOptions) -> Option<EncodedLines> {
     let RowBuffer { ts_ns, lengths, text, metadata, .. } = rows;
-    let allow_few_lines = options.encoding == BodyEncoding::Columns;
-    match options.encoding {
-        BodyEncoding::Text => None,
-        _ if options.is_dense => {
-            let sets =
-                metadata.row_numbers().iter().map(|set| metadata.get(*set).unwrap_or(LabelsRef::EMPTY));
-            line::encode_with(
-                text,
-                lengths,
-                allow_few_lines,
-                Some(&RowSources { ts_ns, metadata: sets.collect() }),
-            )
-        }
-        _ => line::encode(text, lengths, allow_few_lines),
+    if options.encoding == BodyEncoding::Text {
+        return None;
     }
+    let sets = metadata.row_numbers().iter().map(|set| metadata.get(*set).unwrap_or(LabelsRef::EMPTY));
+    let sources = options.is_dense.then(|| RowSources { ts_ns, metadata: sets.collect() });
+    let allow_few_lines = options.encoding == BodyEncoding::Columns;
+    line::encode_with(text, lengths, allow_few_lines, sources.as_ref(), options.has_keys)
 }
 
 /// Encodes spans with a summary and dictionaries. The sections that a search reads are neighbours, so that they take one read.
@@ -173,7 +170,7 @@ fn encode_spans_with_summary(rows: &RowBuffer<'_>) -> Result<EncodedRows> {
     Ok(EncodedRows {
         has_columns: true,
         has_references: false,
-        words: None,
+        line_keys: None,
         writer,
         search,
         summary: Some(summary),

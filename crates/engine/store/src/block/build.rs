@@ -230,11 +230,16 @@ impl BlockBuilder {
             }
         }
         let has_summary = self.options.layout == Layout::TimeSlices;
-        let options = SealOptions { has_summary, is_dense: self.options.is_dense, ..SealOptions::default() };
-        let SealedPage { page, body, search, run_stats, words } =
+        let options = SealOptions {
+            has_summary,
+            is_dense: self.options.is_dense,
+            has_keys: self.keys.is_some(),
+            ..SealOptions::default()
+        };
+        let SealedPage { page, body, search, run_stats, line_keys } =
             page::seal_with(self.facts.signal, &slices, options)?;
         if let Some(keys) = &mut self.keys {
-            keys.add_page(&slices, words);
+            keys.add_page(&slices, line_keys);
         }
         if let Some(templates) = &mut self.templates {
             templates.add_page(&slices);

@@ -75,6 +75,18 @@ impl Encoder<'_> {
         }
     }
 
+    /// Adds `values`, which are stored in `column`, to the parts of the lines, if these are wanted.
+    pub fn add_parts(&mut self, values: &[Span], column: &Column) {
+        let Some(parts) = &mut self.parts else { return };
+        match &column.encoding {
+            ColumnEncoding::Constant(value) => parts.extend([value.as_slice()]),
+            ColumnEncoding::Dictionary { lengths, words, .. } => {
+                parts.extend(stored_values(&self.streams, *lengths, *words));
+            }
+            _ => parts.extend(values.iter().map(|value| value.bytes_in(self.text))),
+        }
+    }
+
     /// Alphabet of `values`, which are stored in `column`.
     pub fn alphabet(&self, values: &[Span], column: &Column) -> Alphabet {
         let of_values = || Alphabet::of_values(values.iter().map(|value| value.bytes_in(self.text)));

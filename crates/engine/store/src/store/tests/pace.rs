@@ -57,14 +57,14 @@ async fn an_append_that_is_ahead_waits_for_the_flush() {
         passed += 1;
         assert!(passed < 12, "the active head is as large as the frozen one");
     };
-    // An eighth of `flush_bytes` are 2 rows, and five eighths of the frozen head are 7.5 rows.
-    assert_eq!((passed, memory_rows(&store)), (10, 22));
+    // An eighth of `flush_bytes` are 2 rows, and three eighths of the frozen head are 4.5 rows.
+    assert_eq!((passed, memory_rows(&store)), (7, 19));
     assert!(!waiting.is_finished());
     flush.abort();
     store.engine.sync_points.stop_at(None);
     store.flush(None).await.unwrap();
     waiting.await.unwrap();
-    assert_eq!(texts(&store).await.len(), 23);
+    assert_eq!(texts(&store).await.len(), 20);
     assert_eq!(store.engine.paced_memory.used_bytes(), 0);
 }
 
