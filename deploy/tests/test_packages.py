@@ -119,19 +119,22 @@ def test_debian_package(version: str, tmp_path: Path) -> None:
     check_demo(tmp_path / "usr/bin/trefoil", tmp_path)
     config = (tmp_path / "DEBIAN/conffiles").read_text().strip()
     run(tmp_path / "usr/bin/trefoil", f"-config.file={tmp_path}{config}", "-verify-config")
+    assert {unit.name for unit in (tmp_path / "usr/lib/systemd/system").iterdir()} == {"trefoil.service", "trefoil-agent.service"}
     for script in ("postinst", "prerm", "postrm"):
         run("sh", "-n", tmp_path / "DEBIAN" / script)
 
 
-def test_service(tmp_path: Path) -> None:
+# The agent must see the host's files and mounts as they are, so its unit is more exposed.
+@pytest.mark.parametrize(("name", "exposure_max"), [("trefoil.service", 15), ("trefoil-agent.service", 45)])
+def test_service(name: str, exposure_max: int, tmp_path: Path) -> None:
     """systemd accepts the unit, and finds little that the service may do beyond its work."""
     if not shutil.which("systemd-analyze"):
         pytest.skip("systemd-analyze is missing")
-    unit = tmp_path / "trefoil.service"
+    unit = tmp_path / name
     # The program need not be installed for this.
-    unit.write_text((DEPLOY / "packages" / "trefoil.service").read_text().replace("/usr/bin/trefoil", "/bin/true"))
+    unit.write_text((DEPLOY / "packages" / name).read_text().replace("/usr/bin/trefoil", "/bin/true"))
     run("systemd-analyze", "verify", "--man=no", unit)
-    run("systemd-analyze", "security", "--offline=true", "--threshold=15", unit)
+    run("systemd-analyze", "security", "--offline=true", f"--threshold={exposure_max}", unit)
 
 
 def test_wheel(version: str, tmp_path: Path) -> None:

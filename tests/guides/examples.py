@@ -32,6 +32,12 @@ def commands(markdown: str) -> Iterator[str]:
             raise ValueError(f"a quote is not closed in: {command}")
 
 
+def count_steps(markdown: str, heading: str) -> int:
+    """Counts the commands and the YAML examples, each of which is an edit, from `heading` to the next heading."""
+    section = re.search(rf"^#+ {re.escape(heading)}\n(.*?)(?=^##|\Z)", markdown, re.M | re.S)
+    return len([*commands(section[1]), *blocks(section[1], "yaml")]) if section else 0
+
+
 def named_files(markdown: str) -> dict[str, str]:
     """Returns the YAML examples whose first line is a comment with a file name."""
     matches = (re.match(r"# (\S+\.ya?ml)\n(.*)", block, re.S) for block in blocks(markdown, "yaml"))

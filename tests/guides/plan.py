@@ -21,6 +21,7 @@ class Plan:
     background: list[str] = field(default_factory=list)
     retry: list[str] = field(default_factory=list)
     failing: list[str] = field(default_factory=list)
+    steps: dict[str, int] = field(default_factory=dict)
     env: dict[str, str] = field(default_factory=dict)
     files: dict[str, str] = field(default_factory=dict)
     replace: dict[str, str] = field(default_factory=dict)

@@ -44,7 +44,7 @@ class Folder:
         # Without these options, curl's progress meter would pass for an answer, and an HTTP error for a success.
         self.write(".curlrc", "silent\nshow-error\nfail-with-body\n")
         self.write_logs()
-        self.env = {name: value for name, value in os.environ.items() if not name.startswith(("LOKI_", "TREFOIL_"))}
+        self.env = {name: value for name, value in os.environ.items() if not name.startswith(("LOKI_", "TREFOIL_", "XDG_"))}
         self.env |= {"PATH": f"{programs}:{os.environ['PATH']}", "HOME": str(self.path), "TZ": "UTC", "NO_COLOR": "1"}
         self.env |= {"CHECKOUT": str(ROOT), "AWS_METADATA_ENDPOINT": "http://127.0.0.1:9"}
 

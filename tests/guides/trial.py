@@ -1,8 +1,11 @@
 """Follows one page as a user would, and judges what its commands print."""
 
+import contextlib
+import http.client
 import os
 import re
 import signal
+import ssl
 import subprocess
 import time
 import urllib.request
@@ -27,6 +30,9 @@ UNKNOWN_KEY = re.compile(r"unknown key|correct or remove")
 COMMAND_SECONDS = 120
 DEMO_SECONDS = 600
 FOLLOW_SECONDS = 10
+# Pages create self-signed certificates.
+ANY_CERTIFICATE = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+ANY_CERTIFICATE.check_hostname, ANY_CERTIFICATE.verify_mode = False, ssl.CERT_NONE
 
 
 @dataclass
@@ -60,6 +66,9 @@ class Trial:
         yaml_examples = examples.blocks(self.markdown, "yaml")
         for pattern in self.plan.unused_patterns(commands, yaml_examples):
             self.judge(f"the pattern {pattern!r} of the plan", False, "It matches nothing on the page.")
+        for heading, promised in self.plan.steps.items():
+            count = examples.count_steps(self.markdown, heading)
+            self.judge(f"{heading!r} takes {promised} steps", count == promised, f"It takes {count}.")
         for command in [*self.plan.setup, *commands, *self.plan.checks]:
             self.follow(command)
         for service in self.background:
@@ -171,12 +180,13 @@ def wait_until(condition: Callable[[], bool], seconds: float) -> bool:
 
 
 def fetch(port: str, path: str) -> str:
-    """Returns the body of a successful response, and otherwise an empty string."""
-    try:
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}{path}", timeout=10) as response:
-            return str(response.read().decode())
-    except OSError:
-        return ""
+    """Returns the body of a successful response over HTTP or HTTPS, and otherwise an empty string."""
+    for scheme in ("http", "https"):
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            url = f"{scheme}://127.0.0.1:{port}{path}"
+            with urllib.request.urlopen(url, timeout=10, context=ANY_CERTIFICATE) as response:
+                return str(response.read().decode())
+    return ""
 
 
 def has_shop() -> bool:

@@ -163,9 +163,10 @@ test('the commands for log files have the path prefix, the tenant and the token 
   const password = run('trefoil token create --tenant shop --read --push --name browser').trim()
   const tokenFile = `trefoil.token_file=${shell.cwd}/data/tokens.json`
   const server = await startServer(['trefoil.require_token=true', tokenFile, 'server.http_path_prefix=/o11y'])
-  const page = await openPage(`${server.url}/ui/add-data?view=files`, {
-    httpCredentials: { username: 'shop', password },
-  })
+  const page = await openPage(`${server.url}/ui/add-data?view=files`)
+  await page.getByLabel('Token', { exact: true }).fill(password)
+  await button(page, 'Sign in').click()
+  await page.getByRole('button', { name: 'User menu: browser' }).waitFor()
   await page.getByLabel('Token', { exact: true }).fill(run(await commandOf(page, 'Create a token')))
   const logs = page.getByRole('listitem', { name: 'Logs' })
 

@@ -4,6 +4,7 @@ mod backup;
 mod check;
 mod cluster;
 mod compose;
+mod connection;
 mod diagnose;
 mod export;
 mod import;
@@ -11,6 +12,7 @@ mod incident;
 mod integrations;
 mod restore;
 mod rules;
+mod setup;
 mod status;
 mod token;
 
@@ -22,6 +24,7 @@ pub use check::CheckOptions;
 use clap::{Args as ClapArgs, Parser, Subcommand, ValueEnum};
 pub use cluster::{ClusterCommand, ClusterStatusOptions, ConfirmLossOptions};
 pub use compose::{ComposeOptions, ReadyOptions};
+pub use connection::{ConnectionOptions, variable};
 pub use diagnose::{DiagnoseOptions, FindingsFormat};
 pub use import::ImportOptions;
 pub use incident::{IncidentOptions, McpOptions, OpenOptions};
@@ -30,6 +33,7 @@ pub use rules::{
     RulesBackfillOptions, RulesCommand, RulesEvalOptions, RulesImportOptions, RulesNoiseOptions,
     RulesReplayOptions, RulesTestOptions,
 };
+pub use setup::SetupOptions;
 pub use status::{ErrorsOptions, ListOptions, UsageOptions};
 use std::path::PathBuf;
 pub use token::{CreateTokenOptions, TokenCommand, TokenStoreOptions};
@@ -45,6 +49,7 @@ that can send to Loki, Prometheus or OTLP, and works with Grafana, logcli and th
 Without a command it runs the server, with data in ./data and HTTP on port 3100.",
     after_help = "Examples:\n  \
 trefoil demo                                    run the server with a small shop and this host's logs\n  \
+trefoil setup                                   prepare a server with TLS and tokens for a team\n  \
 trefoil query '{job=\"varlogs\"} |= \"error\"'      search the logs of the last hour\n  \
 trefoil query 'sum by (job) (up)'               plot a metric\n  \
 trefoil query '{ status = error }'              find traces\n  \
@@ -70,6 +75,8 @@ pub struct Args {
 pub enum Command {
     /// Run the server (default)
     Run(RunOptions),
+    /// Set up a server for a team, with TLS, the first tokens and a profile: `trefoil setup --host logs.example.org`
+    Setup(SetupOptions),
     /// Run the server with the logs, metrics and traces of a demo shop, and with this host's log files
     Demo(RunOptions),
     /// Collect logs, metrics and traces of this host, and send them to a server; Promtail's configuration files work as well
@@ -137,7 +144,7 @@ pub enum Command {
     Check(CheckOptions),
     /// Replace the Loki, Mimir, Prometheus, Tempo and Alertmanager of a Docker Compose project by one service
     Compose(ComposeOptions),
-    /// Exit with 0 if a server or agent is ready, as the health check of a container: `trefoil ready --addr 3100`
+    /// Exit with 0 if the server of this host is ready, or the server or agent at --addr; the health check of a container
     Ready(ReadyOptions),
     /// Check, test, replay, backfill and import alerting and recording rules
     #[command(subcommand)]
@@ -145,9 +152,9 @@ pub enum Command {
     /// Check files of integrations, which have the dashboard and the alerts for the metrics of a program
     #[command(subcommand)]
     Integrations(IntegrationsCommand),
-    /// Sign in with the browser, and store a personal token that the other commands use for this address
+    /// Sign in to a server with the browser or a token, and make it the default of the other commands
     Login(ConnectionOptions),
-    /// Revoke and delete the token that `trefoil login` has stored for this address
+    /// Delete the profile of a server, and revoke its personal token
     Logout(ConnectionOptions),
     /// Create, list and revoke tokens, which clients need if `trefoil.require_token` is set
     #[command(subcommand)]
@@ -267,12 +274,16 @@ pub struct AgentRunOptions {
     #[arg(long, short)]
     pub label: Vec<String>,
     /// Tenant for --server and for a configuration at a URL; the `clients` of a configuration have their own `tenant_id`
-    #[arg(long, env = "LOKI_ORG_ID")]
+    #[arg(long, env = variable("TREFOIL_ORG_ID", "LOKI_ORG_ID"))]
     pub org_id: Option<String>,
     /// Token from `trefoil token create --push`, for --server and for a configuration at a URL; the `clients` of a configuration have
     /// their own credentials
     #[arg(long, env = "TREFOIL_TOKEN", hide_env_values = true)]
     pub token: Option<String>,
+    /// PEM file with CA certificates to trust, or the fingerprint `sha256:HEX` of the server's certificate, for --server and for a
+    /// configuration at a URL
+    #[arg(long, env = "TREFOIL_CA_CERT", value_name = "FILE")]
+    pub ca_cert: Option<String>,
     /// Directory for the disk buffer and the read positions, unless the configuration sets `disk_buffer.directory` or `positions.filename`
     #[arg(long, value_name = "DIR", default_value = AGENT_DATA_DIRECTORY)]
     pub data: PathBuf,
@@ -307,6 +318,7 @@ impl AgentRunOptions {
             label,
             org_id,
             token,
+            ca_cert,
             data,
             stdin,
             set,
@@ -323,6 +335,7 @@ impl AgentRunOptions {
             label,
             org_id,
             token,
+            ca_cert,
             data,
             stdin,
             set,
@@ -341,44 +354,6 @@ pub struct AgentStatusOptions {
     /// Print JSON
     #[arg(long)]
     pub json: bool,
-}
-
-/// Address and credentials of a server.
-#[derive(Clone, Debug, Default, ClapArgs)]
-pub struct ConnectionOptions {
-    /// Address of the server: a URL, host and port, or a port of this host
-    #[arg(long, alias = "server", env = "LOKI_ADDR", default_value = "http://127.0.0.1:3100", global = true)]
-    pub addr: String,
-    /// Tenant, sent as X-Scope-OrgID
-    #[arg(long, env = "LOKI_ORG_ID", global = true)]
-    pub org_id: Option<String>,
-    /// User name for basic authentication
-    #[arg(long, env = "LOKI_USERNAME", global = true)]
-    pub username: Option<String>,
-    /// Password for basic authentication
-    #[arg(long, env = "LOKI_PASSWORD", hide_env_values = true, global = true)]
-    pub password: Option<String>,
-    /// Token that `trefoil token create` printed; used instead of the other credentials
-    #[arg(long, env = "TREFOIL_TOKEN", hide_env_values = true, global = true)]
-    pub token: Option<String>,
-    /// Bearer token; used instead of user name and password
-    #[arg(long, env = "LOKI_BEARER_TOKEN", hide_env_values = true, global = true)]
-    pub bearer_token: Option<String>,
-    /// Additional HTTP header, as `Name: value`; can be repeated
-    #[arg(long, global = true)]
-    pub header: Vec<String>,
-    /// PEM file with CA certificates to trust in addition to the system's
-    #[arg(long, env = "LOKI_CA_CERT_PATH", value_name = "FILE", global = true)]
-    pub ca_cert: Option<PathBuf>,
-    /// PEM file with the certificate of this client
-    #[arg(long, env = "LOKI_CLIENT_CERT_PATH", value_name = "FILE", global = true)]
-    pub cert: Option<PathBuf>,
-    /// PEM file with the private key of --cert
-    #[arg(long, env = "LOKI_CLIENT_KEY_PATH", value_name = "FILE", global = true)]
-    pub key: Option<PathBuf>,
-    /// Accept any certificate of the server; unsafe outside of tests
-    #[arg(long, env = "LOKI_TLS_SKIP_VERIFY", global = true)]
-    pub tls_skip_verify: bool,
 }
 
 /// Time range of a query.

@@ -11,7 +11,9 @@ use store::Phase;
 
 /// Content of the greeting.
 pub struct Greeting {
-    url: String,
+    pub url: String,
+    /// Whether commands without `--addr` use this server.
+    pub is_default: bool,
     /// Name and address of the other ports.
     other_ports: Vec<(&'static str, SocketAddr)>,
     data: PathBuf,
@@ -19,6 +21,8 @@ pub struct Greeting {
     followed_files: Option<Vec<PathBuf>>,
     /// Whether the first steps may include a push.
     is_open: bool,
+    /// Whether other hosts can use the server without authentication.
+    pub is_exposed: bool,
 }
 
 /// Maximum number of followed files that are listed.
@@ -31,8 +35,6 @@ const DEMO_QUERIES: &[&str] = &[
     "query '{ status = error }'",
     "tail '{namespace=\"shop\"}'",
 ];
-/// Address that commands use by default.
-const DEFAULT_URL: &str = "http://127.0.0.1:3100";
 
 /// The warning of a program whose profile does not inherit from `release`.
 pub fn build_warning() -> Option<&'static str> {
@@ -50,6 +52,8 @@ impl Greeting {
             data: std::fs::canonicalize(data).unwrap_or_else(|_| data.to_owned()),
             followed_files: None,
             is_open,
+            is_exposed: false,
+            is_default: false,
         }
     }
 
@@ -94,6 +98,10 @@ impl Greeting {
         lines.extend(self.other_ports.iter().map(|(name, address)| format!("  {name:<11} {address}")));
         lines.push(format!("  data        {}", self.data.display()));
         lines.extend(build_warning().map(|warning| format!("  build       {}", colors.warning(warning))));
+        if self.is_exposed {
+            let warning = "anybody on the network, without a token; `trefoil setup` adds tokens and TLS";
+            lines.push(format!("  access      {}", colors.warning(warning)));
+        }
         let queries: &[&str] = match &self.followed_files {
             Some(files) => {
                 lines.push(format!("  logs        {}", files_text(files)));
@@ -124,7 +132,7 @@ impl Greeting {
 
     /// The option that commands need to find this server. Empty for the default address.
     fn addr_option(&self) -> String {
-        if self.url == DEFAULT_URL { String::new() } else { format!(" --addr {}", self.url) }
+        if self.is_default { String::new() } else { format!(" --addr {}", self.url) }
     }
 }
 
@@ -140,7 +148,7 @@ fn files_text(files: &[PathBuf]) -> String {
 }
 
 /// The command that starts this program: its name when it is on the PATH, otherwise its path.
-fn program() -> String {
+pub fn program() -> String {
     const NAME: &str = "trefoil";
     let Ok(executable) = std::env::current_exe() else { return NAME.to_owned() };
     let path = std::env::var_os("PATH").unwrap_or_default();

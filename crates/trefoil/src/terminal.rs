@@ -3,6 +3,7 @@
 mod colors;
 mod format;
 mod progress_bar;
+pub mod prompt;
 mod table;
 
 pub use colors::Colors;

@@ -151,7 +151,7 @@ export async function send(path: string, params: Params = {}, options: RequestOp
       throw new ApiError('The server cannot be reached.', 0)
     }
     // The session may have ended, or the user's role may have changed.
-    if ([401, 403].includes(response.status) && session.info?.sign_in !== false) void session.load()
+    if ([401, 403].includes(response.status) && session.info?.form !== false) void session.load()
     if (!response.ok) throw await errorOf(response)
     const missing = response.headers.get(MISSING_DATA)
     if (missing) incomplete.add(missing.split(' | '), signal)

@@ -1,4 +1,4 @@
-// The signed-in user and their permissions. Without sign-in, the UI offers every control.
+// The signed-in user and their permissions. Without sign-in and tokens, the UI offers every control.
 
 import { route, serverPath } from '../state/route.svelte'
 import { discardUnsaved } from '../state/unsaved'
@@ -15,10 +15,15 @@ export interface Person {
 }
 
 export interface SessionInfo {
+  /** Whether the server has accounts of people. */
   sign_in: boolean
+  /** Whether the user must sign in, if only with a token. */
+  form: boolean
   /** `oidc` is the display name of the provider. */
   methods: { oidc: string | null; password: boolean; proxy: boolean }
   open_to_network: boolean
+  /** Present if the certificate of the server is self-signed. */
+  certificate_fingerprint: string | null
   authenticated: boolean
   /** Name of the person or token. */
   name: string | null
@@ -42,7 +47,8 @@ class Session {
   lastUser = $state('')
   #loading: Promise<void> | undefined
 
-  readonly isEnabled = $derived(this.info?.sign_in ?? false)
+  readonly isEnabled = $derived(this.info?.form ?? false)
+  readonly hasAccounts = $derived(this.info?.sign_in ?? false)
   readonly needsSignIn = $derived(this.isEnabled && !this.info?.authenticated)
   readonly grants = $derived(this.info?.tenants ?? [])
   readonly tenant = $derived(route.tenant || implicitTenant(this.grants))
@@ -88,7 +94,7 @@ class Session {
     const info = await fetch(`${serverPath}trefoil/api/v1/session`, { signal: AbortSignal.timeout(TIMEOUT_MS) })
       .then((response) => (response.ok ? (response.json() as Promise<SessionInfo>) : undefined))
       .catch(() => undefined)
-    const user = info?.sign_in ? (info.person?.id ?? info.name) : null
+    const user = info?.form ? (info.person?.id ?? info.name) : null
     // The memory of this tab may hold data and drafts of the previous user.
     if (user && (claimStorage(user) || (this.lastUser || user) !== user)) {
       discardUnsaved()

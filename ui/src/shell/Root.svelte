@@ -8,7 +8,7 @@
 
   /** Notices a changed role, and a sign-in or sign-out in another tab. */
   function check(): void {
-    if (document.visibilityState === 'visible' && session.info?.sign_in !== false) void session.load()
+    if (document.visibilityState === 'visible' && session.info?.form !== false) void session.load()
   }
 
   $effect(() => {

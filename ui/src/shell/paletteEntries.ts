@@ -55,7 +55,7 @@ function isPermitted({ view, new: isNew }: Changes): boolean {
 function pageEntries(pages: Page[]): PaletteEntry[] {
   const views = VIEWS.filter(([, name, changes]) => isPermitted(changes) && pages.some((page) => page.name === name))
   if (session.info?.person) views.push(['Personal tokens', 'account', {}, 'account api keys'])
-  if (session.isEnabled && session.isServerAdmin) views.push(['Sessions', 'account', { view: 'sessions' }, 'users'])
+  if (session.hasAccounts && session.isServerAdmin) views.push(['Sessions', 'account', { view: 'sessions' }, 'users'])
   return [
     ...pages.map(({ title, name }) => ({ title, kind: 'page', synonyms: SYNONYMS[name], url: lastHref(name) })),
     ...views.map(([title, name, changes, synonyms]) => ({ title, kind: 'page', synonyms, url: href(name, changes) })),

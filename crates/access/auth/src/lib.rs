@@ -11,7 +11,7 @@ pub mod token;
 
 pub use person::{Person, SignInMethod};
 pub use principal::Principal;
-pub use roles::Roles;
+pub use roles::{Roles, cancelled_restrictions};
 pub use scope::{Folders, Role, Scope};
 pub use token::Tenancy;
 

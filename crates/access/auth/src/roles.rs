@@ -1,6 +1,9 @@
 //! The role bindings and hidden-field rules of the configuration, which turn people and tokens into principals.
 
 mod binding;
+mod overlap;
+
+pub use overlap::cancelled_restrictions;
 
 use crate::person::Person;
 use crate::principal::Principal;

@@ -48,6 +48,8 @@ pub struct ConfigSource {
     pub org_id: Option<String>,
     /// Token for `server`, and for a configuration at a URL.
     pub token: Option<String>,
+    /// File with CA certificates, or the fingerprint of a certificate, for `server` and for a configuration at a URL.
+    pub ca_cert: Option<String>,
     /// Data directory, which also has the copies of remote configurations and modules.
     pub data: PathBuf,
     /// Whether standard input is read instead of the sources in the file.
@@ -257,11 +259,16 @@ fn settings(options: &ConfigSource) -> Result<Value> {
     let servers = if options.server.is_empty() && !has_file { &default[..] } else { &options.server };
     if !servers.is_empty() {
         let client = |server: &String| {
-            json!({
+            let mut client = json!({
                 "url": server,
                 "tenant_id": options.org_id.clone().unwrap_or_default(),
                 "bearer_token": options.token.clone().unwrap_or_default(),
-            })
+            });
+            if let Some(ca_cert) = &options.ca_cert {
+                let key = if config::client::is_fingerprint(ca_cert) { "ca" } else { "ca_file" };
+                client["tls_config"] = json!({key: ca_cert});
+            }
+            client
         };
         settings.insert("clients".to_owned(), servers.iter().map(client).collect());
     }

@@ -4,6 +4,7 @@ use crate::ConfigSource;
 use crate::load;
 use agent::stage::PredicateCompiler;
 use anyhow::{Context as _, Result, bail};
+use config::client::{ClientOptions, TlsClientConfig};
 use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -29,13 +30,15 @@ impl RemoteConfig {
     /// The configuration that `options` name by a URL; `None` if they name a file. From then on they name the copy.
     ///
     /// # Errors
-    /// The system does not allow an HTTP client.
+    /// The system does not allow an HTTP client, or `ca_cert` is unusable.
     pub fn new(options: &mut ConfigSource, predicate_compiler: PredicateCompiler) -> Result<Option<Self>> {
         let url = options.config_file.as_ref().map(|path| path.to_string_lossy().into_owned());
         let Some(url) = url.filter(|url| url.starts_with("http://") || url.starts_with("https://")) else {
             return Ok(None);
         };
-        let http = connect::plain_client(TIMEOUT)?;
+        let tls_config = TlsClientConfig::trusting(options.ca_cert.as_deref().unwrap_or_default());
+        let client = ClientOptions { tls_config, proxy_from_environment: true, ..ClientOptions::default() };
+        let http = connect::client_builder(&client)?.timeout(TIMEOUT).build()?;
         let file = options.data.join("configuration.yaml");
         (options.config_file, options.is_copy) = (Some(file.clone()), true);
         crate::warn_of_plain_http(&url);

@@ -41,6 +41,7 @@ mod aliases;
 pub mod chart;
 pub mod compose;
 mod differences;
+pub mod edit;
 pub mod effect;
 pub mod environment;
 pub mod flags;

@@ -38,6 +38,11 @@ impl ConfigSource {
         Installation::find(self.clone())?.load()
     }
 
+    /// Whether these options say which server is meant.
+    pub fn names_server(&self) -> bool {
+        self.config_file.is_some() || self.data.is_some() || !self.set.is_empty()
+    }
+
     /// The keys of the file; null without a file.
     pub(crate) fn read_file(&self) -> Result<Value> {
         self.config_file.as_ref().map_or(Ok(Value::Null), |path| migrate::read_yaml(path, self.expand_env))

@@ -1,23 +1,35 @@
-//! The address under which people reach this server, for links in alerts and notifications.
+//! The addresses under which people and this host's commands reach this server.
 
 use config::Config;
+use connect::listen;
 
-/// URL of the server for links, without a slash at the end.
+/// URL of the server for links in alerts and notifications, without a slash at the end.
 pub fn external_url(config: &Config) -> String {
-    let server = &config.server;
     let configured = match config.ruler.external_url.as_str() {
         "" => config.trefoil.sign_in.external_url.as_str(),
         url => url,
     };
-    let url = match (configured, server.http_listen_address.as_str()) {
-        ("", "" | "0.0.0.0" | "::" | "[::]") => format!("http://localhost:{}", server.http_listen_port),
-        ("", address) if address.parse::<std::net::Ipv6Addr>().is_ok() => {
-            format!("http://[{address}]:{}", server.http_listen_port)
-        }
-        ("", address) => format!("http://{}", connect::listen::address(address, server.http_listen_port)),
-        (url, _) => return url.trim_end_matches('/').to_owned(),
+    match configured {
+        "" => url_of_port(config, "localhost"),
+        url => url.trim_end_matches('/').to_owned(),
+    }
+}
+
+/// URL of the main port for commands on the server's host, without a slash at the end.
+pub fn local_url(config: &Config) -> String {
+    url_of_port(config, &listen::loopback().to_string())
+}
+
+/// `own_host` stands for a port that listens on all addresses.
+fn url_of_port(config: &Config, own_host: &str) -> String {
+    let server = &config.server;
+    let scheme = if server.http_tls_config.is_set() { "https" } else { "http" };
+    let host = match server.http_listen_address.as_str() {
+        "" | "0.0.0.0" | "::" | "[::]" => own_host,
+        host => host,
     };
-    format!("{url}{}", server.http_path_prefix.trim_end_matches('/'))
+    let address = listen::address(host, server.http_listen_port);
+    format!("{scheme}://{address}{}", server.http_path_prefix.trim_end_matches('/'))
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ mod directory;
 mod last_run;
 mod replacement;
 mod retention;
+pub(crate) mod setup_link;
 
 pub use retention::retention_text;
 
@@ -28,7 +29,7 @@ use std::path::{Path, PathBuf};
 const DEFAULT_FILE_VARIABLE: &str = "TREFOIL_DEFAULT_CONFIG";
 
 /// Configuration of the service that packages install.
-const SERVICE_FILE: &str = "/etc/trefoil/trefoil.yaml";
+pub(crate) const SERVICE_FILE: &str = "/etc/trefoil/trefoil.yaml";
 
 const NOT_RECORDED: &str =
     "cannot record how the server runs; name the product of its file with -config.from";
@@ -68,6 +69,7 @@ impl Installation {
     pub fn find(mut source: ConfigSource) -> Result<Self> {
         let names_file = source.config_file.is_some();
         source.config_file = source.config_file.or_else(default_file);
+        setup_link::follow(&mut source, default_file().as_deref())?;
         let is_default_file = source.config_file.is_some() && source.config_file == default_file();
         let keys = source.read_file()?;
         let suggested = match (&source.config_file, source.product) {
@@ -111,13 +113,23 @@ impl Installation {
         })
     }
 
-    /// Like [`Installation::find`], for `trefoil token`, which needs a server that exists. If neither `source` nor the working directory has
+    /// Like [`Installation::find`], for commands that need a server that exists. If neither `source` nor the working directory has
     /// one, it is the service of a package.
     ///
     /// # Errors
     /// The errors of [`Installation::find`].
     pub fn find_existing(source: ConfigSource) -> Result<Self> {
         Self::find(with_service_file(source, default_file(), Path::new(SERVICE_FILE)))
+    }
+
+    /// The configuration file; `None` for the defaults.
+    pub fn config_file(&self) -> Option<&PathBuf> {
+        self.source.config_file.as_ref()
+    }
+
+    /// The file that the data directory was last run with.
+    pub(crate) fn last_file(&self) -> Option<&Path> {
+        self.directory.usage.last_run()?.config_file.as_deref().map(Path::new)
     }
 
     /// The product as whose configuration the file is read.
@@ -141,6 +153,7 @@ impl Installation {
         let mut loaded =
             self.source.load_with(self.product, has_default_retention, self.replaces_prometheus)?;
         loaded.notes.extend(notes);
+        loaded.notes.extend(auth::cancelled_restrictions(&loaded.config.trefoil.role_bindings));
         loaded.notes.extend(self.directory_notes());
         Ok(loaded)
     }
@@ -271,7 +284,12 @@ impl Installation {
     }
 }
 
-fn default_file() -> Option<PathBuf> {
+/// Whether this process runs in a container of the image.
+pub fn is_in_image() -> bool {
+    default_file().is_some()
+}
+
+pub(crate) fn default_file() -> Option<PathBuf> {
     std::env::var_os(DEFAULT_FILE_VARIABLE).map(PathBuf::from).filter(|file| file.exists())
 }
 
@@ -280,8 +298,7 @@ fn with_service_file(
     default_file: Option<PathBuf>,
     service_file: &Path,
 ) -> ConfigSource {
-    let names_server = source.config_file.is_some() || source.data.is_some() || !source.set.is_empty();
-    if !names_server {
+    if !source.names_server() {
         let has_local_server = source.data_directory(Product::Trefoil, &Value::Null).exists();
         if default_file.is_none() && !has_local_server && service_file.exists() {
             source.config_file = Some(service_file.to_owned());

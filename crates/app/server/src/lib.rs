@@ -40,6 +40,7 @@ mod runtime_limits;
 mod sampling;
 mod scraper;
 mod services;
+pub mod setup;
 mod slos;
 mod sources;
 mod span_metrics_alert;
@@ -51,8 +52,9 @@ mod usage_records;
 
 pub use alert_distributor::to_posted_alert;
 pub use config_source::ConfigSource;
+pub use external_url::local_url;
 pub use incident_viewer::IncidentViewer;
-pub use installation::{Installation, retention_text};
+pub use installation::{Installation, is_in_image, retention_text};
 pub use process::{RunningServer, ServerOptions, start};
 pub use runtime_limits::RuntimeLimits;
 pub use stop_signal::{StopSignals, stop_signal};

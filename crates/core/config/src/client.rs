@@ -76,7 +76,7 @@ settings! {
 settings! {
     /// TLS of connections to another server.
     pub struct TlsClientConfig {
-        /// CAs to trust in addition to the system's, as PEM.
+        /// CAs to trust in addition to the system's, as PEM, or the fingerprint `sha256:HEX` of one server certificate to trust.
         ca: String = String::new(),
         /// Certificate of this client, as PEM.
         cert: String = String::new(),
@@ -96,6 +96,25 @@ settings! {
         min_version: String = String::new(),
         /// Highest version: `TLS12` or `TLS13`.
         max_version: String = String::new(),
+    }
+}
+
+/// Begins the SHA-256 fingerprint of a certificate. Hexadecimal digits follow.
+pub const FINGERPRINT_PREFIX: &str = "sha256:";
+
+/// Whether `text` is meant as the fingerprint of a certificate.
+pub fn is_fingerprint(text: &str) -> bool {
+    text.starts_with(FINGERPRINT_PREFIX)
+}
+
+impl TlsClientConfig {
+    /// The settings for the option `--ca-cert`, which is a file, a fingerprint or empty.
+    pub fn trusting(ca_cert: &str) -> Self {
+        if is_fingerprint(ca_cert) {
+            Self { ca: ca_cert.to_owned(), ..Self::default() }
+        } else {
+            Self { ca_file: ca_cert.to_owned().into(), ..Self::default() }
+        }
     }
 }
 

@@ -30,6 +30,12 @@ impl Config {
         !self.auth_enabled
     }
 
+    /// Whether the UI shows a form to sign in, if only with a token. The passwords of `basic_auth_users` need the browser's own dialog.
+    pub fn has_sign_in_form(&self) -> bool {
+        let settings = &self.trefoil;
+        settings.sign_in.is_enabled() || settings.require_token && settings.basic_auth_users.is_empty()
+    }
+
     /// Whether the settings name a way to find other nodes.
     pub fn joins_cluster(&self) -> bool {
         !self.memberlist.join_members.is_empty() || self.common.ring.kvstore.is_used()

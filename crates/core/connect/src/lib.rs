@@ -6,6 +6,7 @@
 mod amazon;
 mod azure;
 mod body;
+pub mod certificate;
 mod client;
 mod connector;
 pub mod der;

@@ -2,8 +2,9 @@
 
 use crate::der;
 use crate::pem::Pem;
-use base::{Error, Result};
-use config::client::TlsClientConfig;
+use aws_lc_rs::digest::{SHA256, SHA256_OUTPUT_LEN, digest};
+use base::{Error, Result, hex};
+use config::client::{FINGERPRINT_PREFIX, TlsClientConfig};
 use parking_lot::Mutex;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::verify_server_name;
@@ -82,11 +83,28 @@ pub fn check_client_config(tls: &TlsClientConfig) -> Result<()> {
         return Ok(());
     }
     let [ca, ..] = pems(tls);
-    for certificate in ca.certificates()?.into_iter().filter(|_| !tls.insecure_skip_verify) {
+    for certificate in authorities(ca)?.0.into_iter().filter(|_| !tls.insecure_skip_verify) {
         let added = rustls::RootCertStore::empty().add(certificate);
         added.map_err(|error| ca.invalid("there is an unusable certificate").with_source(error))?;
     }
     client_config(&TlsClientConfig { insecure_skip_verify: true, ..tls.clone() }).map(drop)
+}
+
+/// The fingerprint by which a client can trust the certificate `der`.
+pub fn fingerprint(der: &[u8]) -> String {
+    format!("{FINGERPRINT_PREFIX}{}", hex::encode(digest(&SHA256, der).as_ref()))
+}
+
+/// The certificates in `ca`, or the digest of its fingerprint. Colons may separate the digits, as in the output of OpenSSL.
+fn authorities(ca: Pem<'_>) -> Result<(Vec<CertificateDer<'static>>, Option<Vec<u8>>)> {
+    let Some(digits) = ca.text.strip_prefix(FINGERPRINT_PREFIX) else {
+        return Ok((ca.certificates()?, None));
+    };
+    let pinned = hex::decode(digits.trim().replace(':', "").to_ascii_lowercase().as_bytes());
+    let pinned = pinned.filter(|bytes| bytes.len() == SHA256_OUTPUT_LEN).ok_or_else(|| {
+        Error::invalid(format!("{SECTION}.ca: the fingerprint {:?} must have 64 hexadecimal digits", ca.text))
+    })?;
+    Ok((Pem { text: "", ..ca }.certificates()?, Some(pinned)))
 }
 
 /// A verifier that trusts the CAs of the system and those in `named`.
@@ -179,6 +197,8 @@ struct ServerVerifier {
     trust: Trust,
     /// Certificates in the settings.
     named: Vec<CertificateDer<'static>>,
+    /// SHA-256 of a certificate that is trusted whatever its names and dates are, like the host key of SSH.
+    pinned: Option<Vec<u8>>,
     /// Name that certificates must have instead of that in the URL.
     name: Option<ServerName<'static>>,
     algorithms: WebPkiSupportedAlgorithms,
@@ -187,7 +207,7 @@ struct ServerVerifier {
 impl ServerVerifier {
     fn new(tls: &TlsClientConfig, provider: Arc<CryptoProvider>) -> Result<Self> {
         let [ca, ..] = pems(tls);
-        let named = ca.certificates()?;
+        let (named, pinned) = authorities(ca)?;
         let trust = if tls.insecure_skip_verify {
             Trust::Anything
         } else {
@@ -204,7 +224,7 @@ impl ServerVerifier {
                 Error::invalid(format!("{SECTION}.server_name {name:?} is not valid")).with_source(error)
             })?),
         };
-        Ok(Self { trust, named, name, algorithms: provider.signature_verification_algorithms })
+        Ok(Self { trust, named, pinned, name, algorithms: provider.signature_verification_algorithms })
     }
 
     /// Accepts a handshake with a certificate that rustls cannot use, but only with `insecure_skip_verify`.
@@ -242,6 +262,9 @@ impl ServerCertVerifier for ServerVerifier {
         ocsp_response: &[u8],
         now: UnixTime,
     ) -> Outcome<ServerCertVerified> {
+        if self.pinned.as_deref().is_some_and(|pinned| pinned == digest(&SHA256, end_entity).as_ref()) {
+            return Ok(ServerCertVerified::assertion());
+        }
         let verifier = match &self.trust {
             Trust::Anything => return Ok(ServerCertVerified::assertion()),
             Trust::Nothing => return Err(CertificateError::UnknownIssuer.into()),

@@ -65,10 +65,21 @@ pub async fn authenticate(context: &Context, request: &mut Parts) -> Result<Call
         set_authorization(&mut request.headers, authorization);
     }
     let access = context.access();
-    let Some(sign_in) = &access.sign_in else { return by_header(access, &request.headers).await };
     // A token of this server is an explicit choice. Other credentials in the header may be meant for the proxy.
     let has_token =
         credentials(&request.headers).is_some_and(|(_, secret)| secret.starts_with(base::secret::PREFIX));
+    let Some(sign_in) = &access.sign_in else {
+        let config = context.config();
+        if config.has_sign_in_form()
+            && request.extensions.get() == Some(&Entrance::MainPort)
+            && !has_token
+            && let Some(token) = Cookie::session(config).get(&request.headers)
+        {
+            let bearer = format!("Bearer {token}");
+            set_authorization(&mut request.headers, bearer);
+        }
+        return by_header(access, &request.headers).await;
+    };
     let proof = match request.extensions.get::<Entrance>() {
         Some(Entrance::Node) => proof_of_node(&request.headers),
         Some(Entrance::MainPort) if !has_token => {

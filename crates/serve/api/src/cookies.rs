@@ -31,12 +31,21 @@ impl<'a> Cookie<'a> {
     }
 
     fn new(config: &'a Config, name: &str) -> Self {
-        let (scheme, rest) = external_url(config).split_once("://").unwrap_or_default();
+        // Without sign-in nothing has checked the external URL, which may be that of Grafana.
+        let url = if config.trefoil.sign_in.is_enabled() { external_url(config) } else { "" };
+        let (scheme, rest) = url.split_once("://").unwrap_or_default();
         let path = rest.find('/').map_or("/", |at| &rest[at..]);
         let is_secure = scheme == "https" || scheme.is_empty() && config.server.http_tls_config.is_set();
         // With this prefix, browsers let no other host of the domain set the cookie.
         let prefix = if is_secure && path == "/" { "__Host-" } else { "" };
         Self { name: format!("{prefix}{name}"), path, is_secure }
+    }
+
+    /// Keeps the cookie off plain HTTP if the page that has sent `request` uses HTTPS, as behind a proxy that ends TLS.
+    pub fn secured_for(self, request: &HeaderMap) -> Self {
+        let has_tls =
+            request.get(header::ORIGIN).is_some_and(|origin| origin.as_bytes().starts_with(b"https://"));
+        Self { is_secure: self.is_secure || has_tls, ..self }
     }
 
     /// The value in a request.

@@ -9,7 +9,7 @@ use wire::port::Protocol;
 pub enum Public {
     #[default]
     Never,
-    /// Servers with sign-in: the ways to sign in, the files of the UI, and redirects to it.
+    /// Servers whose UI has a form to sign in: the ways to sign in, the files of the UI, and redirects to it.
     WithSignIn,
     /// All servers, as for the probes of load balancers.
     Always,
@@ -53,7 +53,7 @@ impl Guard {
     pub fn is_public(self, config: &Config) -> bool {
         match self.public {
             Public::Never => false,
-            Public::WithSignIn => config.trefoil.sign_in.is_enabled(),
+            Public::WithSignIn => config.has_sign_in_form(),
             Public::Always => true,
         }
     }

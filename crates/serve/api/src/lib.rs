@@ -46,5 +46,7 @@ mod unanswered;
 mod web;
 
 pub use admin::usage::update as update_process_metrics;
+pub use authentication::is_open_to_network;
 pub use context::Context;
+pub use local_caller::is_loopback;
 pub use server::Server;

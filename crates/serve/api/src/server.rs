@@ -249,8 +249,8 @@ async fn start_access(context: &Context) {
         };
         tracing::warn!(
             port = context.config().server.http_listen_port,
-            "this server listens on the network without authentication, so whoever reaches it can read {changes}; set \
-             trefoil.sign_in or trefoil.require_token, or set server.http_listen_address to 127.0.0.1"
+            "this server listens on the network without authentication, so whoever reaches it can read {changes}; run \
+             `trefoil setup`, set trefoil.sign_in or trefoil.require_token, or set server.http_listen_address to 127.0.0.1"
         );
     }
 }

@@ -35,10 +35,7 @@ impl FromRequestParts<Context> for SignInRequest {
     type Rejection = HttpError;
 
     async fn from_request_parts(request: &mut Parts, context: &Context) -> HttpResult<Self> {
-        let missing = || {
-            HttpError::new(StatusCode::NOT_FOUND, "this server has no sign-in; trefoil.sign_in configures it")
-        };
-        let sign_in = context.access().sign_in.clone().ok_or_else(missing)?;
+        let sign_in = context.access().sign_in.clone().ok_or_else(no_sign_in)?;
         Ok(Self {
             context: context.clone(),
             sign_in,
@@ -66,6 +63,10 @@ impl SignInRequest {
             "a token cannot manage personal tokens; sign in with the browser",
         ))
     }
+}
+
+fn no_sign_in() -> HttpError {
+    HttpError::new(StatusCode::NOT_FOUND, "this server has no sign-in; trefoil.sign_in configures it")
 }
 
 fn parse<T: DeserializeOwned>(body: &[u8]) -> HttpResult<T> {

@@ -1,6 +1,6 @@
 //! Options of `trefoil compose` and `trefoil ready`.
 
-use super::ConnectionOptions;
+use super::{ConnectionOptions, RunOptions};
 use clap::Args as ClapArgs;
 use std::path::PathBuf;
 
@@ -26,7 +26,12 @@ pub struct ComposeOptions {
 
 /// `trefoil ready`
 #[derive(Clone, Debug, ClapArgs)]
+#[command(mut_arg("addr", |arg| arg
+    .help("Address of a server or agent [default: the address in the configuration of this host's server; without one, the profile's \
+     server or http://127.0.0.1:3100]")))]
 pub struct ReadyOptions {
     #[command(flatten)]
     pub connection: ConnectionOptions,
+    #[command(flatten)]
+    pub run: RunOptions,
 }

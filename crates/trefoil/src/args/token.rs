@@ -7,7 +7,7 @@ use clap::{ArgGroup, Args as ClapArgs, Subcommand};
 /// `trefoil token`
 #[derive(Clone, Debug, Subcommand)]
 pub enum TokenCommand {
-    /// Create a token and print it: `trefoil token create --tenant shop --push`
+    /// Create a token and print it: `trefoil token create --push --name agents`
     Create(CreateTokenOptions),
     /// List all tokens, without their secrets
     List(ListTokensOptions),
@@ -18,11 +18,9 @@ pub enum TokenCommand {
 /// Place of the tokens: a running server if `--addr` names one, else the file that the configuration names.
 #[derive(Clone, Debug, ClapArgs)]
 #[command(mut_arg("addr", |arg| arg
-    .default_value("")
-    .hide_default_value(true)
-    .env(None::<&'static str>)
-    .help("Change the tokens of the running server at this address, for all its nodes [default: change the token file that the \
-     configuration names]")))]
+    .env("TREFOIL_ADDR")
+    .help("Change the tokens of the running server at this address, for all its nodes [default: change the token file of the server on \
+     this host; without one, the tokens of the profile's server]")))]
 pub struct TokenStoreOptions {
     #[command(flatten)]
     #[allow(missing_docs)]
@@ -37,9 +35,8 @@ pub struct TokenStoreOptions {
 #[command(group(ArgGroup::new("permissions").multiple(true).required(true)
     .args(["read", "write", "admin", "push", "deletes", "rules", "silences", "dashboards", "metrics"])))]
 pub struct CreateTokenOptions {
-    /// Tenant that the token can access; can be repeated. Single-tenant servers use `fake`
-    #[arg(long, value_delimiter = ',', required_if_eq_any([("read", "true"), ("write", "true"), ("push", "true"),
-        ("deletes", "true"), ("rules", "true"), ("silences", "true"), ("dashboards", "true")]))]
+    /// Tenant that the token can access; can be repeated [default: the server's only tenant]
+    #[arg(long, value_delimiter = ',')]
     pub tenant: Vec<String>,
     /// Permit queries
     #[arg(long)]

@@ -16,7 +16,7 @@ use wire::targets::{ScrapePool, TargetList};
 
 /// Runs `trefoil agent status`.
 pub async fn status(options: AgentStatusOptions) -> Result<()> {
-    let address = super::client::base_url(&options.addr)?;
+    let address = super::profile::base_url(&options.addr)?;
     let http = super::client::builder(&ConnectionOptions::default(), true)?.build()?;
     let response = http
         .get(format!("{address}{}", agent::server::STATUS_PATH))

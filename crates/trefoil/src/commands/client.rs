@@ -2,7 +2,7 @@
 
 mod streaming;
 
-use super::saved_login;
+use super::profile;
 use crate::args::ConnectionOptions;
 use crate::output;
 use crate::terminal::{Colors, clear_progress};
@@ -54,18 +54,21 @@ pub enum ConnectError {
 }
 
 impl Client {
-    /// A client for `connection`. Sends no request.
+    /// A client for `connection`, with the address, the certificates and the token of the profile where it names none. Sends no
+    /// request.
     pub fn new(connection: &ConnectionOptions) -> Result<Self> {
+        let base_url = profile::url(connection)?;
+        Self::at(profile::complete(connection, &base_url)?, base_url)
+    }
+
+    /// A client for `base_url` that takes nothing from the profile.
+    pub fn at(connection: ConnectionOptions, base_url: String) -> Result<Self> {
         let client = |builder: ClientBuilder| {
             let builder = builder.timeout(RESPONSE_TIMEOUT).connect_timeout(CONNECT_TIMEOUT);
             builder.build().context("cannot create an HTTP client; are CA certificates installed?")
         };
-        let http = client(builder(connection, true)?)?;
-        let uploads = client(builder(connection, true)?.redirect(connect::whole_redirects()))?;
-        let (base_url, mut connection) = (base_url(&connection.addr)?, connection.clone());
-        if !has_credentials(&connection) {
-            connection.token = saved_login::token(&base_url)?;
-        }
+        let http = client(builder(&connection, true)?)?;
+        let uploads = client(builder(&connection, true)?.redirect(connect::whole_redirects()))?;
         Ok(Self {
             http,
             uploads,
@@ -78,7 +81,7 @@ impl Client {
 
     /// A client for `url` that sends none of the credentials and headers of the command line.
     pub fn of_other_server(url: &str) -> Result<Self> {
-        Self::new(&ConnectionOptions { addr: url.to_owned(), ..ConnectionOptions::default() })
+        Self::new(&ConnectionOptions { addr: Some(url.to_owned()), ..ConnectionOptions::default() })
     }
 
     /// Address of the server, without a slash at its end.
@@ -286,9 +289,11 @@ impl Client {
         let advice = if cause.contains("certificaterequired") {
             "the server requires a client certificate: add --cert and --key"
         } else if cause.contains("certificate") {
-            "name the CA that signed its certificate with --ca-cert"
+            "name the CA that signed its certificate, or the fingerprint that `trefoil setup` has printed, with --ca-cert"
+        } else if cause.contains("invalid http version") {
+            "the server may use TLS: try https:// in --addr"
         } else {
-            "start a server with `trefoil`, or set the address with --addr or LOKI_ADDR"
+            "start a server with `trefoil`, or set the address with --addr, TREFOIL_ADDR or `trefoil login`"
         };
         anyhow!("no response from {}; {advice} ({cause})", self.base_url)
     }
@@ -341,13 +346,6 @@ impl importer::Server for Client {
     }
 }
 
-/// Whether the command line or the environment gives credentials, which win over a saved login.
-fn has_credentials(connection: &ConnectionOptions) -> bool {
-    let is_authorization = |header: &String| header.trim().to_ascii_lowercase().starts_with("authorization");
-    [&connection.token, &connection.bearer_token, &connection.username].iter().any(|value| value.is_some())
-        || connection.header.iter().any(is_authorization)
-}
-
 /// The innermost cause of `error`, without the number of the operating system.
 fn cause(error: &dyn std::error::Error) -> String {
     let mut innermost = error;
@@ -368,7 +366,7 @@ pub fn refusal(status: u16, text: &str, path: &str) -> String {
         .unwrap_or(text);
     match (status, text.trim()) {
         (401, "no org id") => {
-            "the server is multi-tenant and requires a tenant: add --org-id NAME, or set LOKI_ORG_ID, \
+            "the server is multi-tenant and requires a tenant: add --org-id NAME, or set TREFOIL_ORG_ID, \
              for example `trefoil labels --org-id team-a`"
                 .to_owned()
         }
@@ -395,23 +393,6 @@ pub fn refusal(status: u16, text: &str, path: &str) -> String {
     }
 }
 
-/// The URL of the server that `--addr` names: a URL, or host and port, or a port of this host.
-pub fn base_url(addr: &str) -> Result<String> {
-    let addr = addr.trim();
-    let url = match addr.split_once("://") {
-        Some(("http" | "https", _)) => addr.to_owned(),
-        Some(_) => String::new(),
-        None if !addr.is_empty() && addr.bytes().all(|byte| byte.is_ascii_digit()) => {
-            format!("http://127.0.0.1:{addr}")
-        }
-        None => format!("http://{addr}"),
-    };
-    match reqwest::Url::parse(&url) {
-        Ok(parsed) if parsed.has_host() => Ok(url.trim_end_matches('/').to_owned()),
-        _ => bail!("{addr:?} is no address of a server; an example is --addr http://127.0.0.1:3100"),
-    }
-}
-
 /// The HTTP client with the headers and TLS options of `connection`.
 pub fn builder(connection: &ConnectionOptions, enable_http2: bool) -> Result<ClientBuilder> {
     let mut headers = HeaderMap::new();
@@ -430,11 +411,10 @@ pub fn builder(connection: &ConnectionOptions, enable_http2: bool) -> Result<Cli
         bail!("--cert and --key belong together; set both");
     }
     let tls_config = TlsClientConfig {
-        ca_file: path(&connection.ca_cert).into(),
         cert_file: path(&connection.cert).into(),
         key_file: path(&connection.key).into(),
         insecure_skip_verify: connection.tls_skip_verify,
-        ..TlsClientConfig::default()
+        ..TlsClientConfig::trusting(&path(&connection.ca_cert))
     };
     let options =
         ClientOptions { tls_config, proxy_from_environment: true, enable_http2, ..ClientOptions::default() };

@@ -1,10 +1,13 @@
-//! `trefoil login` and `trefoil logout`: a personal token by the device flow (RFC 8628).
+//! `trefoil login` and `trefoil logout`: store the profile of a server, with a given token or a personal one from the device
+//! flow (RFC 8628).
 
 use super::client::{Client, refusal};
-use super::saved_login;
+use super::profile;
 use crate::args::ConnectionOptions;
 use crate::output::visible;
+use crate::terminal::prompt;
 use anyhow::{Context as _, Result, bail};
+use base::secret::SecretKind;
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::Value;
@@ -25,8 +28,43 @@ struct DeviceAuthorization {
 }
 
 /// Runs `trefoil login`.
-pub async fn login(connection: ConnectionOptions) -> Result<()> {
-    let client = Client::new(&connection)?;
+pub async fn login(options: ConnectionOptions) -> Result<()> {
+    let url = &profile::url(&options)?;
+    let connection = profile::complete(&options, url)?;
+    let client = Client::at(connection.clone(), url.clone())?;
+    // A proxy may hide this endpoint, and leave those of the device flow open.
+    let (_, text) = client.send(Method::GET, SESSION_PATH, None).await?;
+    let server: Value = serde_json::from_str(&text).unwrap_or_default();
+    let token = match (server["sign_in"].as_bool(), options.token) {
+        (Some(false), _) if server["require_token"] == false => None,
+        (Some(false), Some(token)) => Some(token),
+        (Some(false), None) => {
+            Some(prompt::ask_secret(&format!("Token for {url}")).context("there is no token; add --token")?)
+        }
+        _ => Some(sign_in_with_browser(&client).await?),
+    };
+    let connection = ConnectionOptions { token: token.clone(), ..connection };
+    let mut outcome = format!("{url} needs no token.");
+    if token.is_some() {
+        let session = Client::at(connection.clone(), url.clone())?.get_quietly(SESSION_PATH, &[]).await?;
+        let name = session["name"].as_str().with_context(|| format!("{url} does not accept this token"))?;
+        outcome = format!("Signed in to {url} as {}.", visible(name));
+    }
+    let earlier =
+        profile::token(url)?.filter(|earlier| is_personal(earlier) && Some(earlier) != token.as_ref());
+    profile::remember(url, &connection)?;
+    if let Some(earlier) = earlier
+        && let Err(error) = revoke(connection, url, earlier).await
+    {
+        client.warn(&format!("the token of the earlier login stays valid: {error}"));
+    }
+    println!("{outcome}");
+    eprintln!("Commands without --addr now use this server, until `trefoil logout` or the next login.");
+    Ok(())
+}
+
+/// Returns a personal token.
+async fn sign_in_with_browser(client: &Client) -> Result<String> {
     let (url, name) = (client.base_url(), format!("trefoil login on {}", base::platform::host_name()));
     let authorization: DeviceAuthorization = match client
         .post_form(CODE_PATH, &[("client_id", &name)])
@@ -44,17 +82,7 @@ pub async fn login(connection: ConnectionOptions) -> Result<()> {
     };
     println!("Open {}", visible(&authorization.verification_uri_complete));
     println!("and approve the code {}", visible(&authorization.user_code));
-    let token = wait_for_token(&client, &authorization).await?;
-    let earlier = saved_login::token(url)?;
-    saved_login::set_token(url, Some(&token))?;
-    if let Some(earlier) = earlier
-        && let Err(error) = revoke(&connection, earlier).await
-    {
-        client.warn(&format!("the token of the earlier login stays valid: {error}"));
-    }
-    let session = with_token(&connection, token)?.get(SESSION_PATH, &[]).await?;
-    println!("Signed in to {url} as {}.", visible(session["name"].as_str().unwrap_or_default()));
-    Ok(())
+    wait_for_token(client, &authorization).await
 }
 
 async fn wait_for_token(client: &Client, authorization: &DeviceAuthorization) -> Result<String> {
@@ -82,27 +110,34 @@ async fn wait_for_token(client: &Client, authorization: &DeviceAuthorization) ->
 }
 
 /// Runs `trefoil logout`.
-pub async fn logout(connection: ConnectionOptions) -> Result<()> {
-    let url = Client::new(&connection)?.base_url().to_owned();
-    let Some(token) = saved_login::token(&url)? else {
+pub async fn logout(options: ConnectionOptions) -> Result<()> {
+    let url = &profile::url(&options)?;
+    let (connection, token) = (profile::complete(&options, url)?, profile::token(url)?);
+    if !profile::forget(url)? {
         println!("You are not signed in to {url}.");
         return Ok(());
-    };
-    saved_login::set_token(&url, None)?;
-    revoke(&connection, token)
-        .await
-        .context("the token was deleted here, but stays valid until you revoke it in the UI")?;
+    }
+    match token {
+        Some(token) if is_personal(&token) => revoke(connection, url, token)
+            .await
+            .context("the token was deleted here, but stays valid until you revoke it in the UI")?,
+        Some(_) => {
+            eprintln!("The token stays valid for its other users, until `trefoil token revoke` ends it.")
+        }
+        None => {}
+    }
     println!("Signed out of {url}.");
     Ok(())
 }
 
-async fn revoke(connection: &ConnectionOptions, token: String) -> Result<()> {
-    match with_token(connection, token)?.send(Method::DELETE, SESSION_PATH, None).await? {
+fn is_personal(token: &str) -> bool {
+    token.starts_with(SecretKind::PersonalToken.prefix())
+}
+
+async fn revoke(connection: ConnectionOptions, url: &str, token: String) -> Result<()> {
+    let client = Client::at(ConnectionOptions { token: Some(token), ..connection }, url.to_owned())?;
+    match client.send(Method::DELETE, SESSION_PATH, None).await? {
         (204, _) => Ok(()),
         (status, text) => bail!("{}", refusal(status, &text, SESSION_PATH)),
     }
-}
-
-fn with_token(connection: &ConnectionOptions, token: String) -> Result<Client> {
-    Client::new(&ConnectionOptions { token: Some(token), ..connection.clone() })
 }

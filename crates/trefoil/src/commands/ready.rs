@@ -1,17 +1,45 @@
 //! `trefoil ready`: the health check for containers, whose image has no other HTTP client.
 
 use super::client::Client;
-use crate::args::ReadyOptions;
+use super::profile::DEFAULT_URL;
+use crate::args::{ConnectionOptions, ReadyOptions};
 use crate::output::visible;
 use anyhow::{Result, bail};
 use reqwest::Method;
+use server::Installation;
 
 /// Maximum number of characters of the response that an error repeats.
 const REASON_CHARS_MAX: usize = 500;
 
 /// Runs `trefoil ready`. Servers and agents answer `/ready` without credentials.
 pub async fn run(options: ReadyOptions) -> Result<()> {
-    let client = Client::new(&options.connection)?;
+    if options.connection.addr.is_some() {
+        return report(&Client::new(&options.connection)?).await;
+    }
+    let source = options.run.source();
+    let is_named = source.names_server() || source.port.is_some();
+    let outcome = check_this_host(&options, is_named).await;
+    if outcome.is_err() && !is_named && server::is_in_image() {
+        // The flags of the container's server, which this command cannot see, may override its file.
+        let client = Client::at(options.connection, DEFAULT_URL.to_owned())?;
+        return report(&client).await.or(outcome);
+    }
+    outcome
+}
+
+/// Checks the server whose configuration is on this host, or else the default server.
+async fn check_this_host(options: &ReadyOptions, is_named: bool) -> Result<()> {
+    let installation = Installation::find_existing(options.run.source())?;
+    if !is_named && installation.config_file().is_none() {
+        return report(&Client::new(&options.connection)?).await;
+    }
+    // The certificate need not name the local address. The request has no credentials that an impostor could take.
+    let ConnectionOptions { cert, key, .. } = options.connection.clone();
+    let connection = ConnectionOptions { cert, key, tls_skip_verify: true, ..ConnectionOptions::default() };
+    report(&Client::at(connection, server::local_url(&installation.load()?.config))?).await
+}
+
+async fn report(client: &Client) -> Result<()> {
     let (status, text) = client.send(Method::GET, "/ready", None).await?;
     // The UI of a server answers other paths, too.
     if status != 200 || !text.trim().eq_ignore_ascii_case("ready") {

@@ -1,5 +1,6 @@
 //! `trefoil`, `trefoil run` and `trefoil demo`: the server.
 
+use super::shell::is_default_server;
 use crate::args::RunOptions;
 use crate::greeting::Greeting;
 use crate::{allocator, server_log};
@@ -70,6 +71,7 @@ async fn serve(loaded: LoadedConfig, installation: Installation, is_demo: bool) 
         config.block_directory().display().to_string(),
     ];
     let (log_level, is_open) = (Box::new(log_level), api::anonymous::allows_all(&config));
+    let is_exposed = api::is_open_to_network(&config);
     let options = ServerOptions {
         config,
         shared_limits,
@@ -88,6 +90,7 @@ async fn serve(loaded: LoadedConfig, installation: Installation, is_demo: bool) 
     task::spawn_restarting("free_memory", allocator::wake_threads);
     let (http, data) = (server.http(), server.data());
     let mut greeting = Greeting::new(http, data, is_open);
+    (greeting.is_exposed, greeting.is_default) = (is_exposed, is_default_server(&greeting.url));
     let mut demo = None;
     if is_demo {
         let started = demo::start(data, http.local_url(), http.own_token(), log_copy).await?;

@@ -1,11 +1,8 @@
 //! Commands and links that are printed for the user to copy.
 
-use super::client::base_url;
-use crate::args::ConnectionOptions;
+use super::profile;
+use crate::args::{ConnectionOptions, variable};
 use crate::terminal::time_text;
-
-/// Address that commands use by default.
-pub const DEFAULT_URL: &str = "http://127.0.0.1:3100";
 
 /// `text` as one word of a shell.
 pub fn quoted(text: &str) -> String {
@@ -17,6 +14,13 @@ pub fn quoted(text: &str) -> String {
     }
 }
 
+/// Whether a command without `--addr` uses the server at `addr`.
+pub fn is_default_server(addr: &str) -> bool {
+    let named = std::env::var(variable("TREFOIL_ADDR", "LOKI_ADDR")).ok();
+    let default = profile::url(&ConnectionOptions { addr: named, ..ConnectionOptions::default() });
+    default.is_ok_and(|default| profile::base_url(addr).is_ok_and(|url| url == default))
+}
+
 /// A query command for `query` that reaches the same server and tenant as this command did. `range` has its start and end.
 pub fn query(connection: &ConnectionOptions, query: &str, range: Option<(String, String)>) -> String {
     let mut command = format!("trefoil query {}", quoted(query));
@@ -24,11 +28,14 @@ pub fn query(connection: &ConnectionOptions, query: &str, range: Option<(String,
         command.push_str(&format!(" --from {} --to {}", quoted(&from), quoted(&to)));
     }
     // Variables of the environment apply to the printed command, too.
-    let is_set = |variable: &str, value: &str| std::env::var(variable).is_ok_and(|set| set == value);
-    if connection.addr != DEFAULT_URL && !is_set("LOKI_ADDR", &connection.addr) {
-        command.push_str(&format!(" --addr {}", quoted(&connection.addr)));
+    let is_set =
+        |own, of_logcli, value: &str| std::env::var(variable(own, of_logcli)).is_ok_and(|set| set == value);
+    if let Some(addr) = connection.addr.as_ref().filter(|addr| !is_default_server(addr)) {
+        command.push_str(&format!(" --addr {}", quoted(addr)));
     }
-    if let Some(tenant) = connection.org_id.as_ref().filter(|tenant| !is_set("LOKI_ORG_ID", tenant)) {
+    if let Some(tenant) =
+        connection.org_id.as_ref().filter(|tenant| !is_set("TREFOIL_ORG_ID", "LOKI_ORG_ID", tenant))
+    {
         command.push_str(&format!(" --org-id {}", quoted(tenant)));
     }
     command
@@ -40,7 +47,7 @@ pub fn logs_link(
     query: &str,
     (start_ns, end_ns): (i64, i64),
 ) -> Option<String> {
-    let mut url = reqwest::Url::parse(&format!("{}/ui/logs", base_url(&connection.addr).ok()?)).ok()?;
+    let mut url = reqwest::Url::parse(&format!("{}/ui/logs", profile::url(connection).ok()?)).ok()?;
     // People pass links on.
     url.set_username("").and(url.set_password(None)).ok()?;
     url.query_pairs_mut()

@@ -3,6 +3,7 @@
 
 use crate::args::{CreateTokenOptions, TokenCommand, TokenStoreOptions};
 use crate::commands::client::{Client, refusal};
+use crate::commands::profile;
 use crate::commands::time::parse_duration;
 use crate::terminal::{Colors, print_table};
 use anyhow::{Context as _, Result, bail};
@@ -15,6 +16,7 @@ use model::time::rfc3339;
 use reqwest::Method;
 use serde_json::{Value, json};
 use server::Installation;
+use std::path::Path;
 
 const PATH: &str = "/trefoil/api/v1/tokens";
 
@@ -37,11 +39,20 @@ enum TokenStore {
 
 impl TokenStore {
     fn open(options: &TokenStoreOptions) -> Result<Self> {
-        if !options.connection.addr.is_empty() {
-            return Ok(Self::Server(Box::new(Client::new(&options.connection)?)));
+        let (connection, source) = (&options.connection, options.run.source());
+        let server = |connection| Ok(Self::Server(Box::new(Client::new(connection)?)));
+        // TREFOIL_ADDR is set for a whole shell, so it yields to options that name a configuration.
+        let named = connection.addr.as_ref().filter(|addr| !addr.is_empty());
+        let is_of_shell = named.is_some() && named == std::env::var("TREFOIL_ADDR").ok().as_ref();
+        if named.is_some() && !(is_of_shell && source.names_server()) {
+            return server(connection);
         }
-        let config = Installation::find_existing(options.run.source())?.load()?.config;
+        let config = Installation::find_existing(source.clone())?.load()?.config;
         let file = TokenFile::new(config.token_file());
+        let has_server = source.names_server() || file.path().parent().is_none_or(Path::exists);
+        if !has_server && profile::default_url()?.is_some() {
+            return server(connection);
+        }
         Ok(Self::File(file, Box::new(config)))
     }
 
@@ -59,7 +70,7 @@ async fn create(options: CreateTokenOptions) -> Result<()> {
     let place = TokenStore::open(&options.place)?;
     let now_ns = Clock::System.now_ns();
     let lifetime = options.expires.as_deref().map(|text| parse_duration("--expires", text)).transpose()?;
-    let request = TokenRequest {
+    let mut request = TokenRequest {
         permissions: options.permissions(),
         tenants: options.tenant.iter().map(|id| Tenant::new(id)).collect::<base::Result<_>>()?,
         name: options.name.unwrap_or_default(),
@@ -70,6 +81,7 @@ async fn create(options: CreateTokenOptions) -> Result<()> {
         TokenStore::Server(client) => create_at_server(client, &request).await?,
         TokenStore::File(file, config) => {
             Roles::new(config)?.policy(&request.restriction)?;
+            Tenancy::with_tokens_required(config).add_only_tenant(&mut request)?;
             let warning = Tenancy::open(config).check_new_token(config, &request)?;
             let is_new = file.path().parent().is_some_and(|directory| !directory.exists());
             let (secret, token) = Token::create(request, now_ns)?;
@@ -88,8 +100,7 @@ async fn create(options: CreateTokenOptions) -> Result<()> {
     if let TokenStore::File(_, config) = &place
         && !config.trefoil.require_token
     {
-        let hint =
-            "The server does not check tokens yet: set trefoil.require_token to true, and start it again.";
+        let hint = "The server does not check tokens yet: run `trefoil setup`, or set trefoil.require_token to true, and start it again.";
         eprintln!("{}", Colors::stderr().warning(hint));
     }
     Ok(())

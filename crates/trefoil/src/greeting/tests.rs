@@ -9,6 +9,8 @@ fn greeting(files: Option<Vec<PathBuf>>) -> Greeting {
         data: "/data".into(),
         followed_files: files,
         is_open: true,
+        is_exposed: true,
+        is_default: false,
     }
 }
 

@@ -100,6 +100,7 @@ mod sampling;
 mod search;
 mod security;
 mod senders;
+mod setup;
 mod shared_bucket;
 mod shop;
 mod shop_incident;

@@ -98,16 +98,22 @@ async fn clients_need_a_certificate_and_a_token() {
 }
 
 #[test]
-fn tokens_need_a_tenant_and_a_permission() {
+fn tokens_need_a_permission_and_among_several_tenants_a_tenant() {
     let dir = tempfile::tempdir().unwrap();
     for (args, is_valid) in [
         (&["--tenant", "shop"][..], false),
-        (&["--read"][..], false),
+        (&["--read"][..], true),
         (&["--tenant", "a/b", "--read"][..], false),
         (&["--admin"][..], true),
         (&["--tenant", "shop", "--write"][..], true),
+        (&["--push", "--name", "of-shop"][..], true),
+        (&["--tenant", "till", "--write"][..], true),
+        (&["--read"][..], false),
     ] {
         let done = trefoil(&["token", "create", "--data"]).arg(dir.path()).args(args).output().unwrap();
         assert_eq!(done.status.success(), is_valid, "{args:?}: {}", String::from_utf8_lossy(&done.stderr));
     }
+    let listed = trefoil(&["token", "list", "--data"]).arg(dir.path()).output().unwrap().stdout;
+    let listed = String::from_utf8(listed).unwrap();
+    assert!(listed.lines().any(|line| line.split_whitespace().take(2).eq(["of-shop", "shop"])), "{listed}");
 }

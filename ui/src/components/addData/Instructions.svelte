@@ -9,7 +9,7 @@
 
   const ownUrl = location.origin + serverPath.replace(/\/$/, '')
 
-  // Without sign-in, the browser asks for a token only after the first session was read, which therefore names none.
+  // With `basic_auth_users`, the browser asks for a password only after the first session was read, which therefore names none.
   if (!session.info?.authenticated) void session.load()
 
   let address = $state(ownUrl)
@@ -19,10 +19,12 @@
   const needsToken = $derived(session.isEnabled || Boolean(session.info?.authenticated))
   /** A query can read several tenants, but a client sends to one. */
   const tenant = $derived(session.tenant.split('|')[0] ?? '')
+  const hasOneTenant = $derived(tenant === DEFAULT_TENANT && !server.start?.tenantRequired)
   const target = $derived<Target>({
     url: address.trim().replace(/\/+$/, '') || ownUrl,
     tenant: server.start?.tenantRequired || (needsToken && tenant !== DEFAULT_TENANT) ? tenant : '',
     token: needsToken ? token.trim() || 'TOKEN' : '',
+    fingerprint: session.info?.certificate_fingerprint ?? '',
     version: server.start?.version ?? '',
   })
   /** Without tokens or client certificates, only the listen address can close a server to the network. */
@@ -42,7 +44,7 @@
       <Command
         title="Create a token"
         text="This server requires a token. An administrator runs this in the server’s working directory. Paste the token below to complete the commands."
-        code={tokenCommand(tenant)}
+        code={tokenCommand(hasOneTenant ? '' : tenant)}
       />
     {/if}
     {#each way.steps(target) as step (step.title)}<Command {...step} />{/each}
@@ -55,11 +57,15 @@
         <label>Token <input class="input" autocomplete="off" spellcheck="false" bind:value={token} /></label>
       {/if}
     </div>
+    {#if target.fingerprint}
+      <p class="dim">
+        The server’s certificate is self-signed. Senders without <code>--ca-cert</code> need a copy of it as their CA file.
+      </p>
+    {/if}
     {#if listensOnLoopback}
       <p role="note">
         <span class="level-warn">⚠ This server listens only on loopback, so other hosts and pods cannot reach it.</span>
-        To accept their data, require tokens with <code>trefoil.require_token</code>, and restart it with
-        <code>--set server.http_listen_address=0.0.0.0</code>.
+        To accept their data, run <code>trefoil setup</code> in its working directory, and restart it.
       </p>
     {:else if isLoopback(target.url)}
       <p class="level-warn" role="note">

@@ -10,6 +10,8 @@ export interface Target {
   tenant: string
   /** Empty if the server requires none. */
   token: string
+  /** Empty unless the certificate is self-signed. */
+  fingerprint: string
   version: string
 }
 
@@ -39,11 +41,12 @@ const continued = (...parts: Part[]): string => joined(' \\\n  ', parts)
 const agentUrl = (url: string): string => (/[^/]\/[^/]/.test(url) ? `${url}/loki/api/v1/push` : url)
 
 /** Options of `trefoil agent` with `--server`, or of the other commands with `--addr`. */
-const options = (flag: '--server' | '--addr', { url, tenant, token }: Target): string =>
+const options = (flag: '--server' | '--addr', { url, tenant, token, fingerprint }: Target): string =>
   joined(' ', [
     `${flag} ${word(flag === '--server' ? agentUrl(url) : url)}`,
     tenant && `--org-id ${word(tenant)}`,
     token && `--token ${word(token)}`,
+    fingerprint && `--ca-cert ${word(fingerprint)}`,
   ])
 
 const headersOf = ({ tenant, token }: Target): [name: string, value: string][] =>
@@ -58,7 +61,7 @@ const buildImage = (target: Target, text: string): Step => ({
 })
 
 export const tokenCommand = (tenant: string): string =>
-  `trefoil token create --tenant ${word(tenant || DEFAULT_TENANT)} --push --name agents`
+  `trefoil token create ${tenant ? `--tenant ${word(tenant)} ` : ''}--push --name senders`
 
 const host = (target: Target): Step[] => [
   {

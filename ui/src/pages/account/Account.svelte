@@ -7,7 +7,7 @@
 </script>
 
 <div class="vstack">
-  {#if !session.isEnabled}<p>This server has no accounts, because <code>trefoil.sign_in</code> is not configured.</p>
+  {#if !session.hasAccounts}<p>This server has no accounts, because <code>trefoil.sign_in</code> is not configured.</p>
   {:else if route.get('view') === 'sessions'}
     {#if session.isServerAdmin}<Sessions />{:else}<p>Only an admin of all tenants can list sessions.</p>{/if}
   {:else if !session.info?.person}<p>You are signed in with a service token. Only users have personal tokens.</p>

@@ -11,8 +11,8 @@
       data.
     </p>
     <p>
-      Unless a proxy protects the port, configure <code>trefoil.sign_in</code>, set <code>trefoil.require_token</code>,
-      or set
+      Unless a proxy protects the port, run <code>trefoil setup</code> for tokens and TLS, configure
+      <code>trefoil.sign_in</code>, or set
       <code>server.http_listen_address</code> to <code>127.0.0.1</code>.
     </p>
   </div>

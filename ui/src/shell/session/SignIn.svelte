@@ -7,7 +7,7 @@
 
   const methods = $derived(session.info?.methods)
   const attempt = new Mutation()
-  let usesToken = $state(false)
+  let usesToken = $state(!session.hasAccounts)
   let user = $state('')
   let secret = $state('')
 
@@ -48,7 +48,9 @@
         {#if usesToken}
           <label>Token <input class="input" type="password" autocomplete="off" bind:value={secret} required /></label>
           <p class="dim">
-            A token from <code>trefoil token create</code> works even while the identity provider is down.
+            {#if session.hasAccounts}
+              A token from <code>trefoil token create</code> works even while the identity provider is down.
+            {:else}Paste a token from <code>trefoil setup</code> or <code>trefoil token create</code>.{/if}
           </p>
         {:else}
           <label>
@@ -78,7 +80,9 @@
     {:else if !methods?.oidc}
       <p>This server signs users in through an authenticating proxy. Open Trefoil at the URL of that proxy.</p>
     {/if}
-    <button class="button quiet" onclick={switchMethod}>{usesToken ? 'Back' : 'Use a token'}</button>
+    {#if session.hasAccounts}
+      <button class="button quiet" onclick={switchMethod}>{usesToken ? 'Back' : 'Use a token'}</button>
+    {/if}
   </Prompt>
 </main>
 

@@ -41,7 +41,7 @@
       {#if info?.person && info.personal_token_max_seconds > 0}
         <a class="button quiet" href={href('account')} onclick={close}>Personal tokens</a>
       {/if}
-      {#if session.isServerAdmin}
+      {#if session.hasAccounts && session.isServerAdmin}
         <a class="button quiet" href={href('account', { view: 'sessions' })} onclick={close}>Sessions</a>
       {/if}
       {#if info?.can_sign_out}<button class="button quiet" onclick={() => leaving.run(signOut)}>Sign out</button>{/if}

@@ -11,7 +11,7 @@ use policy::Policy;
 use std::sync::Arc;
 
 /// Stands for all groups or all tenants.
-const WILDCARD: &str = "*";
+pub(super) const WILDCARD: &str = "*";
 
 /// A valid role binding.
 #[derive(Debug)]

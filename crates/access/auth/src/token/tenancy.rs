@@ -94,6 +94,32 @@ impl Tenancy {
         tenancy
     }
 
+    /// Like [`Tenancy::open`], but the token file also counts while the server does not require tokens yet.
+    pub fn with_tokens_required(config: &Config) -> Self {
+        let mut config = config.clone();
+        config.trefoil.require_token = true;
+        Self::open(&config)
+    }
+
+    /// Gives a `request` that needs a tenant and names none the only tenant of the server.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] if the server has several tenants.
+    pub fn add_only_tenant(&self, request: &mut TokenRequest) -> Result<()> {
+        if !request.tenants.is_empty() || request.permissions.given().all(|given| given.is_of_server()) {
+            return Ok(());
+        }
+        let state = self.0.read();
+        if state.has_several() {
+            let reason = state.reason();
+            return Err(Error::invalid(format!(
+                "this token needs a tenant, because {reason}; add --tenant NAME"
+            )));
+        }
+        request.tenants.push(state.named.first().cloned().unwrap_or_else(Tenant::single));
+        Ok(())
+    }
+
     /// Whether the server has several tenants now.
     pub fn has_several(&self) -> bool {
         self.0.read().has_several()

@@ -65,7 +65,7 @@ fn check_merge(context: &Context, name: &str, import: &Import, first: &Import) -
 
 fn merge_error(context: &Context, name: &str, source: &str, other: &str) -> Error {
     let remedy = if context.options.org_id.is_some() {
-        "remove --org-id and LOKI_ORG_ID"
+        "remove --org-id and its variable, TREFOIL_ORG_ID or LOKI_ORG_ID"
     } else {
         "keep them apart on a server with auth_enabled: true"
     };

@@ -102,6 +102,18 @@ async fn old_certificates_pass_only_without_verification() {
     }
 }
 
+#[tokio::test]
+async fn a_fingerprint_trusts_only_the_holder_of_that_certificate() {
+    let of = |file| fingerprint(&CertificateDer::from_pem_file(certificate(file)).unwrap());
+    let pinned = TlsClientConfig::trusting(&of("self-signed.pem"));
+    handshake(&pinned, "self-signed.pem", "self-signed.key").await.unwrap();
+    assert!(handshake(&pinned, "self-signed.pem", "server.key").await.is_err());
+    assert!(handshake(&pinned, "server.pem", "server.key").await.is_err());
+    assert_eq!(verify(&pinned, "self-signed.pem", "other.example", 200), "");
+    let error = check_client_config(&TlsClientConfig::trusting("sha256:12ab")).unwrap_err().to_string();
+    assert!(error.contains("64 hexadecimal digits"), "{error}");
+}
+
 #[test]
 fn a_client_certificate_may_have_version_1() {
     let with_key = |key: &str| {

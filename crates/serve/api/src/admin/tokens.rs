@@ -64,13 +64,14 @@ pub async fn create(
     let expires_ns = request.expires.as_deref().map(parse_rfc3339).transpose()?;
     let restriction = Restriction { selectors: request.selectors, hide: request.hide };
     context.access().roles.policy(&restriction)?;
-    let request = TokenRequest {
+    let mut request = TokenRequest {
         name: request.name,
         tenants: request.tenants,
         permissions: request.permissions.into_iter().collect(),
         restriction,
         expires_ns,
     };
+    context.access().tenancy.add_only_tenant(&mut request)?;
     let warning = context.access().tenancy.check_new_token(context.config(), &request)?;
     let now_ns = context.clock().now_ns();
     let choice =

@@ -45,7 +45,7 @@ pub async fn require_token(State(context): State<Context>, mut request: Request,
                 error = watch.clone().ended() => return client.refusal(config, error),
             };
             response.extensions_mut().insert(watch);
-            if context.access().sign_in.is_some() {
+            if context.access().sign_in.is_some() || client.headers.contains_key(header::COOKIE) {
                 // Shared caches skip requests with `Authorization`, but not those with a cookie.
                 response
                     .headers_mut()
@@ -86,12 +86,13 @@ impl ClientFormat {
             .headers
             .get(header::USER_AGENT)
             .is_some_and(|agent| agent.as_bytes().starts_with(b"Mozilla/"));
-        // Thunderbird has the user agent of a browser, but does not ask for a page or JSON.
-        let wants_calendar = self
-            .headers
-            .get(header::ACCEPT)
-            .is_some_and(|types| types.as_bytes().starts_with(b"text/calendar"));
-        if sign_in.is_enabled() && is_browser && !wants_calendar { BEARER_CHALLENGE } else { CHALLENGE }
+        let accepts = |kind: &[u8]| {
+            self.headers.get(header::ACCEPT).is_some_and(|types| types.as_bytes().starts_with(kind))
+        };
+        // Thunderbird has the user agent of a browser, but does not ask for a page or JSON. Without sign-in, pages outside the UI, such
+        // as /metrics, keep the browser's dialog.
+        let wants_dialog = accepts(b"text/calendar") || !sign_in.is_enabled() && accepts(b"text/html");
+        if config.has_sign_in_form() && is_browser && !wants_dialog { BEARER_CHALLENGE } else { CHALLENGE }
     }
 
     fn refusal(&self, config: &Config, error: HttpError) -> Response {

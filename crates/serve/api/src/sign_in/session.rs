@@ -1,9 +1,9 @@
 //! `/trefoil/api/v1/session`: describes the caller, signs in with a password or token, and signs out.
 
-use super::{SignInRequest, parse, person_json};
+use super::{no_sign_in, parse, person_json};
 use crate::authentication::{self, Caller, Evidence};
 use crate::client_address::client_of;
-use crate::context::Context;
+use crate::context::{Access, Context};
 use crate::cookies::Cookie;
 use crate::error::{HttpError, HttpResult};
 use auth::audit::AuditEntry;
@@ -14,6 +14,8 @@ use axum::body::Bytes;
 use axum::extract::State;
 use axum::response::IntoResponse as _;
 use base::unit::SECOND_NS;
+use config::Config;
+use connect::certificate::ServerCertificate;
 use http::request::Parts;
 use http::{HeaderMap, StatusCode};
 use model::Tenant;
@@ -49,7 +51,7 @@ pub async fn get(State(context): State<Context>, mut request: Parts) -> HttpResu
         }
     };
     let (mut expires, mut can_sign_out) =
-        (None, settings.is_enabled() && Cookie::session(config).get(&request.headers).is_some());
+        (None, config.has_sign_in_form() && Cookie::session(config).get(&request.headers).is_some());
     if let Some(Caller { evidence: Evidence::Person(sign_in, proof), .. }) = &caller {
         can_sign_out &= !matches!(**proof, Proof::Proxy(_));
         if let Proof::Credential(id) = &**proof
@@ -68,12 +70,15 @@ pub async fn get(State(context): State<Context>, mut request: Parts) -> HttpResu
     let principal = caller.as_ref().map(|caller| &*caller.principal);
     let session = json!({
         "sign_in": settings.is_enabled(),
+        "require_token": config.trefoil.require_token,
+        "form": config.has_sign_in_form(),
         "methods": {
             "oidc": (!settings.oidc.issuer.is_empty()).then_some(&settings.oidc.display_name),
             "password": !settings.users.is_empty() || !settings.ldap.url.is_empty(),
             "proxy": !settings.proxy.trusted_networks.is_empty(),
         },
         "open_to_network": authentication::is_open_to_network(config),
+        "certificate_fingerprint": principal.and_then(|_| fingerprint(config)),
         "authenticated": principal.is_some(),
         "name": principal.map(Principal::name),
         "person": principal.and_then(Principal::person).map(person_json),
@@ -85,6 +90,11 @@ pub async fn get(State(context): State<Context>, mut request: Parts) -> HttpResu
         "tenants": principal.map(tenants_json).unwrap_or_default(),
     });
     Ok(Json(session).into_response())
+}
+
+/// The fingerprint of a self-signed certificate, which the commands that the UI shows need.
+fn fingerprint(config: &Config) -> Option<String> {
+    ServerCertificate::read(&config.server.http_tls_config).ok()?.fingerprint_if_self_signed()
 }
 
 /// One row for each tenant and scope, with the permissions that have this scope.
@@ -134,15 +144,16 @@ fn rule_folders_json(principal: &Principal, tenant: &Tenant) -> Value {
 }
 
 /// `POST`: signs in with a password, or with a token.
-pub async fn sign_in(request: SignInRequest, body: Bytes) -> HttpResult {
+pub async fn sign_in(State(context): State<Context>, request: Parts, body: Bytes) -> HttpResult {
+    let (cookie, client) = (session_cookie(&context, &request.headers)?, client_of(&request));
     let SignInForm { user, password, token } = parse(&body)?;
-    let (cookie, mut response) =
-        (Cookie::session(request.context.config()), StatusCode::NO_CONTENT.into_response());
+    let mut response = StatusCode::NO_CONTENT.into_response();
     if let Some(token) = token {
-        check_token(&request, token.trim()).await?;
+        check_token(context.access(), client, token.trim()).await?;
         cookie.set(response.headers_mut(), token.trim(), None);
     } else {
-        let session = request.sign_in.sign_in_with_password(&user, &password, &request.client).await?;
+        let sign_in = context.access().sign_in.as_ref().ok_or_else(no_sign_in)?;
+        let session = sign_in.sign_in_with_password(&user, &password, &client).await?;
         let session = session.ok_or_else(|| {
             HttpError::new(StatusCode::UNAUTHORIZED, "the user name or the password is wrong")
         })?;
@@ -151,8 +162,13 @@ pub async fn sign_in(request: SignInRequest, body: Bytes) -> HttpResult {
     Ok(response)
 }
 
-async fn check_token(request: &SignInRequest, token: &str) -> HttpResult<()> {
-    let (access, client, mut headers) = (request.context.access(), request.client.clone(), HeaderMap::new());
+fn session_cookie<'a>(context: &'a Context, request: &HeaderMap) -> HttpResult<Cookie<'a>> {
+    let config = context.config();
+    config.has_sign_in_form().then(|| Cookie::session(config).secured_for(request)).ok_or_else(no_sign_in)
+}
+
+async fn check_token(access: &Access, client: String, token: &str) -> HttpResult<()> {
+    let mut headers = HeaderMap::new();
     authentication::set_authorization(&mut headers, format!("Bearer {token}"));
     match (authentication::by_header(access, &headers).await, &access.audit) {
         (Ok(caller), Some(audit)) => {
@@ -171,13 +187,14 @@ async fn check_token(request: &SignInRequest, token: &str) -> HttpResult<()> {
 }
 
 /// `DELETE`: ends the session of the cookie, or the personal token in the header. A token in the cookie stays valid.
-pub async fn sign_out(request: SignInRequest, headers: HeaderMap) -> HttpResult {
-    let cookie = Cookie::session(request.context.config());
-    let of_header = || Proof::of_personal_token(&credentials(&headers)?.1);
-    let ended = match cookie.get(&headers).map_or_else(of_header, Proof::of_session) {
-        Some(proof) => request.sign_in.sign_out(&proof, &request.client).await,
-        None => Ok(()),
-    };
+pub async fn sign_out(State(context): State<Context>, request: Parts) -> HttpResult {
+    let (cookie, headers) = (session_cookie(&context, &request.headers)?, &request.headers);
+    let of_header = || Proof::of_personal_token(&credentials(headers)?.1);
+    let ended =
+        match (&context.access().sign_in, cookie.get(headers).map_or_else(of_header, Proof::of_session)) {
+            (Some(sign_in), Some(proof)) => sign_in.sign_out(&proof, &client_of(&request)).await,
+            _ => Ok(()),
+        };
     let mut response = ended.map(|()| StatusCode::NO_CONTENT).map_err(HttpError::from).into_response();
     // The next person at this browser must not find the session, even if the bucket is down.
     cookie.remove(response.headers_mut());

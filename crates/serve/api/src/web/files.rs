@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-b79079f1bcf9";
+pub const VERSION: &str = "v-792b9afd8a27";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[

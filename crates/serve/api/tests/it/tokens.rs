@@ -82,13 +82,12 @@ impl Server {
 }
 
 #[tokio::test]
-async fn nothing_but_probes_is_answered_without_a_token() {
+async fn nothing_but_probes_and_the_ui_is_answered_without_a_token() {
     let server = Server::start().await;
-    for path in ["/ready", "/-/ready", "/-/healthy", "/tempo/ready"] {
+    for path in ["/", "/ready", "/-/ready", "/-/healthy", "/tempo/ready"] {
         assert_eq!(crate::small_store::get(&server.app, path).await.status, 200, "{path}");
     }
     for path in [
-        "/",
         "/metrics",
         "/config",
         "/no/such/path",

@@ -2,7 +2,7 @@ use super::*;
 
 #[test]
 fn addresses_may_leave_out_what_is_clear() {
-    let url = |addr| base_url(addr).map_err(|error| error.to_string());
+    let url = |addr| profile::base_url(addr).map_err(|error| error.to_string());
     assert_eq!(url("http://logs:3100/"), Ok("http://logs:3100".to_owned()));
     assert_eq!(url("https://logs/loki"), Ok("https://logs/loki".to_owned()));
     assert_eq!(url("logs:3200"), Ok("http://logs:3200".to_owned()));

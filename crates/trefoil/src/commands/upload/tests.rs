@@ -15,8 +15,11 @@ async fn a_push_that_a_proxy_finds_too_large_is_sent_in_parts() {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let addr = listener.local_addr().unwrap().to_string();
     tokio::spawn(async { axum::serve(listener, proxy).await });
-    let connection =
-        ConnectionOptions { addr, token: Some("test".to_owned()), ..ConnectionOptions::default() };
+    let connection = ConnectionOptions {
+        addr: Some(addr),
+        token: Some("test".to_owned()),
+        ..ConnectionOptions::default()
+    };
     let client = Arc::new(Client::new(&connection).unwrap());
     let mut chunk = Chunk::new(Labels::from_pairs([("app", "shop")]));
     (1..100).for_each(|n| chunk.add(1, line(n).as_bytes(), None));

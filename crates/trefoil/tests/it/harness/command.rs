@@ -5,8 +5,17 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// Environment variables of the user that would change what a command does.
-const USER_VARIABLES: [&str; 6] =
-    ["LOKI_ADDR", "LOKI_ORG_ID", "LOKI_USERNAME", "LOKI_BEARER_TOKEN", "TREFOIL_TOKEN", "TREFOIL_CONFIG"];
+const USER_VARIABLES: &[&str] = &[
+    "LOKI_ADDR",
+    "LOKI_ORG_ID",
+    "LOKI_USERNAME",
+    "LOKI_BEARER_TOKEN",
+    "TREFOIL_ADDR",
+    "TREFOIL_ORG_ID",
+    "TREFOIL_CA_CERT",
+    "TREFOIL_TOKEN",
+    "TREFOIL_CONFIG",
+];
 
 /// The program that servers and agents run: that of this build, or the one that `TREFOIL_BINARY` names.
 pub fn program() -> PathBuf {
@@ -27,6 +36,8 @@ pub(super) fn without_user_variables(program: &Path) -> Command {
     for variable in USER_VARIABLES {
         command.env_remove(variable);
     }
+    // The user's profile may name a server in production.
+    command.env("XDG_CONFIG_HOME", env!("CARGO_TARGET_TMPDIR"));
     command
 }
 

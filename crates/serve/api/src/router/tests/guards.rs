@@ -25,14 +25,14 @@ async fn send(service: &Router, call: &str, headers: &[(&str, &str)]) -> Respons
 }
 
 #[tokio::test]
-async fn without_sign_in_only_probes_need_no_token() {
+async fn only_probes_the_ui_and_the_ways_to_sign_in_need_no_token() {
     let (service, mut public) = (service(true), Vec::new());
     let calls =
         rows(&context(Limits::default())).into_iter().map(|row| format!("{} {}", row.method, row.path));
     let others = ["HEAD /ready", "POST /ready", "GET /unknown/ready", "GET /trefoil/api/v1/errors/ready"];
     for call in calls.chain(others.map(str::to_owned)) {
         if send(&service, &call.replace(['{', '}'], ""), &[]).await.status() != 401 {
-            public.push(call);
+            public.push(call.replace(['{', '}'], ""));
         }
     }
     let expected = [
@@ -41,7 +41,13 @@ async fn without_sign_in_only_probes_need_no_token() {
         "GET /(-/healthy|cluster/status)",
         "GET /services/collector/health(|/1.0)(|/)",
         "OPTIONS /services/collector(|/event|/event/1.0)(|/)",
+        "GET /(|ui|ui/|ui/place|ui/version/name)",
+        "GET /(d|dashboards/f)/uid(|/|/slug)",
+        "GET /(alertmanager|alertmanager/|alertmanager/acknowledge|alerts|rules|graph|query|status|tsdb-status)",
         "(GET|POST|DELETE) /trefoil/api/v1/session",
+        "GET /trefoil/api/v1/oidc/(start|callback)",
+        "POST /trefoil/api/v1/device/(code|token)",
+        "GET /.well-known/oauth-protected-resource(|/mcp)",
     ];
     let mut expected: Vec<String> = expected.into_iter().flat_map(access::expand).collect();
     expected.sort();

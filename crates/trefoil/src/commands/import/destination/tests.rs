@@ -52,8 +52,11 @@ async fn live_pushes(other: (u16, &'static str), live_status: u16) -> Result<usi
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let addr = listener.local_addr().unwrap().to_string();
     tokio::spawn(async { axum::serve(listener, server).await });
-    let connection =
-        ConnectionOptions { addr, token: Some("test".to_owned()), ..ConnectionOptions::default() };
+    let connection = ConnectionOptions {
+        addr: Some(addr),
+        token: Some("test".to_owned()),
+        ..ConnectionOptions::default()
+    };
     let client = Client::new(&connection).unwrap();
     let destination = Destination::ask(&client, "").await?;
     assert_eq!(destination.push(&client, b"samples", 1, false).await?, UnstoredSamples::default());

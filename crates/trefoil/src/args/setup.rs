@@ -1,0 +1,31 @@
+//! Options of `trefoil setup`.
+
+use clap::Args as ClapArgs;
+use std::path::PathBuf;
+
+/// `trefoil setup`
+#[derive(Clone, Debug, ClapArgs)]
+pub struct SetupOptions {
+    /// Name or address under which other hosts reach the server; can be repeated. With it, the command asks no questions [default:
+    /// the certificate's name, or this host's]
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    pub host: Vec<String>,
+    /// Port for HTTPS [default: that of the configuration, or 3100]
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
+    pub port: Option<u16>,
+    /// PEM file with the server's certificate and its intermediates [default: create a self-signed certificate]
+    #[arg(long, value_name = "FILE", requires = "tls_key")]
+    pub tls_cert: Option<PathBuf>,
+    /// PEM file with the private key of --tls-cert
+    #[arg(long, value_name = "FILE", requires = "tls_cert")]
+    pub tls_key: Option<PathBuf>,
+    /// PEM file with the CA of the server's certificate, if the system does not trust it
+    #[arg(long, value_name = "FILE")]
+    pub ca_cert: Option<PathBuf>,
+    /// Configuration file to create or change [default: ./trefoil.yaml, or for root the file of the package's service]
+    #[arg(long = "config.file", alias = "config", value_name = "FILE", env = "TREFOIL_CONFIG")]
+    pub config_file: Option<PathBuf>,
+    /// Data directory [default: that of the configuration, or ./data]
+    #[arg(long, value_name = "DIR")]
+    pub data: Option<PathBuf>,
+}

@@ -1,0 +1,206 @@
+//! `trefoil setup`, and the profile by which the other commands then find the server.
+
+use crate::harness::{Agent, Output, Server, run, trefoil, wait_for};
+use config::client::{ClientOptions, TlsClientConfig};
+use std::io::Write as _;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+/// A server that is started without `-config.file`, and listens only on loopback whatever the setup writes.
+fn new_server() -> Server {
+    let mut server = Server::unconfigured();
+    server.config_name = None;
+    let settings =
+        ["http_listen_address=127.0.0.1", "grpc_listen_port=0", "otlp_grpc_port=0", "otlp_http_port=0"];
+    server.flags = settings.map(|setting| format!("--set=server.{setting}")).to_vec();
+    server
+}
+
+/// A command of a user whose working directory is `home`, which also has the profile.
+fn command(home: &Path, args: &[&str]) -> Command {
+    let mut command = trefoil(args);
+    command.current_dir(home).env("XDG_CONFIG_HOME", home).stdin(Stdio::null());
+    command
+}
+
+/// The file is named, because root would otherwise set up the service of an installed package.
+fn setup(server: &Server, args: &[&str]) -> Command {
+    let mut setup = command(server.dir(), &["setup", "--config.file=trefoil.yaml"]);
+    setup.args(["--port", &server.http_port.to_string()]).args(args);
+    setup
+}
+
+fn failure(command: &mut Command) -> String {
+    let done = command.output().unwrap();
+    assert!(!done.status.success(), "{command:?}");
+    String::from_utf8(done.stderr).unwrap()
+}
+
+/// The words of the printed line that begins with `start`.
+fn printed<'a>(output: &'a Output, start: &str) -> Vec<&'a str> {
+    let line = output.out.lines().find(|line| line.trim().starts_with(start));
+    line.unwrap_or_else(|| panic!("no {start} in {}", output.out)).split_whitespace().collect()
+}
+
+async fn wait_for_output(home: &Path, args: &[&str], part: &str) {
+    wait_for(part, async || {
+        let done = command(home, args).output().unwrap();
+        let has_part = String::from_utf8_lossy(&done.stdout).contains(part);
+        if has_part { Ok(()) } else { Err(String::from_utf8_lossy(&done.stderr).into_owned()) }
+    })
+    .await;
+}
+
+async fn start(server: &mut Server) {
+    server.spawn();
+    wait_for_output(server.dir(), &["ready"], "ready").await;
+}
+
+fn fixture(name: &str) -> String {
+    format!("{}/../../tests/fixtures/certificates/{name}", env!("CARGO_MANIFEST_DIR"))
+}
+
+#[tokio::test]
+async fn three_commands_give_a_server_with_tls_and_tokens_and_an_agent_that_sends_to_it() {
+    let mut server = new_server();
+    let output = run(&mut setup(&server, &["--host", "127.0.0.1"]));
+    start(&mut server).await;
+    let [variable, "trefoil", "agent", args @ ..] = &printed(&output, "TREFOIL_TOKEN=")[..] else { panic!() };
+    let mut agent = Agent::with_args(&[args, &["shop.log", "--set=server.disable=true"]].concat());
+    agent.command.envs(variable.split_once('='));
+    std::fs::write(agent.dir().join("shop.log"), "order 17 placed\n").unwrap();
+    agent.spawn();
+    wait_for_output(server.dir(), &["query", "{job=\"logs\"}"], "order 17 placed").await;
+    for secret in ["data/certificate.key", "trefoil/logins.json"] {
+        assert_eq!(server.dir().join(secret).metadata().unwrap().permissions().mode() & 0o777, 0o600);
+    }
+
+    // Another user has neither the certificate nor a token until the printed login.
+    let (laptop, login) = (tempfile::tempdir().unwrap(), &printed(&output, "trefoil login")[1..]);
+    let (laptop, url) = (laptop.path(), login[2]);
+    assert!(failure(&mut command(laptop, &["labels", "--addr", url])).contains("--ca-cert"));
+    assert!(failure(&mut command(laptop, &["labels", "--addr", &server.url()])).contains("https://"));
+    let labels = || command(laptop, &["labels"]);
+    assert!(failure(labels().env("TREFOIL_ADDR", url).env("TREFOIL_CA_CERT", login[4])).contains("401"));
+    assert!(failure(command(laptop, login).arg("--token=trefoil_0")).contains("does not accept this token"));
+    assert!(!laptop.join("trefoil").exists());
+    let mut typed = command(laptop, login).stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
+    writeln!(typed.stdin.take().unwrap(), "{}", printed(&output, "trefoil_")[0]).unwrap();
+    assert!(typed.wait().unwrap().success());
+    assert!(run(&mut labels()).out.contains("job"));
+    let pinned = connect::client_builder(&ClientOptions {
+        tls_config: TlsClientConfig::trusting(login[4]),
+        ..ClientOptions::default()
+    });
+    let session = pinned.unwrap().build().unwrap().get(format!("{url}/trefoil/api/v1/session"));
+    let session = session.bearer_auth(printed(&output, "trefoil_")[0]).send().await.unwrap();
+    assert!(session.text().await.unwrap().contains(login[4]), "the commands in the UI need the fingerprint");
+    assert!(failure(labels().env("LOKI_ADDR", server.url())).contains(&server.url()));
+    run(labels().env("LOKI_ADDR", server.url()).env("TREFOIL_ADDR", url));
+    let token = run(command(laptop, &["token", "create", "--read"]).env("TREFOIL_ADDR", url)).out;
+    assert!(run(labels().env("TREFOIL_TOKEN", token.trim())).out.contains("job"));
+    run(&mut command(laptop, &["logout"]));
+    assert!(failure(&mut command(laptop, &["labels", "--addr", url])).contains("--ca-cert"));
+
+    assert!(failure(&mut setup(&server, &[])).contains("already has tokens and TLS"));
+    server.kill();
+    std::fs::remove_file(server.config()).unwrap();
+    assert!(
+        server.refusal().await.contains("which is missing"),
+        "the data must not be served without tokens"
+    );
+}
+
+#[tokio::test]
+async fn an_existing_file_keeps_its_settings_and_a_wrong_choice_changes_nothing() {
+    let mut server = new_server();
+    let kept = "# Ours.\nlimits_config: {max_query_series: 7}  # few\n";
+    let text = format!("server: {{http_listen_address: 127.0.0.1, http_path_prefix: /obs}}\n{kept}");
+    server.write_config(&text);
+    let [cert, key, ca] = ["server.pem", "server.key", "authority.pem"].map(fixture);
+    for (args, words) in [
+        (&["--host", "two words"][..], "neither a DNS name"),
+        (&["--host", "other.example", "--tls-cert", &cert, "--tls-key", &key], "not made for other.example"),
+        (
+            &["--host", "127.0.0.1", "--tls-cert", &cert, "--tls-key", &fixture("client.key")],
+            "does not belong",
+        ),
+        (&["--host", "127.0.0.1", "--ca-cert", &key], "--ca-cert"),
+    ] {
+        let error = failure(&mut setup(&server, args));
+        assert!(error.contains(words), "{error}");
+        assert_eq!(
+            (std::fs::read_to_string(server.config()).unwrap(), server.data().exists()),
+            (text.clone(), false)
+        );
+    }
+    let output = run(&mut setup(
+        &server,
+        &["--host=127.0.0.1", "--tls-cert", &cert, "--tls-key", &key, "--ca-cert", &ca],
+    ));
+    let changed = std::fs::read_to_string(server.config()).unwrap();
+    assert!(changed.contains(kept) && !changed.contains("http_listen_address"), "{changed}");
+    assert_eq!(std::fs::read_to_string(server.dir().join("trefoil.yaml.bak")).unwrap(), text);
+    assert!(
+        output.out.contains(&format!("Open https://127.0.0.1:{}/obs/ ", server.http_port)),
+        "{}",
+        output.out
+    );
+    start(&mut server).await;
+    run(&mut command(server.dir(), &["labels"]));
+}
+
+#[tokio::test]
+async fn a_container_finds_the_setup_in_its_volume() {
+    let (mut server, image) = (new_server(), tempfile::tempdir().unwrap());
+    let file = image.path().join("trefoil.yaml").display().to_string();
+    std::fs::write(&file, format!("common: {{path_prefix: {}}}", server.dir().display())).unwrap();
+    let in_image = |args: &[&str]| {
+        let mut command = command(server.dir(), args);
+        command.env("TREFOIL_DEFAULT_CONFIG", &file);
+        command
+    };
+    assert!(failure(&mut in_image(&["setup"])).contains("--host"));
+    run(&mut in_image(&["setup", "--host=logs.example", "--port", &server.http_port.to_string()]));
+    assert!(run(&mut in_image(&["token", "list"])).out.contains("agents"));
+    server.flags.push(format!("-config.file={file}"));
+    server.environment.push(("TREFOIL_DEFAULT_CONFIG", file.clone()));
+    server.spawn();
+    wait_for_output(server.dir(), &["cluster", "status"], "healthy").await;
+    run(command(server.dir(), &["ready"])
+        .env("TREFOIL_DEFAULT_CONFIG", &file)
+        .env("XDG_CONFIG_HOME", image.path()));
+}
+
+#[tokio::test]
+async fn a_browser_signs_in_with_only_a_token() {
+    let mut server = Server::with_tokens("", "ruler: {external_url: 'https://grafana.example/grafana'}");
+    server.start().await;
+    let (http, url) = (crate::harness::http_client(), server.url());
+    let request = |method: &str, path: &str, cookie: &str| {
+        let request = http.request(method.parse().unwrap(), format!("{url}{path}"));
+        request.header("user-agent", "Mozilla/5.0").header("cookie", cookie)
+    };
+    let (session, labels) = ("/trefoil/api/v1/session", "/loki/api/v1/labels");
+    assert_eq!(request("GET", "/ui/logs", "").send().await.unwrap().status(), 200);
+    let rejection = request("GET", labels, "").send().await.unwrap();
+    assert_eq!(rejection.headers()["www-authenticate"], "Bearer realm=\"Trefoil\"", "no dialog opens");
+
+    let sign_in = |token: &str| {
+        request("POST", session, "").body(serde_json::json!({"token": token}).to_string()).send()
+    };
+    assert_eq!(sign_in("trefoil_0").await.unwrap().status(), 401);
+    let answer = sign_in(&server.member_of("shop").await.token).await.unwrap();
+    let (cookie, attributes) = answer.headers()["set-cookie"].to_str().unwrap().split_once("; ").unwrap();
+    assert_eq!(attributes, "Path=/; HttpOnly; SameSite=Lax");
+    let answer = request("GET", labels, cookie).send().await.unwrap();
+    assert_eq!(
+        (answer.status().as_u16(), answer.headers()["cache-control"].to_str().unwrap()),
+        (200, "private, no-store")
+    );
+    let from_other_site = request("POST", "/flush/tenant", cookie).header("origin", "https://other.example");
+    assert_eq!(from_other_site.send().await.unwrap().status(), 403);
+    let answer = request("DELETE", session, cookie).send().await.unwrap();
+    assert!(answer.headers()["set-cookie"].to_str().unwrap().contains("Max-Age=0"));
+}
