@@ -542,7 +542,7 @@ impl Scan {
             let groups = self.merge_output(expected, TaskOutput::default(), true)?;
             self.send(groups).await?;
         }
-        Ok(!self.output.is_closed())
+        Ok(self.deliver(Vec::new()).await)
     }
 
     /// Passes the output of a task to the merger. Returns the groups that are now complete.
@@ -609,7 +609,7 @@ impl Scan {
         }
         self.lease.shrink(held_bytes);
         runs.reverse();
-        Ok(runs.is_empty() || self.output.send(Ok(runs)).await.is_ok())
+        Ok(self.deliver(runs).await)
     }
 
     /// Sends the spans of a task. Returns false if the receiver was dropped.
@@ -627,7 +627,16 @@ impl Scan {
         };
         let runs = span_runs::in_read_order(&mut self.merger, order, output.runs, bound_ns, is_alone)?;
         self.sent_rows += runs.iter().map(|run| run.rows.len() as u64).sum::<u64>();
-        Ok(runs.is_empty() || self.output.send(Ok(runs)).await.is_ok())
+        Ok(self.deliver(runs).await)
+    }
+
+    /// Sends `runs`, and returns false if the receiver was dropped. While jobs wait for threads, an empty list is sent too, so that a
+    /// client whose turn is over also stops a scan that finds no rows.
+    async fn deliver(&mut self, runs: Vec<Run>) -> bool {
+        if runs.is_empty() && !self.engine.pool.is_congested() {
+            return !self.output.is_closed();
+        }
+        self.output.send(Ok(runs)).await.is_ok()
     }
 
     async fn merge(&mut self, groups: Vec<OverlapGroup>) -> Result<Vec<MergedRun>> {

@@ -61,9 +61,14 @@ impl TenantResources {
         &self.listings
     }
 
-    /// Threads of the stores.
-    pub fn store_pool(&self) -> &Pool {
-        &self.store_pool
+    /// Whether jobs wait for the threads of the stores, or for those that evaluate the tenant's queries.
+    pub fn is_congested(&self) -> bool {
+        self.store_pool.is_congested() || self.pool.is_congested()
+    }
+
+    /// Number of threads of either kind.
+    pub fn threads(&self) -> usize {
+        self.store_pool.threads()
     }
 }
 

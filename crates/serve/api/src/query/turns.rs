@@ -1,91 +1,103 @@
-//! Turns at reading. All tenants share the compute threads of the stores, where jobs wait in one line. So while jobs wait,
-//! only as many queries read on as there are threads: those that have used the threads least, and before them those of
-//! tenants whose queries together have used them least. A short query then finds a short line.
+//! Turns at reading. Jobs wait for the compute threads in the order of their arrival. So while jobs wait, only the queries that have
+//! the turn in the [`schedule`] get further rows. The others soon have no jobs, and a short query finds a short line.
+
+mod schedule;
 
 use crate::query::resources::TenantResources;
 use base::Result;
-use futures_util::StreamExt as _;
-use hashbrown::HashMap;
+use futures_util::{FutureExt as _, StreamExt as _};
 use model::{
-    BoxFuture, Completeness, Estimate, RunStream, ScanStats, Select, Selection, StreamQuery, StreamStats,
-    TimeRange,
+    BoxFuture, Completeness, Estimate, RunStream, Select, Selection, StreamQuery, StreamStats, TimeRange,
 };
 use parking_lot::Mutex;
+use schedule::Schedule;
+use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::{Poll, ready};
 use std::time::Duration;
-use tokio::time::Instant;
+use tokio::time::{Instant, Sleep};
 
-/// Longest time that a query waits for its turn. It is bounded because the other queries may be waiting for the bucket and using
-/// no threads, which cannot be known in advance.
-const WAIT_MAX: Duration = Duration::from_secs(1);
-
-/// Time between two looks whether it is the query's turn.
+/// Time between two looks of a waiting query at the schedule.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// Queries that run. Clones share the list.
-#[derive(Clone, Default)]
-pub struct Readers(Arc<Mutex<Vec<Arc<Reader>>>>);
+/// Time for which a turn holds without another look, because a query may read a thousand runs in it.
+const GRANT: Duration = Duration::from_millis(1);
 
-/// Use of the stores' threads by one query.
-struct Reader {
-    tenants: String,
-    used_ns: AtomicU64,
+/// Most time that one look charges. After a longer time without a look, the threads were not busy throughout.
+const CHARGE_MAX: Duration = Duration::from_millis(20);
+
+/// Queries that run. Clones share them.
+#[derive(Clone, Default)]
+pub struct Readers(Arc<Mutex<ReadersState>>);
+
+#[derive(Default)]
+struct ReadersState {
+    schedule: Schedule,
+    /// Time at which a query last found the threads busy.
+    charged_until: Option<Instant>,
 }
 
-/// Place of a query in the order of reading, until it is dropped.
+/// Place of a query in the schedule, until it is dropped.
 pub struct ReadingTurn {
     readers: Readers,
-    reader: Arc<Reader>,
+    id: u64,
     tenant: Arc<TenantResources>,
+    is_waiting: AtomicBool,
 }
 
 impl Readers {
     /// Adds a query of `tenants`.
     pub fn add(&self, tenant: Arc<TenantResources>, tenants: &str) -> ReadingTurn {
-        let reader = Arc::new(Reader { tenants: tenants.to_owned(), used_ns: AtomicU64::new(0) });
-        self.0.lock().push(reader.clone());
-        ReadingTurn { readers: self.clone(), reader, tenant }
-    }
-
-    /// Number of queries that read before `reader`.
-    fn count_before(&self, reader: &Arc<Reader>) -> usize {
-        let readers = self.0.lock();
-        let used = |reader: &Reader| reader.used_ns.load(Ordering::Relaxed);
-        let mut used_by_tenant: HashMap<&str, u64> = HashMap::new();
-        for one in readers.iter() {
-            *used_by_tenant.entry(&one.tenants).or_default() += used(one);
-        }
-        let rank = |one: &Reader| (used_by_tenant.get(one.tenants.as_str()).copied(), used(one));
-        let own = rank(reader);
-        // The older one of two equal queries reads first.
-        let earlier =
-            readers.iter().take_while(|one| !Arc::ptr_eq(one, reader)).filter(|one| rank(one) == own);
-        readers.iter().filter(|one| rank(one) < own).count() + earlier.count()
+        let id = self.0.lock().schedule.add(tenants);
+        ReadingTurn { readers: self.clone(), id, tenant, is_waiting: AtomicBool::new(false) }
     }
 }
 
 impl ReadingTurn {
-    /// Waits until the query may read on. `stats` are those of its reading so far.
-    async fn wait(&self, stats: &ScanStats) {
-        let pool = self.tenant.store_pool();
-        if !pool.is_congested() {
-            return;
+    /// Whether the query may read on. `granted` is the time at which the caller last got the turn.
+    fn may_read(&self, granted: &mut Option<Instant>) -> bool {
+        // The queries that have the turn may be waiting for the bucket, so a free thread is for anybody.
+        if !self.tenant.is_congested() {
+            if self.is_waiting.swap(false, Ordering::Relaxed) {
+                self.readers.0.lock().schedule.go_on(self.id);
+            }
+            return true;
         }
-        self.reader.used_ns.fetch_max(stats.scan_ns.load(Ordering::Relaxed), Ordering::Relaxed);
-        let started = Instant::now();
-        while pool.is_congested()
-            && self.readers.count_before(&self.reader) >= pool.threads()
-            && started.elapsed() < WAIT_MAX
-        {
-            tokio::time::sleep(POLL_INTERVAL).await;
+        let now = Instant::now();
+        if granted.is_some_and(|granted| now < granted + GRANT) {
+            return true;
         }
+        let mut readers = self.readers.0.lock();
+        let busy = readers.charged_until.map_or(Duration::ZERO, |until| now.saturating_duration_since(until));
+        readers.charged_until = readers.charged_until.max(Some(now));
+        readers.schedule.charge(busy.min(CHARGE_MAX));
+        let has_turn = readers.schedule.may_go_on(self.id, self.tenant.threads());
+        self.is_waiting.store(!has_turn, Ordering::Relaxed);
+        *granted = has_turn.then_some(now);
+        has_turn
+    }
+
+    /// `runs`, which are polled only in the query's turns. That also pauses a scan that finds no rows, if it wakes its reader.
+    fn in_turns(self: Arc<Self>, mut runs: RunStream) -> RunStream {
+        let (mut granted, mut pause) = (None, None::<Pin<Box<Sleep>>>);
+        Box::pin(futures_util::stream::poll_fn(move |context| -> Poll<_> {
+            loop {
+                if let Some(pause) = &mut pause {
+                    ready!(pause.poll_unpin(context));
+                }
+                pause = (!self.may_read(&mut granted)).then(|| Box::pin(tokio::time::sleep(POLL_INTERVAL)));
+                if pause.is_none() {
+                    return runs.poll_next_unpin(context);
+                }
+            }
+        }))
     }
 }
 
 impl Drop for ReadingTurn {
     fn drop(&mut self) {
-        self.readers.0.lock().retain(|reader| !Arc::ptr_eq(reader, &self.reader));
+        self.readers.0.lock().schedule.remove(self.id);
     }
 }
 
@@ -110,13 +122,7 @@ impl Select for TurnSelect {
     fn select(&self, mut selection: Selection) -> RunStream {
         self.clip(&mut selection.range);
         selection.completeness = selection.completeness.or(&self.completeness);
-        let (turn, stats) = (self.turn.clone(), selection.stats.clone());
-        let runs = self.store.select(selection);
-        Box::pin(futures_util::stream::unfold((runs, turn, stats), async |(mut runs, turn, stats)| {
-            turn.wait(&stats).await;
-            let run = runs.next().await?;
-            Some((run, (runs, turn, stats)))
-        }))
+        self.turn.clone().in_turns(self.store.select(selection))
     }
 
     fn streams(&self, mut query: StreamQuery) -> BoxFuture<'_, Result<Vec<StreamStats>>> {

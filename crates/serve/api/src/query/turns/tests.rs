@@ -1,54 +1,55 @@
 use super::*;
 use crate::context::Context;
+use crate::query::resources::QueryResources;
 use base::Pool;
 use model::memory_store::MemoryStore;
+use std::sync::atomic::AtomicU32;
 
 fn tenant() -> Arc<TenantResources> {
     let context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap());
     Arc::new(TenantResources::new(&context))
 }
 
-#[test]
-fn queries_of_tenants_with_little_use_read_first() {
-    let (tenant, readers) = (tenant(), Readers::default());
-    let read = |name: &str, used_ns: u64| {
-        let turn = readers.add(tenant.clone(), name);
-        turn.reader.used_ns.store(used_ns, Ordering::Relaxed);
-        turn
+/// Keeps a job waiting on `pool` until the result is dropped.
+fn congest(pool: &Pool) -> impl Sized {
+    let (release, released) = std::sync::mpsc::channel::<()>();
+    (release, pool.run(move || released.recv()), pool.run(|| ()))
+}
+
+/// The part of four seconds, in percent, in which each of two endless scans that find no rows is polled.
+async fn percents_polled(turns: [Arc<ReadingTurn>; 2]) -> [u32; 2] {
+    let percent_polled = async |turn: Arc<ReadingTurn>| {
+        let polls = Arc::new(AtomicU32::new(0));
+        let counter = polls.clone();
+        let step = move |()| {
+            counter.fetch_add(1, Ordering::Relaxed);
+            tokio::time::sleep(Duration::from_millis(2))
+        };
+        let scan = futures_util::stream::repeat(()).then(step).filter_map(|()| std::future::ready(None));
+        let mut runs = turn.in_turns(Box::pin(scan));
+        assert!(tokio::time::timeout(Duration::from_secs(4), runs.next()).await.is_err());
+        polls.load(Ordering::Relaxed) / 20
     };
-    let place = |turn: &ReadingTurn| readers.count_before(&turn.reader);
-    let heavy = [read("heavy", 30), read("heavy", 10), read("heavy", 10)];
-    assert_eq!(heavy.each_ref().map(place), [2, 0, 1]);
-    let small = [read("small", 20), read("new", 0)];
-    assert_eq!(small.each_ref().map(place), [1, 0]);
-    assert_eq!(heavy.each_ref().map(place), [4, 2, 3]);
-    drop(small);
-    assert_eq!(heavy.each_ref().map(place), [2, 0, 1]);
+    let [first, second] = turns.map(percent_polled);
+    tokio::join!(first, second).into()
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_query_waits_for_its_turn_while_the_threads_are_busy() {
-    let (tenant, readers) = (tenant(), Readers::default());
-    let (first, second) = (readers.add(tenant.clone(), "a"), readers.add(tenant.clone(), "a"));
-    let stats = ScanStats::default();
-    let waited = async |turn: &ReadingTurn| {
-        let started = Instant::now();
-        turn.wait(&stats).await;
-        started.elapsed()
-    };
-    assert_eq!(waited(&second).await, Duration::ZERO, "no job waits");
-    let (release, released) = std::sync::mpsc::channel::<()>();
-    let pool = tenant.store_pool();
-    let _busy = pool.run(move || released.recv());
-    let _waiting = pool.run(|| ());
-    while !pool.is_congested() {
-        std::thread::yield_now();
+async fn long_queries_take_turns_while_scans_or_evaluations_wait_for_threads() {
+    let context = Context::with_store(Arc::new(MemoryStore::new()), Pool::new(1).unwrap());
+    let (tenant, readers) = (Arc::new(TenantResources::new(&context)), Readers::default());
+    let evaluation = QueryResources::new(&tenant, &model::Limits::default(), &Readers::default(), "a").pool;
+    let two_queries = || [(); 2].map(|()| Arc::new(readers.add(tenant.clone(), "a")));
+    assert_eq!(percents_polled(two_queries()).await, [100; 2], "no job waits");
+    for pool in [context.pool(), &evaluation] {
+        let jobs = congest(pool);
+        let percents = percents_polled(two_queries()).await;
+        assert!(percents.iter().all(|percent| (45..=60).contains(percent)), "{percents:?}");
+        drop(jobs);
+        while pool.is_congested() {
+            std::thread::yield_now();
+        }
     }
-    assert_eq!(waited(&first).await, Duration::ZERO);
-    assert_eq!(waited(&second).await, WAIT_MAX);
-    drop(first);
-    assert_eq!(waited(&second).await, Duration::ZERO);
-    drop(release);
 }
 
 #[tokio::test]

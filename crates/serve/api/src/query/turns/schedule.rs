@@ -1,0 +1,141 @@
+//! Decides which queries may go on while the cores are busy. It has no clock and no threads, so tests can simulate any load.
+//!
+//! The time in which the cores are busy is charged in equal parts to the queries that go on. So it does not matter whether a query spends
+//! its turn on scanning, planning or evaluating. As in fair queuing, each query and each tenant has a *position*: it starts just behind the
+//! least position of the others, and grows with the charged time. The least positions have the turn, so a query that waits comes to the front.
+
+use std::time::Duration;
+
+/// Charged time up to which a query is short.
+const SHORT: Duration = Duration::from_millis(100);
+
+/// Positions count as equal within one slice, and the older query goes first. With shorter turns, all queries would have jobs in the line.
+const SLICE: Duration = Duration::from_millis(40);
+
+/// Greatest distance from the least position. It bounds the wait after work that could not be stopped.
+const LEAD_MAX: Duration = Duration::from_secs(1);
+
+/// Number of threads that one long query keeps busy.
+const THREADS_PER_LONG_QUERY: usize = 4;
+
+/// The running queries and their tenants.
+#[derive(Default)]
+pub struct Schedule {
+    /// The oldest query comes first.
+    queries: Vec<Query>,
+    tenants: Vec<Tenant>,
+    next_id: u64,
+}
+
+struct Query {
+    id: u64,
+    /// Index in [`Schedule::tenants`].
+    tenant: usize,
+    /// Position among the queries of the tenant.
+    position: Duration,
+    charged: Duration,
+    has_turn: bool,
+    is_waiting: bool,
+}
+
+struct Tenant {
+    name: String,
+    position: Duration,
+}
+
+impl Schedule {
+    /// Adds a query of the tenant `name`, and returns its id.
+    pub fn add(&mut self, name: &str) -> u64 {
+        let tenant = self.tenants.iter().position(|tenant| tenant.name == name).unwrap_or_else(|| {
+            self.tenants
+                .push(Tenant { name: name.to_owned(), position: next_slice(self.least_tenant_position()) });
+            self.tenants.len() - 1
+        });
+        let (id, position) = (self.next_id, next_slice(self.least_position(tenant)));
+        self.next_id += 1;
+        self.queries.push(Query {
+            id,
+            tenant,
+            position,
+            charged: Duration::ZERO,
+            has_turn: false,
+            is_waiting: false,
+        });
+        id
+    }
+
+    /// Removes the query `id`, and its tenant if that has no other.
+    pub fn remove(&mut self, id: u64) {
+        let Some(at) = self.queries.iter().position(|query| query.id == id) else { return };
+        let tenant = self.queries.remove(at).tenant;
+        if self.queries.iter().all(|query| query.tenant != tenant) {
+            self.tenants.remove(tenant);
+            self.queries.iter_mut().filter(|query| query.tenant > tenant).for_each(|query| query.tenant -= 1);
+        }
+    }
+
+    /// Charges `time` in which the cores were busy. A query pays for a turn that it does not use, or it would keep the turn for ever.
+    pub fn charge(&mut self, time: Duration) {
+        let goes_on = |query: &Query| query.has_turn || !query.is_waiting;
+        let share = time / self.queries.iter().filter(|query| goes_on(query)).count().max(1) as u32;
+        let tenant_position_max = self.least_tenant_position() + LEAD_MAX;
+        let positions_max =
+            Vec::from_iter((0..self.tenants.len()).map(|at| self.least_position(at) + LEAD_MAX));
+        for query in self.queries.iter_mut().filter(|query| goes_on(query)) {
+            let tenant = &mut self.tenants[query.tenant];
+            tenant.position = (tenant.position + share).min(tenant_position_max);
+            query.position = (query.position + share).min(positions_max[query.tenant]);
+            query.charged += share;
+        }
+    }
+
+    /// Whether the query `id` may go on although all `threads` are busy. Otherwise it counts as waiting.
+    pub fn may_go_on(&mut self, id: u64, threads: usize) -> bool {
+        self.give_turns(threads);
+        self.queries.iter_mut().find(|query| query.id == id).is_none_or(|query| {
+            query.is_waiting = !query.has_turn;
+            query.has_turn
+        })
+    }
+
+    /// Notes that the query `id` goes on because a thread is free.
+    pub fn go_on(&mut self, id: u64) {
+        self.queries.iter_mut().filter(|query| query.id == id).for_each(|query| query.is_waiting = false);
+    }
+
+    /// Short queries have turns of their own, so they wait for no long one. Long queries get as many turns, and thus half of the time.
+    fn give_turns(&mut self, threads: usize) {
+        let mut order = Vec::from_iter(self.queries.iter_mut());
+        order.sort_by_key(|query| {
+            (slice(self.tenants[query.tenant].position), query.tenant, slice(query.position))
+        });
+        let mut short_turns = order.iter().filter(|query| query.charged < SHORT).count().min(threads);
+        let mut long_turns = short_turns.max(threads.div_ceil(THREADS_PER_LONG_QUERY));
+        for query in order {
+            let turns = if query.charged < SHORT { &mut short_turns } else { &mut long_turns };
+            query.has_turn = *turns > 0;
+            *turns = turns.saturating_sub(1);
+        }
+    }
+
+    fn least_tenant_position(&self) -> Duration {
+        self.tenants.iter().map(|tenant| tenant.position).min().unwrap_or_default()
+    }
+
+    fn least_position(&self, tenant: usize) -> Duration {
+        let own = self.queries.iter().filter(|query| query.tenant == tenant);
+        own.map(|query| query.position).min().unwrap_or_default()
+    }
+}
+
+fn slice(position: Duration) -> u128 {
+    position.as_nanos() / SLICE.as_nanos()
+}
+
+/// Start of the slice behind that of `position`. If newcomers joined the first slice, a chain of them could keep it first for ever.
+fn next_slice(position: Duration) -> Duration {
+    position + SLICE - Duration::from_nanos((position.as_nanos() % SLICE.as_nanos()) as u64)
+}
+
+#[cfg(test)]
+mod tests;
