@@ -7,6 +7,7 @@ mod clusters;
 mod filter;
 mod phrases;
 mod sample;
+mod shapes;
 mod tokens;
 
 pub use clusters::{Cluster, cluster};
@@ -48,7 +49,7 @@ impl Pattern {
 pub fn count(lines: &[SampledLine], step_ns: i64) -> Result<Vec<Pattern>> {
     let mut groups = BTreeMap::<_, Vec<&SampledLine>>::new();
     for line in lines {
-        groups.entry((line.stream.labels.get(SERVICE_LABEL), &line.level)).or_default().push(line);
+        groups.entry((line.stream.labels.get(SERVICE_LABEL), &*line.level)).or_default().push(line);
     }
     let mut weights = BTreeMap::<_, BTreeMap<i64, f64>>::new();
     for ((_, level), lines) in groups {
@@ -61,9 +62,9 @@ pub fn count(lines: &[SampledLine], step_ns: i64) -> Result<Vec<Pattern>> {
             }
         }
     }
-    let pattern = |((text, level), steps): ((String, &String), _)| Pattern {
+    let pattern = |((text, level), steps): ((String, &str), _)| Pattern {
         text,
-        level: level.clone(),
+        level: level.to_owned(),
         samples: rounded(steps),
     };
     let mut patterns: Vec<Pattern> = weights.into_iter().map(pattern).collect();

@@ -1,8 +1,9 @@
 //! Clustering of lines after Drain (He et al., "Drain: An Online Log Parsing Approach with Fixed Depth Tree", 2017).
 //!
-//! Lines are compared token by token if they have the same number of tokens and the same first one. Similar lines share a template,
+//! One line stands for all of its [shape](shapes). Lines are compared token by token if they have the same number of tokens and the same first one. Similar lines share a template,
 //! in which the tokens that differ are placeholders. [`phrases`] then separates the messages that have shared one.
 
+use super::shapes::{self, Shape};
 use super::tokens::{self, Token};
 use super::{LINE_BYTES_MAX, filter, phrases};
 use hashbrown::HashMap;
@@ -29,12 +30,12 @@ struct Template<'t> {
     tokens: Vec<Token<'t>>,
     /// Whether some line has a word without a digit at each token.
     has_word: Vec<bool>,
-    /// Positions of the lines.
+    /// Positions of the shapes of the lines.
     members: Vec<usize>,
 }
 
 impl<'t> Template<'t> {
-    /// The template of the line at position `at` alone.
+    /// The template of the shape at position `at` alone.
     fn new(tokens: Vec<Token<'t>>, at: usize) -> Self {
         Self {
             has_word: tokens.iter().map(|token| token.word.is_some()).collect(),
@@ -43,7 +44,7 @@ impl<'t> Template<'t> {
         }
     }
 
-    /// Adds the line at position `at`, which has as many tokens.
+    /// Adds the shape at position `at`, which has as many tokens.
     fn add(&mut self, tokens: Vec<Token<'t>>, at: usize) {
         for ((known, has_word), new) in self.tokens.iter_mut().zip(&mut self.has_word).zip(tokens) {
             *has_word |= new.word.is_some();
@@ -53,7 +54,7 @@ impl<'t> Template<'t> {
     }
 
     /// One template for each of the messages that this one has joined.
-    fn by_message(self, texts: &'t [Cow<'t, str>]) -> Vec<Self> {
+    fn by_message(self, shapes: &[Shape<'t>]) -> Vec<Self> {
         let has_several_words = |at: &usize| self.has_word[*at] && self.tokens[*at].word.is_none();
         let positions =
             phrases::near_positions(&Vec::from_iter((0..self.tokens.len()).filter(has_several_words)));
@@ -61,19 +62,22 @@ impl<'t> Template<'t> {
             return vec![self];
         }
         let mut columns = vec![Vec::with_capacity(self.members.len()); positions.len()];
-        for tokens in self.members.iter().map(|at| tokens::split(&texts[*at])) {
+        for tokens in self.members.iter().map(|at| tokens::split(shapes[*at].text)) {
             columns
                 .iter_mut()
                 .zip(&positions)
                 .for_each(|(column, position)| column.push(tokens[*position].word));
         }
-        let parts = phrases::separate(&positions, &columns, (0..self.members.len()).collect());
+        let line_counts = Vec::from_iter(self.members.iter().map(|at| shapes[*at].lines.len()));
+        let parts = phrases::separate(&positions, &columns, &line_counts);
         if parts.len() == 1 {
             return vec![self];
         }
         let template = |part: Vec<usize>| {
-            let mut lines =
-                part.into_iter().map(|line| self.members[line]).map(|at| (tokens::split(&texts[at]), at));
+            let mut lines = part
+                .into_iter()
+                .map(|line| self.members[line])
+                .map(|at| (tokens::split(shapes[at].text), at));
             let mut template = lines.next().map(|(tokens, at)| Self::new(tokens, at))?;
             lines.for_each(|(tokens, at)| template.add(tokens, at));
             Some(template)
@@ -102,14 +106,16 @@ pub fn cluster<'l, T>(
 /// for the rest, which makes the last token a placeholder.
 fn excerpt(line: &[u8]) -> Cow<'_, str> {
     let start = &line[..line.len().min(LINE_BYTES_MAX)];
-    let text = start.utf8_chunks().next().map_or("", |chunk| chunk.valid());
+    let text = str::from_utf8(start)
+        .unwrap_or_else(|_| start.utf8_chunks().next().map_or("", |chunk| chunk.valid()));
     if text.len() == line.len() { text.into() } else { format!("{text}0").into() }
 }
 
 fn members_by_pattern(texts: &[Cow<'_, str>]) -> BTreeMap<String, Vec<usize>> {
+    let shapes = shapes::group(texts.iter().map(|text| &**text));
     let mut leaves = HashMap::<(usize, Option<&str>), Vec<usize>>::new();
-    for (at, text) in texts.iter().enumerate() {
-        let tokens = tokens::split(text);
+    for (at, shape) in shapes.iter().enumerate() {
+        let tokens = tokens::split(shape.text);
         if let Some(first) = tokens.first() {
             leaves.entry((tokens.len(), first.word)).or_default().push(at);
         }
@@ -117,18 +123,23 @@ fn members_by_pattern(texts: &[Cow<'_, str>]) -> BTreeMap<String, Vec<usize>> {
     // A template takes many times the memory of its line, so only those of one leaf exist at a time.
     let templates = leaves.into_values().flat_map(|members| {
         let mut leaf = Vec::new();
-        members.into_iter().for_each(|at| add(&mut leaf, tokens::split(&texts[at]), at));
+        members.into_iter().for_each(|at| add(&mut leaf, tokens::split(shapes[at].text), at));
         leaf
     });
     let mut patterns = BTreeMap::<String, Vec<usize>>::new();
-    for Template { tokens, members, .. } in templates.flat_map(|one| one.by_message(texts)) {
-        let lines = members.iter().map(|at| &*texts[*at]).collect();
-        patterns.entry(filter::matching_all(&tokens::join(&tokens), lines)).or_default().extend(members);
+    for Template { tokens, members, .. } in templates.flat_map(|one| one.by_message(&shapes)) {
+        let (template, members) = (tokens::join(&tokens), members.iter().map(|at| &shapes[*at]));
+        let lines = members.clone().flat_map(|shape| &shape.lines);
+        let mut filter = filter::matching_all(&template, members.map(|shape| shape.text).collect());
+        if !filter.matches_shapes {
+            filter = filter::matching_all(&template, lines.clone().map(|at| &*texts[*at]).collect());
+        }
+        patterns.entry(filter.pattern).or_default().extend(lines);
     }
     patterns
 }
 
-/// Adds the line at position `at` to the most similar template of its leaf, or to a new one.
+/// Adds the shape at position `at` to the most similar template of its leaf, or to a new one.
 fn add<'t>(leaf: &mut Vec<Template<'t>>, tokens: Vec<Token<'t>>, at: usize) {
     let is_full = leaf.len() >= LEAF_TEMPLATES_MAX;
     let scored = leaf.iter_mut().map(|template| (similarity(&template.tokens, &tokens), template));

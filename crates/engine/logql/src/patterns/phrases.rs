@@ -17,7 +17,7 @@ const PHRASES_MAX: usize = 32;
 /// Maximum number of positions that are examined, which bounds the memory for their words.
 const POSITIONS_MAX: usize = 32;
 
-/// The word of each line at one position; `None` for a word with a digit.
+/// The word of each shape of lines at one position; `None` for a word with a digit.
 type Column<'t> = Vec<Option<&'t str>>;
 
 /// Keeps the `positions` that are near enough to another one to have a phrase.
@@ -27,36 +27,41 @@ pub fn near_positions(positions: &[usize]) -> Vec<usize> {
     positions.iter().copied().filter(is_near).take(POSITIONS_MAX).collect()
 }
 
-/// Divides `lines` by their phrases, until no part has any. `columns` has the words at each of the sorted `positions`, and `lines` are indices into
-/// each column.
-pub fn separate(positions: &[usize], columns: &[Column<'_>], lines: Vec<usize>) -> Vec<Vec<usize>> {
+/// Divides shapes of lines by their phrases, until no part has any. `columns` has the words at each of the sorted `positions`, and
+/// `line_counts` the number of lines of each shape. A part consists of indices into these.
+pub fn separate(positions: &[usize], columns: &[Column<'_>], line_counts: &[usize]) -> Vec<Vec<usize>> {
     let mut pairs = Vec::new();
     for (first, position) in positions.iter().enumerate() {
         let seconds =
             (first + 1..positions.len()).filter(|second| positions[*second] - position <= DISTANCE_MAX);
         pairs.extend(seconds.map(|second| (&columns[first], &columns[second])));
     }
-    // Each pair is tried once, so the time is linear in the lines.
-    pairs.into_iter().fold(vec![lines], |parts, (first, second)| {
-        parts.into_iter().flat_map(|lines| by_phrase(first, second, lines)).collect()
+    // Each pair is tried once, so the time is linear in the shapes.
+    pairs.into_iter().fold(vec![(0..line_counts.len()).collect()], |parts, (first, second)| {
+        parts.into_iter().flat_map(|shapes| by_phrase([first, second], line_counts, shapes)).collect()
     })
 }
 
-/// The lines of each phrase in two columns, and then all others. No part is empty.
-fn by_phrase(first: &Column<'_>, second: &Column<'_>, lines: Vec<usize>) -> Vec<Vec<usize>> {
+/// The shapes of each phrase in two columns, and then all others. No part is empty.
+fn by_phrase(
+    [first, second]: [&Column<'_>; 2],
+    line_counts: &[usize],
+    shapes: Vec<usize>,
+) -> Vec<Vec<usize>> {
     let (mut firsts, mut seconds) = (HashMap::<_, usize>::new(), HashMap::<_, usize>::new());
     let mut by_words = HashMap::<_, Vec<usize>>::new();
-    for line in &lines {
-        *firsts.entry(first[*line]).or_default() += 1;
-        *seconds.entry(second[*line]).or_default() += 1;
-        by_words.entry((first[*line], second[*line])).or_default().push(*line);
+    for shape in shapes.iter().copied() {
+        *firsts.entry(first[shape]).or_default() += line_counts[shape];
+        *seconds.entry(second[shape]).or_default() += line_counts[shape];
+        by_words.entry((first[shape], second[shape])).or_default().push(shape);
     }
     let (phrases, others): (Vec<_>, Vec<_>) = by_words.into_iter().partition(|((a, b), own)| {
-        let are_together = 100 * own.len() >= TOGETHER_PERCENT_MIN * firsts[a].max(seconds[b]);
-        a.is_some() && b.is_some() && own.len() >= LINES_MIN && are_together
+        let lines: usize = own.iter().map(|shape| line_counts[*shape]).sum();
+        let are_together = 100 * lines >= TOGETHER_PERCENT_MIN * firsts[a].max(seconds[b]);
+        a.is_some() && b.is_some() && lines >= LINES_MIN && are_together
     });
     if !(1..=PHRASES_MAX).contains(&phrases.len()) {
-        return vec![lines];
+        return vec![shapes];
     }
     let rest = others.into_iter().flat_map(|(_, own)| own).collect();
     phrases.into_iter().map(|(_, own)| own).chain([rest]).filter(|part| !part.is_empty()).collect()

@@ -13,6 +13,7 @@ use model::{Run, Select, Selection, Stream, StreamStats, TimeRange};
 use parking_lot::Mutex;
 use probes::{PROBE_BYTES, Probes};
 use reservoir::Reservoir;
+use std::borrow::Cow;
 use std::sync::Arc;
 
 /// Bytes for each allowed probe up to which all lines are read. Probes would decode about as many pages.
@@ -45,7 +46,7 @@ pub struct SampledLine {
     /// Time at which the line counts, in Unix nanoseconds: its own, or one of the lines that it stands for.
     pub ts_ns: i64,
     /// Detected level; empty if unknown.
-    pub level: String,
+    pub level: Cow<'static, str>,
     /// Text. One that is longer than [`super::LINE_BYTES_MAX`] is cut one byte after that.
     pub text: Vec<u8>,
     /// Bytes of the whole text and of the metadata.
@@ -134,6 +135,7 @@ impl Reader<'_> {
     }
 
     async fn read_probes(self, selections: &[Selection], probes: Probes) -> Result<Sample> {
+        self.reservoir.lock().expect_parts(probes.list.len());
         let mut reads = Vec::new();
         for (at, probe) in probes.list.iter().enumerate() {
             reads.push(self.read(probe.narrow(&selections[probe.selection]), PROBE_BYTES_MAX, move |_| at));
@@ -142,13 +144,13 @@ impl Reader<'_> {
         let parallel = (memory_bytes / PROBE_MEMORY_BYTES).clamp(PARALLEL_PROBES.0, PARALLEL_PROBES.1);
         let amounts: Vec<Amount> =
             futures_util::stream::iter(reads).buffered(parallel as usize).try_collect().await?;
-        let scale = move |at: usize, hash: u64, line: &mut SampledLine| {
+        let scale = move |at: usize, fraction: f64, line: &mut SampledLine| {
             let (probe, Amount { rows, bytes }) = (&probes.list[at], amounts[at]);
             // The index also counts deleted lines and duplicates. Dividing by the count of the index, and not by the number of
             // lines that were read, leaves them out of the estimate.
             let covered_rows = if bytes > PROBE_BYTES_MAX { rows as f64 } else { probe.indexed_rows };
             line.weight *= probe.represented_rows() / covered_rows.max(1.0);
-            line.ts_ns = probes.represented_time_ns(probe, line.ts_ns, hash);
+            line.ts_ns = probes.represented_time_ns(probe, line.ts_ns, fraction);
         };
         let reservoir = self.reservoir;
         let sample = self.pool.run(move || reservoir.lock().take(scale)).await??;

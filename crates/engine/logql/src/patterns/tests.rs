@@ -210,9 +210,43 @@ fn similar_lines() -> impl Strategy<Value = Vec<Vec<u8>>> {
     )
 }
 
+/// Lines with one shape, whose words with a digit begin or end like other words.
+fn lines_of_one_shape() -> impl Strategy<Value = Vec<Vec<u8>>> {
+    let part = prop::sample::select(vec!["N", "N", " ", " ", " a", "a", "(", "<a>", "é", "\u{2003}"]);
+    let values = prop::collection::vec(prop::sample::select(vec!["7", "a7", "7a", "b7"]), 8);
+    (prop::collection::vec(part, 1..8), prop::collection::vec(values, 2..5)).prop_map(|(parts, lines)| {
+        let line = |values: Vec<&str>| {
+            let texts = parts.iter().zip(values).map(|(part, value)| part.replace('N', value));
+            texts.collect::<String>().into_bytes()
+        };
+        lines.into_iter().map(line).collect()
+    })
+}
+
+#[test]
+fn a_word_with_a_digit_may_hide_a_literal_in_one_line_of_a_shape() {
+    assert_eq!(pattern_texts(&["x 1<a>b", "x a1<a>b"]), ["x <_>b"]);
+    assert_eq!(pattern_texts(&["x 1<a>b", "x b1<a>b"]), ["x <_>"]);
+}
+
 proptest! {
     #[test]
-    fn each_line_is_in_one_cluster_whose_pattern_matches_it_as_a_filter(texts in similar_lines()) {
+    fn lines_have_one_shape_if_they_differ_in_values_and_only_if_they_have_the_same_tokens(
+        of_one_shape in lines_of_one_shape(),
+        similar in similar_lines(),
+    ) {
+        let texts = Vec::from_iter(of_one_shape.iter().chain(&similar).map(|line| String::from_utf8_lossy(line)));
+        let shapes = shapes::group(texts.iter().map(|text| &**text));
+        prop_assert!(shapes[0].lines.len() >= of_one_shape.len());
+        for shapes::Shape { text, lines } in shapes {
+            prop_assert!(lines.iter().all(|line| tokens::split(&texts[*line]) == tokens::split(text)), "{text:?}");
+        }
+    }
+
+    #[test]
+    fn each_line_is_in_one_cluster_whose_pattern_matches_it_as_a_filter(
+        texts in prop_oneof![similar_lines(), lines_of_one_shape()],
+    ) {
         let lines: Vec<Line<'_>> = (0..).zip(texts).map(|(ts_ns, text)| (ts_ns, "info", text)).collect();
         let store = MemoryStore::new();
         push(&store, &[("app", "a")], &lines);

@@ -5,6 +5,29 @@ pub const PLACEHOLDER: &str = "<_>";
 /// Maximum number of tokens of a line. The last one holds the rest of the line. A field of JSON has about eight.
 const TOKENS_MAX: usize = 300;
 
+/// Punctuation marks that are tokens of their own.
+const MARKS: &[u8] = b"=,;()[]{}\"'|<>";
+
+/// For each byte whether it is a visible ASCII character other than a mark.
+const WORD_BYTES: [bool; 256] = {
+    let (mut bytes, mut at) = ([false; 256], 0);
+    while at < bytes.len() {
+        bytes[at] = (at as u8).is_ascii_graphic();
+        at += 1;
+    }
+    at = 0;
+    while at < MARKS.len() {
+        bytes[MARKS[at] as usize] = false;
+        at += 1;
+    }
+    bytes
+};
+
+/// Whether `byte` is an ASCII character that continues a word. Other characters may do so too.
+pub fn is_word_byte(byte: u8) -> bool {
+    WORD_BYTES[usize::from(byte)]
+}
+
 /// A word or a single punctuation mark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Token<'t> {
@@ -33,12 +56,11 @@ impl<'t> Token<'t> {
 
 /// Splits a line into tokens.
 pub fn split(text: &str) -> Vec<Token<'_>> {
-    let mut tokens = Vec::with_capacity(16);
+    let mut tokens = Vec::with_capacity((text.len() / 4).min(TOKENS_MAX));
     let mut start = 0;
     let mut in_word = false;
     for (at, c) in text.char_indices() {
-        let is_mark =
-            matches!(c, '=' | ',' | ';' | '(' | ')' | '[' | ']' | '{' | '}' | '"' | '\'' | '|' | '<' | '>');
+        let is_mark = c.is_ascii_graphic() && !is_word_byte(c as u8);
         if c.is_whitespace() || is_mark {
             if in_word {
                 tokens.push(Token::new(&text[start..at]));

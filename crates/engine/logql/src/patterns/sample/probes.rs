@@ -10,7 +10,6 @@ use base::{Lease, Result};
 use model::{MatchOp, Matcher, Selection, StreamStats, TimeRange};
 use std::collections::BTreeSet;
 use std::ops::Range;
-use xxhash_rust::xxh3::xxh3_64;
 
 /// Most bytes that a probe is planned to read. A run in a block has fewer; larger ones, and those that others overlap, are read in part.
 pub const PROBE_BYTES: u64 = 4 << 20;
@@ -103,11 +102,10 @@ impl Probes {
         Ok(Self { list, runs, _lease: lease })
     }
 
-    /// Time at which a line of `probe` counts. The lines are spread over all runs that the probe stands for, by their `hash`, so that
+    /// Time at which a line of `probe` counts. The lines are spread over all runs that the probe stands for, by their `fraction`, so that
     /// counts over time follow the index and have no peak at each probe.
-    pub fn represented_time_ns(&self, probe: &Probe, ts_ns: i64, hash: u64) -> i64 {
-        // The reservoir keeps the least hashes, so they are hashed again.
-        let number = point(&probe.rows, xxh3_64(&hash.to_le_bytes()) as f64 / u64::MAX as f64);
+    pub fn represented_time_ns(&self, probe: &Probe, ts_ns: i64, fraction: f64) -> i64 {
+        let number = point(&probe.rows, fraction);
         let at = position_of(&self.runs, number);
         let is_read = at == probe.run && self.runs[at].range == probe.range;
         if is_read { ts_ns } else { self.runs[at].time_ns(number) }

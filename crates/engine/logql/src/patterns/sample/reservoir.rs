@@ -6,17 +6,20 @@
 use super::{Sample, SampledLine};
 use crate::patterns::LINE_BYTES_MAX;
 use base::{ByteBudget, Lease, Result};
-use model::{DETECTED_LEVEL, Run};
-use std::collections::BTreeMap;
+use model::{DETECTED_LEVEL, RowRef, Run};
+use std::cmp::Ordering;
+use std::collections::{BTreeMap, BinaryHeap};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// Levels with strata of their own. Senders can name any level, so all others share one.
 const LEVELS: [&str; 7] = ["trace", "debug", "info", "warn", "error", "critical", "fatal"];
 
+/// A part of the sample, and a position in [`LEVELS`].
+type StratumKey = (usize, Option<usize>);
+
 /// Lines by stratum, with the lease on their memory.
 pub struct Reservoir {
-    /// Strata by part and by position in [`LEVELS`].
-    strata: BTreeMap<(usize, Option<usize>), Stratum>,
+    strata: BTreeMap<StratumKey, Stratum>,
     lines: usize,
     lines_max: usize,
     /// Maximum number of lines of a stratum: the largest number with which all strata together fit.
@@ -30,9 +33,34 @@ pub struct Reservoir {
 struct Stratum {
     /// Number of lines that were offered.
     seen: u64,
-    /// Kept lines by hash.
-    lines: BTreeMap<u64, SampledLine>,
+    lines: BinaryHeap<KeptLine>,
 }
+
+/// A line that is ordered by its hash.
+struct KeptLine {
+    hash: u64,
+    line: SampledLine,
+}
+
+impl Ord for KeptLine {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.hash.cmp(&other.hash)
+    }
+}
+
+impl PartialOrd for KeptLine {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl PartialEq for KeptLine {
+    fn eq(&self, other: &Self) -> bool {
+        self.hash == other.hash
+    }
+}
+
+impl Eq for KeptLine {}
 
 impl Reservoir {
     /// Creates a reservoir for at most `lines_max` lines.
@@ -48,32 +76,37 @@ impl Reservoir {
         })
     }
 
+    /// Keeps at most twice an equal share of the lines in each of this many `parts`. Otherwise the first parts would fill the
+    /// reservoir with copies that the later ones displace.
+    pub fn expect_parts(&mut self, parts: usize) {
+        self.stratum_lines_max = self.stratum_lines_max.min(2 * self.lines_max / parts.max(1));
+    }
+
     /// Offers the lines of `run`. `part_at` gives the part of the sample for the time of a line.
     pub fn add(&mut self, run: &Run, part_at: impl Fn(i64) -> usize) -> Result<()> {
-        let stream_hash = xxh3_64(run.stream.labels.bytes());
-        for row in run.rows.rows() {
-            let level = row.metadata.get(DETECTED_LEVEL).unwrap_or_default();
-            let key = (part_at(row.ts_ns), LEVELS.iter().position(|known| *known == level));
+        let rows = run.rows.as_ref();
+        for (key, mut offered) in hashes_by_stratum(run, part_at) {
             let stratum = self.strata.entry(key).or_default();
-            stratum.seen += 1;
-            let seed = xxh3_64_with_seed(row.metadata.bytes(), stream_hash ^ row.ts_ns as u64);
-            let hash = xxh3_64_with_seed(row.body, seed);
-            let is_full = stratum.lines.len() >= self.stratum_lines_max;
-            if is_full && stratum.lines.last_key_value().is_none_or(|(greatest, _)| hash >= *greatest) {
-                continue;
+            stratum.seen += offered.len() as u64;
+            // Most lines that would be replaced at once are not copied.
+            if offered.len() > self.stratum_lines_max {
+                offered.select_nth_unstable(self.stratum_lines_max);
+                offered.truncate(self.stratum_lines_max);
             }
-            let line = SampledLine {
-                stream: run.stream.clone(),
-                ts_ns: row.ts_ns,
-                level: level.to_owned(),
-                text: row.body[..row.body.len().min(LINE_BYTES_MAX + 1)].to_vec(),
-                bytes: row.body.len() as u64 + row.metadata.pair_bytes(),
-                weight: 1.0,
-            };
-            self.held_bytes += held_bytes(&line);
-            match stratum.insert(hash, line, self.stratum_lines_max) {
-                Some(removed) => self.held_bytes -= held_bytes(&removed),
-                None => self.count_new_line(),
+            for (hash, at) in offered {
+                let lines = &mut self.strata.entry(key).or_default().lines;
+                let is_full = lines.len() >= self.stratum_lines_max;
+                if is_full && lines.peek().is_none_or(|greatest| hash >= greatest.hash) {
+                    continue;
+                }
+                let line = sampled_line(run, rows.row(at), key.1);
+                self.held_bytes += held_bytes(&line);
+                let removed = if is_full { lines.pop() } else { None };
+                lines.push(KeptLine { hash, line });
+                match removed {
+                    Some(removed) => self.held_bytes -= held_bytes(&removed.line),
+                    None => self.count_new_line(),
+                }
             }
         }
         self.lease.resize(self.held_bytes)
@@ -87,39 +120,71 @@ impl Reservoir {
         }
         let largest = self.strata.values().map(|stratum| stratum.lines.len()).max().unwrap_or(0);
         self.stratum_lines_max = largest.saturating_sub(1);
-        let largest = self.strata.values_mut().filter(|stratum| stratum.lines.len() == largest);
-        for (_, removed) in largest.filter_map(|stratum| stratum.lines.pop_last()) {
+        for Stratum { lines, .. } in self.strata.values_mut().filter(|stratum| stratum.lines.len() == largest)
+        {
             self.lines -= 1;
-            self.held_bytes -= held_bytes(&removed);
+            self.held_bytes -= lines.pop().map_or(0, |removed| held_bytes(&removed.line));
+            if lines.capacity() > 2 * largest {
+                lines.shrink_to_fit();
+            }
         }
     }
 
-    /// Takes the lines out, weighted by the lines that their stratum has seen. `adjust` gets each one with its part and its hash.
-    pub fn take(&mut self, adjust: impl Fn(usize, u64, &mut SampledLine)) -> Result<Sample> {
-        let (mut lines, mut is_complete) = (Vec::with_capacity(self.lines), true);
+    /// Takes the lines out, weighted by the lines that their stratum has seen. `adjust` gets each one with its part and a
+    /// random fraction. The fractions of a stratum are spread evenly from 0 to 1.
+    pub fn take(&mut self, adjust: impl Fn(usize, f64, &mut SampledLine)) -> Result<Sample> {
+        let (mut kept, mut is_complete) = (Vec::with_capacity(self.lines), true);
         for ((part, _), stratum) in std::mem::take(&mut self.strata) {
             is_complete &= stratum.seen == stratum.lines.len() as u64;
-            let weight = stratum.seen as f64 / stratum.lines.len() as f64;
-            for (hash, mut line) in stratum.lines {
-                line.weight = weight;
-                adjust(part, hash, &mut line);
-                lines.push(line);
+            let count = stratum.lines.len() as f64;
+            for (rank, KeptLine { hash, mut line }) in stratum.lines.into_sorted_vec().into_iter().enumerate()
+            {
+                line.weight = stratum.seen as f64 / count;
+                // The least hashes are kept, so only their lower bits are random.
+                let offset = f64::from(hash as u16) / f64::from(1 << u16::BITS);
+                adjust(part, (rank as f64 + offset) / count, &mut line);
+                kept.push(KeptLine { hash, line });
             }
         }
-        lines.sort_by(|a, b| (a.ts_ns, &a.text).cmp(&(b.ts_ns, &b.text)));
+        kept.sort_by_cached_key(|kept| (kept.line.ts_ns, kept.hash));
+        let lines = kept.into_iter().map(|kept| kept.line).collect();
         Ok(Sample { lines, is_complete, memory: std::mem::replace(&mut self.lease, self.memory.lease(0)?) })
     }
 }
 
-impl Stratum {
-    /// Adds a line, and returns the one that it replaces.
-    fn insert(&mut self, hash: u64, line: SampledLine, lines_max: usize) -> Option<SampledLine> {
-        let equal = self.lines.insert(hash, line);
-        if self.lines.len() > lines_max { self.lines.pop_last().map(|(_, line)| line) } else { equal }
+/// The hash and the position of each row of `run`.
+fn hashes_by_stratum(run: &Run, part_at: impl Fn(i64) -> usize) -> BTreeMap<StratumKey, Vec<(u64, usize)>> {
+    let stream_hash = xxh3_64(run.stream.labels.bytes());
+    let mut strata = BTreeMap::<_, Vec<_>>::new();
+    // Neighbours mostly have the same metadata, whose level and hash are then known.
+    let (mut metadata, mut level, mut metadata_hash) = (None, None, 0);
+    for (at, row) in run.rows.rows().enumerate() {
+        if metadata.replace(row.metadata.bytes()) != Some(row.metadata.bytes()) {
+            let name = row.metadata.get(DETECTED_LEVEL).unwrap_or_default();
+            level = LEVELS.iter().position(|known| *known == name);
+            metadata_hash = xxh3_64_with_seed(row.metadata.bytes(), stream_hash);
+        }
+        // A seed would make the hash of a long text much slower.
+        let hash = xxh3_64_with_seed(&xxh3_64(row.body).to_le_bytes(), metadata_hash ^ row.ts_ns as u64);
+        strata.entry((part_at(row.ts_ns), level)).or_default().push((hash, at));
+    }
+    strata
+}
+
+/// A copy of `row` of `run`. `level` is its position in [`LEVELS`].
+fn sampled_line(run: &Run, row: RowRef<'_>, level: Option<usize>) -> SampledLine {
+    let other_level = || row.metadata.get(DETECTED_LEVEL).unwrap_or_default().to_owned().into();
+    SampledLine {
+        stream: run.stream.clone(),
+        ts_ns: row.ts_ns,
+        level: level.map_or_else(other_level, |level| LEVELS[level].into()),
+        text: row.body[..row.body.len().min(LINE_BYTES_MAX + 1)].to_vec(),
+        bytes: row.body.len() as u64 + row.metadata.pair_bytes(),
+        weight: 1.0,
     }
 }
 
-/// Bytes of a line in a map whose nodes are half full.
+/// Bytes of a line in a heap that is half full.
 fn held_bytes(line: &SampledLine) -> u64 {
-    (2 * size_of::<(u64, SampledLine)>() + line.level.len() + line.text.len()) as u64
+    (2 * size_of::<KeptLine>() + line.level.len() + line.text.len()) as u64
 }

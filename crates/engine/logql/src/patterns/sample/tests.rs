@@ -99,7 +99,7 @@ fn probes_estimate_the_lines_of_all_streams_and_times() {
     for (ts_ns, lines) in patterns.iter().flat_map(|pattern| &pattern.samples) {
         hours[(ts_ns / HOUR_NS) as usize] += lines;
     }
-    hours.into_iter().for_each(|lines| assert_near(lines, WEEK_ROWS / (7 * 24), 60));
+    hours.into_iter().for_each(|lines| assert_near(lines, WEEK_ROWS / (7 * 24), 40));
 }
 
 #[test]

@@ -1,0 +1,59 @@
+//! Merges lines that are equal apart from their numbers and ids, so that only one of them is split into tokens and clustered.
+//!
+//! The *shape* of a line is its text with a `0` for each run of [word bytes](is_word_byte) that has a digit. Such a run lies within a
+//! token that becomes a placeholder anyway, so lines of one shape have the same tokens.
+
+use super::tokens::is_word_byte;
+use hashbrown::HashMap;
+use xxhash_rust::xxh3::xxh3_128;
+
+/// Lines with one shape.
+pub struct Shape<'t> {
+    /// Text of the first line.
+    pub text: &'t str,
+    /// Positions of all lines, ascending.
+    pub lines: Vec<usize>,
+}
+
+/// Groups `texts` by their shapes, in the order of their first lines.
+pub fn group<'t>(texts: impl Iterator<Item = &'t str>) -> Vec<Shape<'t>> {
+    let (mut shapes, mut by_hash, mut shape) = (Vec::new(), HashMap::new(), Vec::new());
+    for (line, text) in texts.enumerate() {
+        write_shape(text.as_bytes(), &mut shape);
+        let at = *by_hash.entry(xxh3_128(&shape)).or_insert_with(|| {
+            shapes.push(Shape { text, lines: Vec::new() });
+            shapes.len() - 1
+        });
+        shapes[at].lines.push(line);
+    }
+    shapes
+}
+
+/// Replaces `shape` by that of `text`.
+fn write_shape(mut text: &[u8], shape: &mut Vec<u8>) {
+    shape.clear();
+    while let Some(digit) = first_digit(text) {
+        let (before, from_digit) = text.split_at(digit);
+        let start = before.iter().rposition(|byte| !is_word_byte(*byte)).map_or(0, |at| at + 1);
+        shape.extend_from_slice(&before[..start]);
+        shape.push(b'0');
+        text = &from_digit
+            [from_digit.iter().position(|byte| !is_word_byte(*byte)).unwrap_or(from_digit.len())..];
+    }
+    shape.extend_from_slice(text);
+}
+
+/// Position of the first ASCII digit. Tests eight bytes at once.
+fn first_digit(text: &[u8]) -> Option<usize> {
+    const ONES: u64 = u64::MAX / 0xff;
+    let (words, rest) = text.as_chunks::<8>();
+    for (at, word) in words.iter().enumerate() {
+        // Digits become 0 to 9. The sum sets the upper bit of each greater byte, and carries into no other.
+        let word = u64::from_le_bytes(*word) ^ (ONES * u64::from(b'0'));
+        let digits = !(((word & (ONES * 0x7f)) + ONES * (0x80 - 10)) | word) & (ONES * 0x80);
+        if digits != 0 {
+            return Some(8 * at + digits.trailing_zeros() as usize / 8);
+        }
+    }
+    rest.iter().position(u8::is_ascii_digit).map(|at| 8 * words.len() + at)
+}
