@@ -77,6 +77,8 @@ pub struct PreparedRegex {
     pub lowercase_texts: Option<Vec<Vec<u8>>>,
     /// Whether a text matches as soon as a part of it does: the expression has no anchors and no word boundaries.
     pub is_unanchored: bool,
+    /// Letters with which each match begins, so that the text in front of them does not matter.
+    pub first_word: Option<Vec<u8>>,
 }
 
 impl PreparedRegex {
@@ -86,6 +88,7 @@ impl PreparedRegex {
             literals: Literals::new(regex),
             lowercase_texts: literals::lowercase_texts(regex),
             is_unanchored: literals::is_unanchored(regex),
+            first_word: literals::first_word(regex),
         }
     }
 

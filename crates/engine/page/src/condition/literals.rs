@@ -123,6 +123,14 @@ pub fn is_unanchored(regex: &GoRegex) -> bool {
     parse(regex).is_some_and(|hir| hir.properties().look_set().is_empty())
 }
 
+/// The ASCII letters with which each match begins. `None` if there are none, or if matches depend on the text around them.
+pub fn first_word(regex: &GoRegex) -> Option<Vec<u8>> {
+    let hir = parse(regex).filter(|hir| hir.properties().look_set().is_empty())?;
+    let prefixes = Extractor::new().extract(&hir);
+    let letters = prefixes.longest_common_prefix()?.iter().copied().take_while(u8::is_ascii_alphabetic);
+    Some(Vec::from_iter(letters)).filter(|word| !word.is_empty())
+}
+
 /// Texts in lower case of which each match contains at least one in some case: the longest piece of each alternative. `None`
 /// if they are too short or too many.
 pub fn lowercase_texts(regex: &GoRegex) -> Option<Vec<Vec<u8>>> {

@@ -19,6 +19,7 @@ mod expression;
 mod lowercase;
 mod row_matcher;
 mod table_search;
+mod tails;
 mod values;
 
 use super::read::Reader;

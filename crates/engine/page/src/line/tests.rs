@@ -183,6 +183,18 @@ fn certain_matches_lie_in_literals_and_dictionaries() {
     assert_eq!(count_matches(b"warn"), 0);
 }
 
+#[test]
+fn a_tail_begins_with_the_literal_or_the_value_that_has_its_word() {
+    let state = |n: usize| ["held", "free"][n % 2];
+    let lines =
+        Vec::from_iter((0..300).map(|n| format!("{n} lock {n} state={} for {n} ms", state(n)).into_bytes()));
+    let sections = encode_sections(&lines).unwrap();
+    let tail = |word: &[u8]| with_reader(&sections, |reader| reader.rebuild_tails(&[42], word).unwrap());
+    assert_eq!(tail(b"lock").unwrap().0, b" lock 42 state=held for 42 ms");
+    assert_eq!(tail(b"held").unwrap().0, b"held for 42 ms");
+    assert_eq!(tail(b"face"), None, "an id could hold this word");
+}
+
 /// Words of any shape with different separators.
 fn any_words() -> impl Strategy<Value = String> {
     let word =
@@ -216,6 +228,28 @@ proptest! {
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(300))]
+
+    #[test]
+    fn tails_have_all_occurrences_of_their_word(
+        distinct in prop::collection::vec(prop_oneof![any_words(), any_line()], 1..20),
+        (repeats, step, choice) in (1usize..12, 1usize..4, any::<prop::sample::Index>()),
+    ) {
+        let numbered = |n: usize| distinct.iter().map(move |line| format!("{} {line}", n * 37).into_bytes());
+        let lines: Vec<Vec<u8>> = (0..repeats).flat_map(numbered).collect();
+        let words = distinct.iter().flat_map(|line| line.split(|c: char| !c.is_ascii_alphabetic()));
+        let word = choice.get(&Vec::from_iter(words)).as_bytes();
+        let rows = Vec::from_iter((0..lines.len() as u32).step_by(step));
+        let Some(sections) = encode_sections(&lines) else { return Ok(()) };
+        let Some((bytes, ends)) = with_reader(&sections, |reader| reader.rebuild_tails(&rows, word).unwrap()) else {
+            return Ok(());
+        };
+        let mut start = 0;
+        for (row, end) in rows.iter().zip(ends) {
+            let (line, tail) = (&lines[*row as usize], &bytes[std::mem::replace(&mut start, end as usize)..end as usize]);
+            let first = memchr::memmem::find(line, word).unwrap_or(line.len());
+            prop_assert!(line.ends_with(tail) && tail.len() >= line.len() - first, "{:?}", tail);
+        }
+    }
 
     #[test]
     fn lines_are_restored(lines in prop::collection::vec(any_line(), 1..200)) {

@@ -332,6 +332,28 @@ impl<'b> BodyReader<'b> {
         }
     }
 
+    /// Those of `rows` for which `condition` does not hold, if the ends of their lines can tell.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`].
+    pub fn failing_by_tails(&self, condition: &TextCondition, rows: &Bitmap) -> Result<Option<Bitmap>> {
+        let [TextPattern::Regex(PreparedRegex { regex, first_word: Some(word), .. })] =
+            &condition.patterns[..]
+        else {
+            return Ok(None);
+        };
+        let Some(lines) = self.lines() else { return Ok(None) };
+        let positions: Vec<u32> = rows.iter(0..self.body_ends.rows()).map(|row| row as u32).collect();
+        let Some((bytes, ends)) = lines.rebuild_tails(&positions, word)? else { return Ok(None) };
+        let (tails, mut failing) = (TextBlock { bytes: &bytes, ends: &ends }, rows.to_empty());
+        for (at, row) in positions.into_iter().enumerate() {
+            if regex.is_match(tails.row(at)) == condition.negated {
+                failing.insert(row as usize);
+            }
+        }
+        Ok(Some(failing))
+    }
+
     /// Removes from `matching` the rows for which `condition` does not hold. All rows of `matching` must be in `ranges`, and
     /// their bodies must have been read.
     pub fn filter_by_text(&self, condition: &TextCondition, ranges: &[Range<usize>], matching: &mut Bitmap) {

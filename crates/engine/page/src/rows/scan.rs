@@ -400,6 +400,13 @@ fn test_undecided(
     if needed.is_empty() {
         return Ok(());
     }
+    let mut open = conditions.iter().filter(|(_, undecided)| !rows_to_test(undecided, matching).is_empty());
+    if let (false, Some((condition, _)), None) = (reads_results, open.next(), open.next())
+        && let Some(failing) = bodies.failing_by_tails(condition, &needed)?
+    {
+        matching.subtract(&failing);
+        return Ok(());
+    }
     bodies.load(if reads_results { matching } else { &needed }, false)?;
     for (condition, undecided) in conditions {
         let tested = rows_to_test(undecided, matching);

@@ -95,13 +95,19 @@ impl Assembler {
 
     /// Like [`Assembler::new`], but templates for which `is_used` is false have no steps.
     pub fn of_templates(table: &Table, literals: &Bytes, is_used: impl Fn(usize) -> bool) -> Self {
+        Self::of_tails(table, literals, |template| is_used(template).then_some(0))
+    }
+
+    /// Assembler for the texts of `table` from the `first_part` of their template on. Literal `n` is part `2n`, and slot `n` is
+    /// part `2n + 1`. Templates without a first part have no steps.
+    pub fn of_tails(table: &Table, literals: &Bytes, first_part: impl Fn(usize) -> Option<usize>) -> Self {
         let mut assembler = Self::default();
         for template in 0..table.templates.len() {
-            if !is_used(template) {
+            let Some(first_part) = first_part(template) else {
                 assembler.step_ends.push(assembler.steps.len() as u32);
                 assembler.literal_bytes.push(0);
                 continue;
-            }
+            };
             let slots = table.templates.slots(template).iter();
             let values = slots.map(|column| match table.columns.get(*column as usize) {
                 Some(Column { encoding: ColumnEncoding::Constant(value), .. }) => {
@@ -111,7 +117,7 @@ impl Assembler {
             });
             let spans = table.templates.literals(template).iter();
             let literals = spans.map(|span| TemplatePart::Literal(span.bytes_in(literals)));
-            assembler.push(alternate(literals, values));
+            assembler.push(alternate(literals, values).skip(first_part));
         }
         assembler.finish();
         assembler
