@@ -12,7 +12,7 @@
 //! | `fields` | lines with only the fields that a query reads |
 //! | `layout` | stored layout, which the others share |
 //!
-//! `search` and `fields` build on `read`. Otherwise the modules use only `layout`.
+//! `search` and `fields` build on `read`, and `write` asks `fields` for the bounds of numbers. Otherwise the modules use only `layout`.
 
 mod fields;
 mod layout;
@@ -20,7 +20,7 @@ mod read;
 mod search;
 mod write;
 
-pub use fields::{FieldTester, ProjectedLines, RangeFilter};
+pub use fields::{FieldBounds, FieldTester, ProjectedLines, RangeFilter};
 #[cfg(test)]
 pub use layout::reference::TimeFormat;
 pub use layout::streams::{ALPHABETS_TAG, is_section, long_stream_index};

@@ -5,6 +5,7 @@ use crate::codec::DECODED_BYTES_MAX;
 use crate::condition::Filters;
 use crate::counts::{CountQuery, CountTable};
 use crate::filter::Filter;
+use crate::line::FieldBounds;
 use crate::rows::{self, PAGE_ROWS_MAX, RunSelection, RunSummary};
 use crate::scan_request::ScanRequest;
 use crate::section::{self, PageBody, Section, Tag};
@@ -65,6 +66,8 @@ pub struct Page {
     pub(crate) sections: Vec<Section>,
     /// Present in pages of the kind [`PageKind::SummarizedSpans`], whose filter has no trace ids.
     pub(crate) summary: Option<Box<PageSummary>>,
+    /// Bounds of the numeric fields of log lines, which the directory stores behind its last entry.
+    pub(crate) bounds: FieldBounds,
 }
 
 impl Page {
@@ -106,7 +109,8 @@ impl Page {
     /// Bytes on the heap that the entry holds, for caches.
     pub fn held_bytes(&self) -> usize {
         let summary = self.summary.as_deref().map_or(0, PageSummary::held_bytes);
-        size_of_val(self.run_rows.as_slice()) + size_of_val(self.sections.as_slice()) + summary
+        let bounds = self.bounds.bytes().len();
+        size_of_val(self.run_rows.as_slice()) + size_of_val(self.sections.as_slice()) + summary + bounds
     }
 
     /// Stored length of the body in bytes.
@@ -152,6 +156,7 @@ impl Page {
     /// Whether the directory entry permits that a row matches `request`.
     pub fn entry_may_match(&self, request: &ScanRequest) -> bool {
         self.summary.as_ref().is_none_or(|summary| summary.may_match(request))
+            && !request.range_filters().iter().any(|filter| self.bounds.rule_out(filter))
     }
 
     /// Whether [`Page::may_match`] can tell more about `request` than the directory entry.
@@ -381,7 +386,8 @@ impl Page {
         }
         let sections = section::take_sections(input)?;
         let summary = (kind == PageKind::SummarizedSpans).then(|| PageSummary::take(input).map(Box::new));
-        let page = Self { kind, run_rows, sections, summary: summary.transpose()? };
+        let page =
+            Self { kind, run_rows, sections, summary: summary.transpose()?, bounds: FieldBounds::default() };
         page.check()?;
         Ok(page)
     }

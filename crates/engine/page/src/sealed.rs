@@ -70,6 +70,7 @@ fn seal_rows(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Resu
             None => PageKind::new(signal, encoded.has_columns),
         },
         summary: encoded.summary.map(Box::new),
+        bounds: encoded.bounds,
         run_rows: rows.run_rows.clone(),
         sections: encoded.writer.sections,
     };

@@ -2,6 +2,7 @@
 
 use crate::cached_page::CachedPage;
 use crate::counts::{CountAccumulator, CountQuery, CountTable};
+use crate::line::FieldBounds;
 use crate::page::Page;
 use crate::rows::RunSummary;
 use crate::scan_request::ScanRequest;
@@ -36,7 +37,9 @@ pub fn decode_untrusted(mut bytes: &[u8]) {
     };
     let key = bytes.first_chunk().copied().unwrap_or_default();
     search_requests(key).iter().for_each(|request| scan(&runs, &[], request));
+    let bounds = FieldBounds::from_bytes(bytes);
     for request in field_requests() {
+        let _ = request.range_filters().iter().any(|filter| bounds.rule_out(filter));
         scan(&runs, &[], &request);
         scan(&some_runs, &[], &request);
     }

@@ -10,6 +10,7 @@
 //! given once, and for each row its index among these. Of values that the query only tests, one stands for all with the same
 //! outcome. Numbers that it aggregates are given apart from the texts around them.
 
+mod bounds;
 mod captures;
 mod classes;
 mod deduplicate;
@@ -22,6 +23,7 @@ mod templates;
 mod tester;
 mod two_formats;
 
+pub use bounds::{FieldBounds, NumericField, TableValues};
 pub use range_filter::RangeFilter;
 pub use tester::FieldTester;
 

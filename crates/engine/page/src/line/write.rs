@@ -35,6 +35,7 @@ mod template_matcher;
 mod tokenizer;
 mod trie;
 
+use super::fields::{NumericField, TableValues};
 use super::layout::alphabet::Alphabet;
 use super::layout::index_coding::IndexCoding;
 use super::layout::span::Span;
@@ -74,6 +75,8 @@ pub struct EncodedLines {
     pub id_keys: KeySet<'static>,
     /// Parts of the lines for the keys of a key index, if they are wanted.
     pub parts: Option<LineParts>,
+    /// Fields of the lines that have only numbers.
+    pub numeric_fields: Vec<NumericField>,
     /// Whether lines cannot be restored without the times and the metadata of their rows.
     pub has_references: bool,
 }
@@ -123,6 +126,7 @@ pub fn encode_with(
         word_grams: WordGrams::default(),
         id_keys: KeySet::for_text_len(text.len()),
         parts: wants_parts.then(LineParts::default),
+        numeric_fields: Vec::new(),
     };
     let table = encoder.write_table(&rows, TokenizerMode::Words, 0);
     let table = table.or_else(|| encoder.write_reference_table(encoder.rows?, &rows, 0))?;
@@ -130,7 +134,7 @@ pub fn encode_with(
     encoder.streams.put_headers(&mut templates);
     table.put(&mut templates);
     templates.extend_from_slice(&encoder.literals);
-    let Encoder { streams, alphabets, word_grams, id_keys, parts, .. } = encoder;
+    let Encoder { streams, alphabets, word_grams, id_keys, parts, numeric_fields, .. } = encoder;
     Some(EncodedLines {
         streams,
         templates,
@@ -138,6 +142,7 @@ pub fn encode_with(
         word_grams,
         id_keys,
         parts,
+        numeric_fields,
         has_references: table.has_references(),
     })
 }
@@ -167,6 +172,7 @@ struct Encoder<'a> {
     /// Keys of the ids in all lines.
     id_keys: KeySet<'static>,
     parts: Option<LineParts>,
+    numeric_fields: Vec<NumericField>,
 }
 
 impl Encoder<'_> {
@@ -201,7 +207,7 @@ impl Encoder<'_> {
         }
         let template_coding = IndexCoding::choose(&template_ids, templates.len());
         let encoded_ids = template_coding.encode(&template_ids);
-        let template_ids = self.streams.add_parts(StreamClass::Numbers, encoded_ids, template_ids.len());
+        let id_stream = self.streams.add_parts(StreamClass::Numbers, encoded_ids, template_ids.len());
         templates.all_literals().for_each(|literal| self.word_grams.add(literal.bytes_in(self.text)));
         templates.copy_literals(self.text, &mut self.literals);
         let columns = column_values.iter().map(|values| self.write_column(values, depth));
@@ -219,9 +225,29 @@ impl Encoder<'_> {
                 self.add_parts(values, column);
             }
         }
-        keep_buffers(column_values);
         let text_bytes = rows.iter().map(|row| row.len).sum();
-        Table { rows: rows.len() as u32, text_bytes, template_coding, template_ids, templates, columns }
+        let table = Table {
+            rows: rows.len() as u32,
+            text_bytes,
+            template_coding,
+            template_ids: id_stream,
+            templates,
+            columns,
+        };
+        if depth == 0 {
+            let values = TableValues {
+                text: self.text,
+                lines: rows,
+                table: &table,
+                literals: &self.literals,
+                alphabets: &self.alphabets,
+                template_ids: &template_ids,
+                columns: &column_values,
+            };
+            self.numeric_fields = values.numeric_fields();
+        }
+        keep_buffers(column_values);
+        table
     }
 
     /// Adds the keys of ids that lie in literals, or partly in a literal and partly in a value. For the

@@ -9,7 +9,7 @@ use crate::codec::Codec;
 use crate::counts;
 use crate::filter::{self, gram::KeySet, word::WordGrams};
 use crate::index_keys::LineKeys;
-use crate::line::{self, EncodedLines, RowSources};
+use crate::line::{self, EncodedLines, FieldBounds, RowSources};
 use crate::sample;
 use crate::section::{Section, SectionWriter, Tag, checksum};
 use crate::span;
@@ -63,6 +63,8 @@ pub struct EncodedRows {
     pub search: Vec<u8>,
     /// Summary for the directory entry.
     pub summary: Option<PageSummary>,
+    /// Bounds of the numeric fields of log lines.
+    pub bounds: FieldBounds,
 }
 
 /// Encodes `rows`, of which each run must be sorted by time.
@@ -92,6 +94,7 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Res
     writer.add_planes(LENGTHS_TAG, lengths)?;
     metadata.write(&mut writer)?;
     let (mut filter_keys, mut has_references, mut parts) = (PageFilterKeys::default(), false, None);
+    let mut bounds = FieldBounds::default();
     let has_columns = match samples {
         Some(samples) => {
             writer.add(BODIES_TAG, text.len(), |_| Ok(Codec::Samples))?;
@@ -108,6 +111,8 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Res
             parts = lines.as_mut().and_then(|lines| lines.parts.take());
             let has_columns = write_lines(text, lengths, lines.as_ref(), encoding, &mut writer)?;
             has_references = has_columns && lines.as_ref().is_some_and(|lines| lines.has_references);
+            let is_metadata = |name: &[u8]| metadata.pairs().iter().any(|(other, _)| *other == name);
+            bounds = FieldBounds::new(lines.as_ref().map_or(&[], |lines| &lines.numeric_fields), is_metadata);
             filter_keys = PageFilterKeys::for_lines(text, lengths, lines);
             has_columns
         }
@@ -132,7 +137,7 @@ pub fn encode(signal: Signal, rows: &RowBuffer<'_>, options: SealOptions) -> Res
             search.append(&mut counts.bytes);
         }
     }
-    Ok(EncodedRows { has_columns, has_references, line_keys, writer, search, summary: None })
+    Ok(EncodedRows { has_columns, has_references, line_keys, writer, search, summary: None, bounds })
 }
 
 /// Templates and columns of log lines, if `options` permit them and the lines have enough in common.
@@ -174,6 +179,7 @@ fn encode_spans_with_summary(rows: &RowBuffer<'_>) -> Result<EncodedRows> {
         writer,
         search,
         summary: Some(summary),
+        bounds: FieldBounds::default(),
     })
 }
 

@@ -31,7 +31,7 @@ fn store(lines: &[Vec<Line>]) -> Arc<PageStore> {
 }
 
 /// Answer to a metric query as text, and the bytes of bodies that the store returned for it.
-fn evaluate(store: &Arc<PageStore>, query: &str, reduces_rows: bool) -> (String, u64) {
+pub fn evaluate(store: &Arc<PageStore>, query: &str, reduces_rows: bool) -> (String, u64) {
     store.reduces_rows.store(reduces_rows, Ordering::Relaxed);
     let before = store.body_bytes.load(Ordering::Relaxed);
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();

@@ -3,6 +3,7 @@
 // Functions outside of tests may panic as well.
 #![allow(clippy::unwrap_used)]
 
+mod bounds;
 mod bucket_costs;
 mod conformance;
 mod fields;

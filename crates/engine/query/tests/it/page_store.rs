@@ -20,6 +20,8 @@ pub struct PageStore {
     pub body_bytes: AtomicU64,
     /// Number of selections that were read.
     pub selections: AtomicU64,
+    /// Number of pages that their bounds ruled out.
+    pub skipped_pages: AtomicU64,
 }
 
 impl PageStore {
@@ -30,6 +32,7 @@ impl PageStore {
             reduces_rows: AtomicBool::new(true),
             body_bytes: AtomicU64::new(0),
             selections: AtomicU64::new(0),
+            skipped_pages: AtomicU64::new(0),
         }
     }
 
@@ -72,6 +75,10 @@ impl Select for PageStore {
             let matching: Vec<u32> = (0..streams.len() as u32).filter(matches).collect();
             let is_label = |name: &str| streams.iter().any(|stream| stream.labels.get(name).is_some());
             let filtering = request.with_range_filters(is_label);
+            if filtering.as_ref().is_some_and(|filtering| !page.entry_may_match(filtering)) {
+                self.skipped_pages.fetch_add(1, Ordering::Relaxed);
+                continue;
+            }
             match page.scan(&parts, &matching, filtering.as_ref().unwrap_or(&request), &ScanStats::default())
             {
                 Ok(scanned) => runs.extend(scanned.into_iter().map(|(at, rows)| {

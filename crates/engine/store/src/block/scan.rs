@@ -129,6 +129,10 @@ impl Block {
                 }
             }
         }
+        if let Some(filtering) = self.with_range_filters(request) {
+            plan.pages
+                .retain(|plan| self.page(plan.page).is_some_and(|page| page.entry_may_match(&filtering)));
+        }
         let has_filters =
             |plan: &PagePlan| self.page(plan.page).is_some_and(|page| page.has_filters_for(request));
         plan.needs_filters = plan.pages.iter().any(has_filters);
@@ -139,6 +143,11 @@ impl Block {
             self.set_fetch_ranges(&mut plan.pages, request);
         }
         plan
+    }
+
+    /// `request` with its filters on numeric fields, except for fields that a stream label of the block may hide.
+    fn with_range_filters(&self, request: &ScanRequest) -> Option<ScanRequest> {
+        request.with_range_filters(|name| self.index().value_count(name) > 0)
     }
 
     /// Runs of the streams `ordinals` that overlap the requested times, by stream.
@@ -428,7 +437,7 @@ impl Block {
         // exclude rows before timestamps are decoded.
         let covered = page.runs.iter().all(|run| request.range.covers(run.min_ns, run.max_ns));
         let request = if covered { &request.with_all_times() } else { request };
-        let filtering = request.with_range_filters(|name| self.index().value_count(name) > 0);
+        let filtering = self.with_range_filters(request);
         let request = filtering.as_ref().unwrap_or(request);
         let summaries = page.runs.iter().zip(self.group_runs(&page.runs, request)?);
         let summaries: Vec<RunSummary> = summaries

@@ -122,9 +122,7 @@ pub fn encode(
     facts: &Facts,
     out: &mut Vec<u8>,
 ) {
-    let mut directory = Vec::new();
-    varint::put(&mut directory, pages.len() as u64);
-    pages.iter().for_each(|page| page.put(&mut directory));
+    let directory = page::encode_directory(pages);
     let mut footer = Vec::with_capacity(FOOTER_BYTES);
     for part in [index, &run_table::encode(layout, runs), &directory, &facts.encode()] {
         out.extend_from_slice(part);
@@ -223,13 +221,9 @@ pub fn decode(tail: &[u8], is_verified: bool) -> Result<Tail> {
         Ok(part)
     });
     let mut part = || bytes.next().unwrap_or(Ok(&[]));
-    let (index, runs, mut directory, facts) = (part()?, part()?, part()?, part()?);
+    let (index, runs, directory, facts) = (part()?, part()?, part()?, part()?);
     let index = Index::decode(index)?;
-    let page_count = varint::take(&mut directory).ok_or_else(|| corrupt("truncated page directory"))?;
-    let mut pages = Vec::new();
-    for _ in 0..page_count {
-        pages.push(Page::take(&mut directory)?);
-    }
+    let pages = page::decode_directory(directory)?;
     let run_table = run_table::decode(layout, runs, index.stream_count(), &pages)?;
     let facts = Facts::decode(facts).ok_or_else(|| corrupt("invalid facts"))?;
     Ok(Tail { index, run_table, pages, facts })

@@ -280,6 +280,26 @@ fn golden_block() {
     }
 }
 
+#[test]
+fn the_bounds_of_a_numeric_field_leave_pages_out_of_the_plan() {
+    use model::fields::{Comparisons, LineFormat, NumberReader, TestedField};
+    let reader = NumberReader { name: "n", unit: "", read: |text| str::from_utf8(text).ok()?.parse().ok() };
+    let comparisons =
+        Some(Comparisons { reader, thresholds: vec![2500.0], required: Some(2500.0..=f64::MAX) });
+    let outcome = Arc::new(|_: &str| None);
+    let tested = vec![TestedField { name: "n".into(), description: String::new(), outcome, comparisons }];
+    let all = model::FieldProjection::new(LineFormat::Logfmt, vec!["n".into()]);
+    let fields = Some(model::FieldProjection { tested, ..all });
+    let request =
+        ScanRequest::all().with_reduction(Some(model::Reduction { fields, ..Default::default() }.into()));
+    let planned_pages = |label: &str| {
+        let (meta, object) = build_block(vec![(stream(&[(label, "3000")]), rows(3000, 1000, 1))]);
+        Vec::from_iter(open_block(&meta, &object).plan(&[0], &request).pages.iter().map(|page| page.page))
+    };
+    assert_eq!(planned_pages("app"), [1]);
+    assert_eq!(planned_pages("n"), [0, 1], "the query tests the stream label");
+}
+
 /// Three time slices. The first stream of the block comes last, and another one is missing in between.
 #[test]
 fn golden_block_with_time_slices() {

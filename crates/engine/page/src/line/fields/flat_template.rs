@@ -127,6 +127,18 @@ impl FlatTemplate {
         flat
     }
 
+    /// The template of one line, which has no slots.
+    pub fn of_line(line: &[u8]) -> Self {
+        Self { text: line.to_vec(), slots: Vec::new() }
+    }
+
+    /// The text of a [`Segment::OtherValue`] without quotes around it. `None` if it has a slot.
+    pub fn constant_value(&self, value: &Segment<'_>) -> Option<&[u8]> {
+        let Segment::OtherValue(from, to) = *value else { return None };
+        let ([b'"', text @ .., b'"'] | text) = Cursor { template: self, position: to }.text_since(from)?;
+        Some(text)
+    }
+
     /// Number of bytes and slots.
     pub fn len(&self) -> usize {
         self.text.len() + self.slots.len()

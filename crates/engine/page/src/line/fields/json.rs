@@ -5,7 +5,7 @@
 
 use super::flat_template::{Cursor, FlatTemplate, Next, Position, Segment};
 use model::FieldProjection;
-use model::fields::append_key;
+use model::fields::{LineFormat, append_key};
 
 /// Deepest object whose fields are projected. `| json` reads far deeper ones.
 const DEPTH_MAX: usize = 16;
@@ -13,11 +13,25 @@ const DEPTH_MAX: usize = 16;
 /// Segments of `template` with the projected `fields`. `None` unless all its lines are well-formed objects
 /// with the same fields, or none is JSON.
 pub fn project(template: &FlatTemplate, fields: &FieldProjection) -> Option<Vec<Segment<'static>>> {
+    parse(template, fields, &mut |_, _| ())
+}
+
+/// Calls `visit` with the label name and the value of each field of `template`. Returns false where [`project`] returns `None`.
+pub fn visit_fields(template: &FlatTemplate, visit: &mut dyn FnMut(&str, Segment<'_>)) -> bool {
+    parse(template, &FieldProjection::new(LineFormat::Json, Vec::new()), visit).is_some()
+}
+
+fn parse(
+    template: &FlatTemplate,
+    fields: &FieldProjection,
+    visit: &mut dyn FnMut(&str, Segment<'_>),
+) -> Option<Vec<Segment<'static>>> {
     let cursor = template.cursor();
     if is_other_format(cursor) {
         return Some(vec![Segment::Replacement(b"-")]);
     }
-    let mut projector = JsonProjector { cursor, fields, label_name: String::new(), segments: Vec::new() };
+    let mut projector =
+        JsonProjector { cursor, fields, visit, label_name: String::new(), segments: Vec::new() };
     projector.object(0)?;
     // Some parsers reject a line with anything but white space behind the object.
     projector.skip_blanks();
@@ -41,6 +55,7 @@ pub fn is_other_format(mut cursor: Cursor<'_>) -> bool {
 struct JsonProjector<'a> {
     cursor: Cursor<'a>,
     fields: &'a FieldProjection,
+    visit: &'a mut dyn FnMut(&str, Segment<'_>),
     /// Label name of the object around the cursor: its keys joined by `_`.
     label_name: String,
     /// Projected template so far.
@@ -90,6 +105,7 @@ impl<'a> JsonProjector<'a> {
         let len_with_comma = self.segments.len();
         let value_start = self.cursor.position;
         let has_projected_fields = self.value(start, depth)?;
+        (self.visit)(&self.label_name, self.cursor.value_since(value_start, 0));
         if let Some(field) = self.fields.names.iter().position(|name| *name == self.label_name) {
             self.segments.truncate(len_with_comma);
             self.segments.push(Segment::Between(start, self.cursor.position));

@@ -4,12 +4,27 @@
 
 use super::flat_template::{Cursor, FlatTemplate, Next, Position, Segment};
 use model::FieldProjection;
-use model::fields::append_label_name;
+use model::fields::{LineFormat, append_label_name};
 
 /// Segments of `template` with the pairs of the projected `fields`. `None` if values may add pairs or change
 /// keys.
 pub fn project(template: &FlatTemplate, fields: &FieldProjection) -> Option<Vec<Segment<'static>>> {
-    let mut projector = LogfmtProjector { cursor: template.cursor(), fields, value_start: None };
+    parse(template, fields, &mut |_, _| ())
+}
+
+/// Calls `visit` with the label name and the value of each pair of `template` whose key starts with no digit. Returns false where
+/// [`project`] returns `None`.
+pub fn visit_fields(template: &FlatTemplate, visit: &mut dyn FnMut(&str, Segment<'_>)) -> bool {
+    parse(template, &FieldProjection::new(LineFormat::Logfmt, Vec::new()), visit).is_some()
+}
+
+fn parse(
+    template: &FlatTemplate,
+    fields: &FieldProjection,
+    visit: &mut dyn FnMut(&str, Segment<'_>),
+) -> Option<Vec<Segment<'static>>> {
+    let mut projector =
+        LogfmtProjector { cursor: template.cursor(), fields, label_name: String::new(), value_start: None };
     let mut segments = Vec::new();
     loop {
         projector.cursor.skip(is_blank);
@@ -17,12 +32,16 @@ pub fn project(template: &FlatTemplate, fields: &FieldProjection) -> Option<Vec<
             return Some(segments);
         }
         let start = projector.cursor.position;
-        if let Some(field) = projector.pair()? {
+        let field = projector.pair()?;
+        let value_start = projector.value_start.unwrap_or(projector.cursor.position);
+        if !projector.label_name.is_empty() && !is_numbered(&projector.label_name) {
+            visit(&projector.label_name, projector.cursor.value_since(value_start, 0));
+        }
+        if let Some(field) = field {
             if !segments.is_empty() {
                 segments.push(Segment::Replacement(b" "));
             }
             segments.push(Segment::Between(start, projector.cursor.position));
-            let value_start = projector.value_start.unwrap_or(projector.cursor.position);
             segments.push(projector.cursor.value_since(value_start, field));
         }
     }
@@ -31,6 +50,8 @@ pub fn project(template: &FlatTemplate, fields: &FieldProjection) -> Option<Vec<
 struct LogfmtProjector<'a> {
     cursor: Cursor<'a>,
     fields: &'a FieldProjection,
+    /// Label name of the last pair; empty if it is unknown.
+    label_name: String,
     /// Start of the value of the last pair, if it has one.
     value_start: Option<Position>,
 }
@@ -41,6 +62,7 @@ impl LogfmtProjector<'_> {
     fn pair(&mut self) -> Option<Option<usize>> {
         let start = self.cursor.position;
         self.value_start = None;
+        self.label_name.clear();
         let field = self.key()?;
         match self.cursor.peek() {
             Next::Byte(b'=') if self.cursor.position != start => self.cursor.advance(),
@@ -88,13 +110,11 @@ impl LogfmtProjector<'_> {
         let Some(key) = self.cursor.text_since(start) else {
             // The key has a value in it and is unknown. If it starts with a digit, its label name starts with
             // `_` and a digit, which is enough if no projected field is named like that.
-            let is_numbered =
-                |name: &String| name.strip_prefix('_').is_some_and(|rest| rest.starts_with(is_digit));
-            return (starts_with_digit && !self.fields.names.iter().any(is_numbered)).then_some(None);
+            let may_be_projected = self.fields.names.iter().any(|name| is_numbered(name));
+            return (starts_with_digit && !may_be_projected).then_some(None);
         };
-        let mut label_name = String::new();
-        append_label_name(&mut label_name, std::str::from_utf8(key).ok()?);
-        Some(self.fields.names.iter().position(|name| *name == label_name))
+        append_label_name(&mut self.label_name, std::str::from_utf8(key).ok()?);
+        Some(self.fields.names.iter().position(|name| *name == self.label_name))
     }
 
     /// Moves to the next white space. `None` if a value may have some.
@@ -122,6 +142,7 @@ fn is_blank(byte: u8) -> bool {
     byte <= b' '
 }
 
-fn is_digit(c: char) -> bool {
-    c.is_ascii_digit()
+/// Whether a label name may be that of a key which starts with a digit.
+fn is_numbered(name: &str) -> bool {
+    matches!(name.as_bytes(), [b'_', b'0'..=b'9', ..])
 }

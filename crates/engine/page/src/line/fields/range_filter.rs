@@ -3,7 +3,7 @@
 //! For `| json | ms > 800 | status >= 500`, the statuses are compared first, because they need no parsing, and `ms` is read only in
 //! the rows that remain. A row is ruled out only if its template proves what a parser would find. The query tests all others.
 
-use super::flat_template::{FlatPart, FlatTemplate, Segment};
+use super::flat_template::{FlatTemplate, Segment};
 use super::numbers::{Numbers, SPARSE_ONE_IN, values_of};
 use super::two_formats::TwoFormatProjector;
 use super::{json, logfmt};
@@ -43,7 +43,8 @@ impl RangeFilter {
         })
     }
 
-    fn rules_out(&self, min: f64, max: f64) -> bool {
+    /// Whether no number from `min` to `max` passes.
+    pub fn rules_out(&self, min: f64, max: f64) -> bool {
         (max < *self.range.start()) | (min > *self.range.end())
     }
 }
@@ -189,10 +190,7 @@ fn find_source(
         (Some(Segment::WholeValue { slot, .. }), None) => {
             Some(Source::Slot { slot: *slot, column: *columns.get(*slot)? })
         }
-        (Some(Segment::OtherValue(from, to)), None) => match flat.parts(&Segment::Between(*from, *to))[..] {
-            [FlatPart::Text([b'"', text @ .., b'"'] | text)] => (reader.read)(text).map(Source::Constant),
-            _ => None,
-        },
+        (Some(value), None) => (reader.read)(flat.constant_value(value)?).map(Source::Constant),
         _ => None,
     }
 }

@@ -1,0 +1,135 @@
+//! Bounds of the numeric fields of a page, by which a filter such as `| json | status >= 500` skips it without a fetch.
+//!
+//! Only a query says whether `250ms` is a duration. So a field has a pair of bounds for each unit that follows its numbers, and the
+//! query's reader converts the bounds as it converts values. That is exact because readers keep the order of numbers with one unit.
+
+mod collect;
+
+pub use collect::TableValues;
+
+use super::range_filter::RangeFilter;
+use model::fields::{LineFormat, NumberReader};
+use model::varint;
+use std::ops::RangeInclusive;
+
+/// Most bytes of the bounds of a page, which every query that opens its block reads. Further fields are left out.
+const BYTES_MAX: usize = 512;
+
+/// Bits of the formats for which a record holds.
+const JSON: u8 = 1;
+const LOGFMT: u8 = 2;
+const JSON_AND_LOGFMT: u8 = 4;
+
+/// Stored bounds of the fields of a page (`docs/internals/format/page.md`, "Bounds"). Nothing is known of a field without a record.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct FieldBounds(Box<[u8]>);
+
+/// A field that has only numbers in the lines of a page.
+#[derive(Debug)]
+pub struct NumericField {
+    formats: u8,
+    name: String,
+    ranges: Vec<UnitRange>,
+}
+
+/// The least and the greatest of the numbers that one unit follows.
+#[derive(Clone, Debug)]
+struct UnitRange {
+    unit: Vec<u8>,
+    min: f64,
+    max: f64,
+}
+
+/// The stored form of a [`UnitRange`] of a field.
+struct Record<'b> {
+    formats: u8,
+    name: &'b [u8],
+    unit: &'b [u8],
+    min: f32,
+    max: f32,
+}
+
+impl FieldBounds {
+    /// Bounds of those `fields` that no metadata of the page is named after, because a query tests the metadata instead.
+    pub fn new(fields: &[NumericField], is_metadata: impl Fn(&[u8]) -> bool) -> Self {
+        let mut bytes = Vec::new();
+        for NumericField { formats, name, ranges } in fields {
+            let start = bytes.len();
+            for UnitRange { unit, min, max } in ranges {
+                let (min, max) = (-rounded_up(-*min), rounded_up(*max));
+                Record { formats: *formats, name: name.as_bytes(), unit, min, max }.put(&mut bytes);
+            }
+            if bytes.len() > BYTES_MAX || is_metadata(name.as_bytes()) {
+                bytes.truncate(start);
+            }
+        }
+        Self(bytes.into())
+    }
+
+    /// Bounds with this stored form. Malformed ones rule out nothing.
+    pub fn from_bytes(bytes: &[u8]) -> Self {
+        Self(bytes.into())
+    }
+
+    /// Stored form; empty if no field has bounds.
+    pub fn bytes(&self) -> &[u8] {
+        &self.0
+    }
+
+    /// Whether `filter` rules out every line of the page.
+    pub fn rule_out(&self, filter: &RangeFilter) -> bool {
+        let format = match filter.field.format {
+            LineFormat::Json => JSON,
+            LineFormat::Logfmt => LOGFMT,
+            LineFormat::JsonAndLogfmt => JSON_AND_LOGFMT,
+            LineFormat::Pattern(_) | LineFormat::Regexp(_) => return false,
+        };
+        let (mut input, mut has_record) = (self.bytes(), false);
+        while !input.is_empty() {
+            let Some(record) = Record::take(&mut input) else { return false };
+            if record.formats & format != 0 && record.name == filter.field.name.as_bytes() {
+                let numbers = record.read(&filter.field.reader);
+                if !numbers.is_some_and(|numbers| filter.rules_out(*numbers.start(), *numbers.end())) {
+                    return false;
+                }
+                has_record = true;
+            }
+        }
+        has_record
+    }
+}
+
+impl<'b> Record<'b> {
+    fn put(&self, out: &mut Vec<u8>) {
+        out.push(self.formats);
+        varint::put_bytes(out, self.name);
+        varint::put_bytes(out, self.unit);
+        out.extend_from_slice(&self.min.to_le_bytes());
+        out.extend_from_slice(&self.max.to_le_bytes());
+    }
+
+    fn take(input: &mut &'b [u8]) -> Option<Self> {
+        let formats = *input.split_off_first()?;
+        let (name, unit) = (varint::take_bytes(input)?, varint::take_bytes(input)?);
+        let mut float = || input.split_off(..size_of::<f32>())?.try_into().ok().map(f32::from_le_bytes);
+        Some(Self { formats, name, unit, min: float()?, max: float()? })
+    }
+
+    /// The range of what `reader` gives for the values. `None` if it may take one of them for text.
+    fn read(&self, reader: &NumberReader) -> Option<RangeInclusive<f64>> {
+        let (min, max) = (f64::from(self.min), f64::from(self.max));
+        // A reader may round `1.5h` and `1.50h` differently, but it converts whole numbers exactly.
+        let (min, max) = if self.unit.is_empty() { (min, max) } else { (min.floor(), max.ceil()) };
+        let read = |number: f64| (reader.read)(&[number.to_string().as_bytes(), self.unit].concat());
+        Some(read(min)?..=read(max)?)
+    }
+}
+
+/// The least `f32` that is not below `number`.
+fn rounded_up(number: f64) -> f32 {
+    let nearest = number as f32;
+    if f64::from(nearest) < number { nearest.next_up() } else { nearest }
+}
+
+#[cfg(test)]
+mod tests;
