@@ -66,6 +66,12 @@ impl BlockWindow {
         self.passed + self.far_keys.len() - unopened < self.size
     }
 
+    /// Number of blocks on the local disk that a limited selection opens at the same time while it has no task. They save no round
+    /// trip, and each costs the decoding of its template index.
+    pub fn opening_on_disk(&self) -> usize {
+        (self.passed + 1).min(OPENING_MIN)
+    }
+
     /// Memory for opening the block of `meta`, if it is free.
     pub fn lease(&self, meta: &BlockMeta) -> Option<WindowLease> {
         self.memory.lease(opening_bytes(meta, self.reads_filters))

@@ -302,15 +302,22 @@ impl Scan {
     fn open_blocks(&mut self, open_until: Option<i64>) {
         while let Some(UnopenedBlock { meta, near, is_on_disk, .. }) = self.unopened.last() {
             let is_required = open_until.is_some_and(|far| *near >= far);
-            if (is_required || open_until.is_none() || !self.plan.is_limited)
-                && self.opening.len() < OPENING_MIN
-            {
+            let is_on_disk = || {
+                let whole = 0..meta.size_bytes;
+                *is_on_disk.get_or_init(|| self.engine.bucket.is_on_disk(&meta.name, &[whole]))
+            };
+            let opening_max = match open_until {
+                _ if is_required || !self.plan.is_limited => OPENING_MIN,
+                Some(_) => 0,
+                None if is_on_disk() => self.block_window.opening_on_disk(),
+                None => OPENING_MIN,
+            };
+            if self.opening.len() < opening_max {
                 self.open_next(None);
                 continue;
             }
-            let whole = 0..meta.size_bytes;
-            let is_worth_it = (is_required || self.block_window.has_next(self.unopened.len()))
-                && !is_on_disk.get_or_init(|| self.engine.bucket.is_on_disk(&meta.name, &[whole]));
+            let is_worth_it =
+                (is_required || self.block_window.has_next(self.unopened.len())) && !is_on_disk();
             let Some(lease) = is_worth_it.then(|| self.block_window.lease(meta)).flatten() else { return };
             self.open_next(Some(lease));
         }

@@ -58,6 +58,17 @@ async fn a_scan_reads_ahead_as_far_as_the_memory_allows() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_limited_scan_of_a_disk_does_not_open_blocks_that_it_may_not_need() {
+    let mut setup = TestSetup::new();
+    setup.bucket = Bucket::open(&setup.config, &Registry::default()).unwrap();
+    fill(&setup).await;
+    let (store, query) = (setup.open().await, limited());
+    let stats = query.stats.clone();
+    store.select(query).next().await.unwrap().unwrap();
+    assert!(stats.pages_considered.load(Relaxed) <= 2 * STREAMS as u64, "{:?}", ScanCounts::from(&*stats));
+}
+
 /// Other nodes that return single pages, but no longer ranges.
 #[derive(Debug)]
 struct SinglePages {
