@@ -196,7 +196,7 @@ fn new_context(level: i32, match_bytes: Option<u32>) -> Result<CCtx<'static>> {
     Ok(context)
 }
 
-/// Those of `ends` that divide `raw` into parts of at least `bytes_min`.
+/// The `ends` that divide `raw` into parts of at least `bytes_min`.
 fn long_parts(raw: &[u8], ends: impl Iterator<Item = usize>, bytes_min: usize) -> Vec<usize> {
     let mut start = 0;
     let is_long = |end: &usize| {

@@ -42,6 +42,8 @@ mod span;
 mod summary;
 mod tag;
 mod template_index;
+mod template_mask;
+mod template_query;
 mod time_search;
 mod untrusted;
 mod value_ids;

@@ -6,7 +6,7 @@ use crate::key_hash::WantedKeys;
 use crate::line::{FieldTester, RangeFilter};
 use crate::required_bytes::RequiredBytes;
 use crate::section::Tag;
-use crate::template_index::TemplateQuery;
+use crate::template_query::TemplateQuery;
 use model::{Direction, FieldProjection, Predicate, Projection, Reduction, SpanFields, TimeGrid, TimeRange};
 use std::ops::Range;
 use std::sync::{Arc, OnceLock};

@@ -6,21 +6,19 @@
 //! literals    0, 0 job 0, 0 failed after 0, 0 ms        each with the templates that have it
 //! ```
 //!
-//! Templates share most of their literals, so the index stores and searches each distinct literal once. Pages without a template that can hold it are not read, and pages in which the
-//! templates decide every line are counted from the index.
+//! Templates share most of their literals, so the index stores and searches each distinct literal once. A page is not read
+//! if none of its templates can match, and is counted from the index if its templates decide every line.
 //!
 //! These are not the templates of column pages. There, any quoted string is a value and could hold any phrase. Here, only
-//! [numbers and ids](mask) are left out, so the words of every line are in the index.
+//! [numbers and ids](crate::template_mask) are left out, so the words of every line are in the index.
 
 mod build;
 mod literals;
-mod mask;
-mod query;
 mod read;
 mod search;
+mod verdicts;
 
 pub use build::TemplateIndexBuilder;
-pub(crate) use query::TemplateQuery;
 pub use read::TemplateIndex;
 pub use search::{RunMatch, TemplateMatches};
 
@@ -29,8 +27,6 @@ pub fn has_templates(signal: model::Signal) -> bool {
     signal == model::Signal::Line
 }
 
-/// Stands for a variable in a template. Every digit of a line belongs to a variable, so no other byte of a template is a digit.
-const VARIABLE: u8 = b'0';
 /// Ends each literal in the index.
 const TERMINATOR: u8 = b'1';
 

@@ -332,7 +332,7 @@ impl<'b> BodyReader<'b> {
         }
     }
 
-    /// Those of `rows` for which `condition` does not hold, if the ends of their lines can tell.
+    /// The `rows` for which `condition` does not hold, if the ends of their lines can tell.
     ///
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].

@@ -1,9 +1,9 @@
 //! Collects the templates of the pages of a block, and writes the index of those pages for which it pays.
 
 use super::literals::put_literals;
-use super::mask::Masker;
 use crate::counts::{LEVELS_MAX, MINUTE_NS, NAMES_MAX};
 use crate::rows::RunSlice;
+use crate::template_mask::Masker;
 use hashbrown::HashTable;
 use model::{DETECTED_LEVEL, LabelsRef, varint};
 use std::collections::BTreeSet;

@@ -1,18 +1,10 @@
-//! Divides templates into their literals, and writes the distinct literals with the templates that have each.
+//! Writes the distinct literals of templates, each with the templates that have it.
 
-use super::{TERMINATOR, VARIABLE};
+use super::TERMINATOR;
+use crate::template_mask::literals_of;
 use hashbrown::HashMap;
 use model::varint;
 use std::ops::Range;
-
-/// The literals of `template`, each with the variables beside it: `a0b0` has `a0`, `0b0` and `0`.
-pub fn literals_of(template: &[u8]) -> impl Iterator<Item = &[u8]> {
-    let mut start = 0;
-    let variables = memchr::memchr_iter(VARIABLE, template);
-    variables.chain([template.len()]).map(move |variable| {
-        &template[std::mem::replace(&mut start, variable)..template.len().min(variable + 1)]
-    })
-}
 
 /// Appends the literals of `templates` in the order of their first use.
 pub fn put_literals<'t>(templates: impl Iterator<Item = &'t [u8]>, out: &mut Vec<u8>) {

@@ -1,10 +1,11 @@
 //! The rows of a block that match a request, by the verdicts of their templates.
 
-use super::query::Verdict;
 use super::read::TemplateIndex;
+use super::verdicts::verdicts;
 use crate::bitmap::Bitmap;
 use crate::counts::CountTable;
 use crate::scan_request::ScanRequest;
+use crate::template_query::Verdict;
 use base::Result;
 use model::TimeRange;
 
@@ -40,7 +41,7 @@ impl TemplateIndex {
         let (cell_count, stride) = (self.cells.len(), 1 + self.levels.len());
         let (mut candidates, mut undecided) = (Bitmap::new(cell_count), Bitmap::new(cell_count));
         let mut rows = vec![0u32; cell_count * stride];
-        for (template, verdict) in request.template_query().verdicts(self)?.into_iter().enumerate() {
+        for (template, verdict) in verdicts(request.template_query(), self)?.into_iter().enumerate() {
             let level = self.level(template);
             match verdict {
                 Verdict::Never => {}

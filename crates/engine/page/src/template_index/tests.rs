@@ -1,7 +1,7 @@
-use super::mask::Masker;
 use super::*;
 use crate::rows::RunSlice;
 use crate::scan_request::ScanRequest;
+use crate::template_mask::Masker;
 use bytes::Bytes;
 use model::go_regex::GoRegex;
 use model::{

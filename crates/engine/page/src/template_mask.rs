@@ -1,7 +1,8 @@
 //! Turns lines into templates. A *variable* is a maximal run of hexadecimal digits, `.`, `:` and `-` that has a decimal digit:
 //! a number, a time, an address or an id.
 
-use super::VARIABLE;
+/// Stands for a variable in a template. Every digit of a line belongs to a variable, so no other byte of a template is a digit.
+pub const VARIABLE: u8 = b'0';
 
 /// Bytes that are classified together.
 const CHUNK_BYTES: usize = 64;
@@ -84,4 +85,13 @@ fn end_of_bits_before(words: &[u64], end: usize) -> usize {
         word = words[at];
     }
     64 * at + 64 - word.leading_zeros() as usize
+}
+
+/// The literals of `template`, each with the variables beside it: `a0b0` has `a0`, `0b0` and `0`.
+pub fn literals_of(template: &[u8]) -> impl Iterator<Item = &[u8]> {
+    let mut start = 0;
+    let variables = memchr::memchr_iter(VARIABLE, template);
+    variables.chain([template.len()]).map(move |variable| {
+        &template[std::mem::replace(&mut start, variable)..template.len().min(variable + 1)]
+    })
 }
