@@ -5,7 +5,7 @@ use crate::args::{CreateTokenOptions, TokenCommand, TokenStoreOptions};
 use crate::commands::client::{Client, refusal};
 use crate::commands::profile;
 use crate::commands::time::parse_duration;
-use crate::terminal::{Colors, print_table};
+use crate::terminal::{Colors, print_table, prompt};
 use anyhow::{Context as _, Result, bail};
 use auth::token::{Permission, Restriction, Token, TokenFile, TokenRequest};
 use auth::{Roles, Tenancy};
@@ -83,10 +83,16 @@ async fn create(options: CreateTokenOptions) -> Result<()> {
             Roles::new(config)?.policy(&request.restriction)?;
             Tenancy::with_tokens_required(config).add_only_tenant(&mut request)?;
             let warning = Tenancy::open(config).check_new_token(config, &request)?;
+            print_warning(warning.as_deref());
+            if warning.is_some()
+                && prompt::can_ask()
+                && !prompt::ask("Create the token?", "no")?.starts_with(['y', 'Y'])
+            {
+                bail!("no token was created; without --tenant, a token belongs to the server's only tenant");
+            }
             let is_new = file.path().parent().is_some_and(|directory| !directory.exists());
             let (secret, token) = Token::create(request, now_ns)?;
             file.add(token.clone())?;
-            print_warning(warning.as_deref());
             if is_new {
                 let text = "No server has used this folder yet. If yours runs elsewhere, revoke the token and name the server: \
                     -config.file=FILE with its configuration, or --addr with its address.";
