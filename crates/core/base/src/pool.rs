@@ -17,6 +17,7 @@ use std::num::NonZero;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
 use threads::{Task, Threads};
 
 pub use threads::STACK_BYTES;
@@ -26,6 +27,27 @@ pub use threads::STACK_BYTES;
 pub struct Pool {
     queue: Arc<JobQueue>,
     threads: Arc<Threads>,
+    head_start: Option<Arc<HeadStart>>,
+}
+
+/// Time for which jobs run on another pool, where they meet no jobs of long work.
+#[derive(Debug)]
+struct HeadStart {
+    pool: Pool,
+    time_left: Mutex<Duration>,
+}
+
+impl HeadStart {
+    fn is_over(&self) -> bool {
+        self.time_left.lock().is_zero()
+    }
+
+    fn run(&self, job: Task) {
+        let started = Instant::now();
+        job();
+        let mut time_left = self.time_left.lock();
+        *time_left = time_left.saturating_sub(started.elapsed());
+    }
 }
 
 #[derive(Debug)]
@@ -69,13 +91,21 @@ impl Pool {
 
     fn with_threads(threads_max: usize, threads: Arc<Threads>) -> Self {
         let queue = JobQueue { threads_max, state: Mutex::default(), waiting: AtomicUsize::new(0) };
-        Self { queue: Arc::new(queue), threads }
+        Self { queue: Arc::new(queue), threads, head_start: None }
     }
 
     /// Makes a pool of the same size whose jobs do not wait for the jobs of this one.
     #[must_use]
     pub fn sibling(&self) -> Self {
         Self::with_threads(self.queue.threads_max, self.threads.clone())
+    }
+
+    /// This pool for one piece of work of unknown length, such as a query. Its jobs run on `first` until they have taken `time`
+    /// together, so short work never waits behind the jobs of long work. A job may overtake an earlier one when the time ends.
+    #[must_use]
+    pub fn with_head_start(&self, first: &Self, time: Duration) -> Self {
+        let head_start = HeadStart { pool: first.clone(), time_left: Mutex::new(time) };
+        Self { head_start: Some(Arc::new(head_start)), ..self.clone() }
     }
 
     /// Number of jobs that run at the same time.
@@ -136,6 +166,17 @@ impl Pool {
     }
 
     fn submit(&self, job: Task) {
+        let Some(head_start) = self.head_start.as_ref().filter(|head_start| !head_start.is_over()) else {
+            return self.enqueue(job);
+        };
+        let (pool, own) = (self.clone(), head_start.clone());
+        // The time may end while the job waits.
+        head_start
+            .pool
+            .enqueue(Box::new(move || if own.is_over() { pool.enqueue(job) } else { own.run(job) }));
+    }
+
+    fn enqueue(&self, job: Task) {
         if self.queue.threads_max == 0 {
             return job();
         }

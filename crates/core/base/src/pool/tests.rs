@@ -51,6 +51,26 @@ fn jobs_run_in_order_and_no_more_at_a_time_than_allowed() {
 }
 
 #[test]
+fn short_work_does_not_wait_for_the_jobs_of_long_work() {
+    let pool = Pool::new(1).unwrap();
+    let first = pool.sibling();
+    let _blocker = blocking_job(&pool);
+    let (sender, receiver) = mpsc::channel();
+    let job = |pool: &Pool, name: &'static str| {
+        let sender = sender.clone();
+        pool.run(move || {
+            std::thread::sleep(Duration::from_millis(2));
+            sender.send(name)
+        })
+    };
+    let long = pool.with_head_start(&first, Duration::from_millis(1));
+    let short = pool.with_head_start(&first, Duration::from_secs(60));
+    let _jobs = [job(&long, "long"), job(&long, "long"), job(&short, "short"), job(&short, "short")];
+    assert_eq!(receiver.iter().take(3).collect::<Vec<_>>(), ["long", "short", "short"]);
+    assert!(pool.is_congested(), "the second long job waits for the blocker");
+}
+
+#[test]
 fn siblings_do_not_wait_for_each_other() {
     let pool = Pool::new(1).unwrap();
     let _blocker = blocking_job(&pool);
