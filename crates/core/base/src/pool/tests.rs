@@ -56,16 +56,17 @@ fn short_work_does_not_wait_for_the_jobs_of_long_work() {
     let first = pool.sibling();
     let _blocker = blocking_job(&pool);
     let (sender, receiver) = mpsc::channel();
-    let job = |pool: &Pool, name: &'static str| {
+    let job = |name: &'static str| {
         let sender = sender.clone();
-        pool.run(move || {
+        move || {
             std::thread::sleep(Duration::from_millis(2));
             sender.send(name)
-        })
+        }
     };
     let long = pool.with_head_start(&first, Duration::from_millis(1));
     let short = pool.with_head_start(&first, Duration::from_secs(60));
-    let _jobs = [job(&long, "long"), job(&long, "long"), job(&short, "short"), job(&short, "short")];
+    let _jobs =
+        [long.run(job("long")), long.run(job("long")), short.run(job("short")), short.run(job("short"))];
     assert_eq!(receiver.iter().take(3).collect::<Vec<_>>(), ["long", "short", "short"]);
     assert!(pool.is_congested(), "the second long job waits for the blocker");
 }
