@@ -15,6 +15,7 @@ mod missed;
 mod missing_data;
 mod new_errors;
 mod outage;
+mod own_record;
 mod predecessor;
 mod restore;
 mod sending;
@@ -475,6 +476,7 @@ impl GroupEvaluator {
                 .or_else(|| self.share.records.shared_budget_warning(&rule.definition))
                 .or_else(|| self.blind.warning(at))
                 .or(estimate)
+                .or_else(|| own_record::warning(rule))
                 .or_else(|| query::logql::parse::size_warning(&rule.expression.text)),
             blind: self.blind.of_rule(at),
             frozen_since_ns: state.and_then(|state| Some(state.freeze?.since_ns)),

@@ -276,28 +276,47 @@ impl TenantDashboards {
         Ok(self.shows(kind, name, &document).await?.then_some(document))
     }
 
-    /// The entry and the content of the document with `uid`.
+    /// The entry and the content of the document with `uid`. A provisioned dashboard wins over a stored one, or an earlier import would
+    /// hide every change of the file.
     pub fn find<'a>(&'a self, kind: Kind, uid: &'a str) -> BoxFuture<'a, Result<Option<(Entry, Bytes)>>> {
+        Box::pin(async move {
+            if kind == Kind::Dashboard {
+                let files = self.store.files.entries(FILES_AGE_MAX).await;
+                for entries in [&*files, &self.provided.entries] {
+                    if let Some(name) = entries.names_by_uid.get(uid)
+                        && let Some(found) = self.read_with_uid(kind, name.clone(), uid).await?
+                    {
+                        return Ok(Some(found));
+                    }
+                }
+            }
+            if let Some(found) = self.find_stored(kind, uid).await? {
+                return Ok(Some(found));
+            }
+            let automatic = self.read_automatic(kind, uid).await?;
+            Ok(automatic.map(|Document { version, content }| (Entry::new(uid, version, &content), content)))
+        })
+    }
+
+    /// Like [`TenantDashboards::find`], but passes over a provisioned dashboard that has only the uid in common with a stored one.
+    pub fn find_stored<'a>(
+        &'a self,
+        kind: Kind,
+        uid: &'a str,
+    ) -> BoxFuture<'a, Result<Option<(Entry, Bytes)>>> {
         Box::pin(async move {
             if let Some(found) = self.read_with_uid(kind, name_of(uid), uid).await? {
                 return Ok(Some(found));
             }
             self.refresh_aliases(kind).await?;
-            let mut names = Vec::from_iter(self.index().of(kind).name_of_alias(uid));
-            if kind == Kind::Dashboard {
-                let files = self.store.files.entries(FILES_AGE_MAX).await;
-                let read_only = [&*files, &self.provided.entries];
-                names.extend(read_only.iter().filter_map(|entries| entries.names_by_uid.get(uid).cloned()));
-            }
-            for name in names {
-                if let Some(found) = self.read_with_uid(kind, name, uid).await? {
-                    return Ok(Some(found));
-                }
+            let alias = self.index().of(kind).name_of_alias(uid);
+            let Some(name) = alias else { return Ok(None) };
+            let found = self.read_with_uid(kind, name, uid).await?;
+            if found.is_none() {
                 // Another node has changed or deleted the document, and a different document may have the uid now.
                 self.index().of(kind).refresh = None;
             }
-            let automatic = self.read_automatic(kind, uid).await?;
-            Ok(automatic.map(|Document { version, content }| (Entry::new(uid, version, &content), content)))
+            Ok(found)
         })
     }
 

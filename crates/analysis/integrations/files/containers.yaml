@@ -161,6 +161,14 @@ alerts:
     severity: warning
     summary: '{{ $labels.name }} on {{ $labels.instance }} has restarted at least {{ $value }} times in 30 minutes.'
     description: &restarts Read its last log lines before a restart. docker inspect shows its exit code, and whether it ran out of memory.
+  - name: ContainersReportedTwice
+    title: Two sources report the same containers
+    # The wait outlasts the old series after a change of labels.
+    expr: count by (cluster) (count by (cluster, id) (container_memory_working_set_bytes{name!="", id!=""}) > 1)
+    for: 15m
+    severity: warning
+    summary: 'Two sources report {{ $value }} of the containers, so sums count them twice.'
+    description: &twice Trefoil's agent replaces cAdvisor. Stop scraping cAdvisor or /metrics/cadvisor of the kubelet, or turn off container_metrics in the agent.
 
 meanings:
   measures:
@@ -235,3 +243,15 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, name: queue}
             exp_annotations: {summary: queue on a has restarted at least 3 times in 30 minutes., description: *restarts}
+  - name: a container from the agent and from the kubelet, but not one from the agent alone
+    interval: 1m
+    input_series:
+      - {series: 'container_memory_working_set_bytes{instance="a", id="/kubepods/1f", name="1f"}', values: 5x20}
+      - {series: 'container_memory_working_set_bytes{instance="10.0.0.1:10250", id="/kubepods/1f", name="1f"}', values: 5x20}
+      - {series: 'container_memory_working_set_bytes{instance="b", id="/kubepods/2e", name="2e"}', values: 5x20}
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: ContainersReportedTwice
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations: {summary: 'Two sources report 1 of the containers, so sums count them twice.', description: *twice}

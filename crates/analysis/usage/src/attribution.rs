@@ -9,7 +9,7 @@ pub const METRIC_LABEL: &str = "__name__";
 /// Labels that name the service of logs and metrics. `job` comes last, because one job may report for many services.
 pub const SERVICE_LABELS: [&str; 5] = ["service_name", "service", "app", "app_kubernetes_io_name", "job"];
 
-const SPAN_SERVICE_LABEL: &str = "resource.service.name";
+pub const SPAN_SERVICE_LABEL: &str = "resource.service.name";
 
 /// Whether `label` names a service or a namespace in any signal.
 pub fn names_owner(label: &str) -> bool {

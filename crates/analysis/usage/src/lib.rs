@@ -17,7 +17,7 @@ mod service;
 mod source;
 
 pub use attribution::Dimension;
-pub use reads::{ReadLog, Reader};
+pub use reads::{ReadLog, Reader, Reads};
 pub use recorder::Recorder;
 pub use saved_documents::document_without;
 pub use service::{UsageParts, UsageService};

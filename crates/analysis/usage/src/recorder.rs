@@ -1,12 +1,14 @@
 //! Records the selectors of queries in memory, until they are saved.
 
-use crate::attribution::{Condition, names_owner};
+use crate::attribution::{Condition, METRIC_LABEL, SPAN_SERVICE_LABEL, names_owner};
 use crate::reads::{ReadLog, Reader, Reads, Selector, is_specific};
 use base::unit::MS_NS;
 use base::{Clock, Result};
 use futures_util::TryStreamExt as _;
+use model::span::is_span_metric;
 use model::{
-    BoxFuture, Estimate, Predicate, RunStream, Select, Selection, Signal, StreamQuery, StreamStats, Tenant,
+    BoxFuture, Estimate, Matcher, Predicate, RunStream, Select, Selection, Signal, StreamQuery, StreamStats,
+    Tenant,
 };
 use parking_lot::Mutex;
 use policy::Policy;
@@ -22,6 +24,9 @@ const TENANT_BYTES: usize = 1500;
 /// Limits on the matchers of a selector. A read counts as if it did not have longer or further matchers.
 const MATCHER_BYTES_MAX: usize = 16 << 10;
 const MATCHERS_MAX: usize = 32;
+
+/// Labels of span metrics that name the service of their spans.
+const SPAN_METRIC_SERVICES: [&str; 3] = ["service", "client", "server"];
 
 /// The reads of this process that are not in the bucket yet.
 pub struct Recorder {
@@ -107,11 +112,31 @@ impl RecordingSelect {
         let selector = Selector { signal, matchers, policy: self.policy.selectors().to_vec() };
         self.recorder.record(tenant, selector, self.reader);
     }
+
+    /// Records a read of span metrics as a read of their spans, because dropping the spans would end the metrics.
+    fn record_counted_spans(&self, Selection { tenant, matchers, .. }: &Selection) {
+        let specific = || matchers.iter().filter(|one| is_specific(one));
+        if !specific().any(|one| one.name == METRIC_LABEL && is_span_metric(&one.value)) {
+            return;
+        }
+        let services: Vec<&Matcher> =
+            specific().filter(|one| SPAN_METRIC_SERVICES.contains(&one.name.as_str())).collect();
+        if services.is_empty() && self.reader == Reader::Rule {
+            self.record(tenant, Signal::Span, std::iter::empty());
+        }
+        for service in services {
+            let condition = [SPAN_SERVICE_LABEL, service.op.text(), &service.value];
+            self.record(tenant, Signal::Span, std::iter::once(condition));
+        }
+    }
 }
 
 impl Select for RecordingSelect {
     fn select(&self, selection: Selection) -> RunStream {
         let signal = selection.signal;
+        if signal == Signal::Sample {
+            self.record_counted_spans(&selection);
+        }
         // An alert on all lines or spans depends on each service. A rule on all metrics only counts series, and the
         // search for long spans only prepares a join.
         let is_needed =

@@ -426,3 +426,31 @@ fn golden_documents_stay_readable() {
     assert_eq!(serde_json::to_string(&serde_json::from_str::<ReadLog>(reads).unwrap()).unwrap(), reads);
     assert_eq!(serde_json::to_string(&serde_json::from_str::<MonthTotals>(month).unwrap()).unwrap(), month);
 }
+
+#[tokio::test]
+async fn a_read_of_span_metrics_is_a_read_of_their_spans() {
+    for (reader, selector, expected) in [
+        (Reader::Rule, r#"traces_slo_requests_total{service="shop"}"#, &["resource.service.name=shop"][..]),
+        (
+            Reader::Query,
+            r#"traces_service_graph_request_total{server=~"a|b"}"#,
+            &["resource.service.name=~a|b"],
+        ),
+        (Reader::Rule, "traces_spanmetrics_calls_total", &[""]),
+        (Reader::Dashboard, r#"traces_spanmetrics_calls_total{service=~".+"}"#, &[]),
+        (Reader::Rule, r#"requests_total{service="shop"}"#, &[]),
+    ] {
+        let fixture = Fixture::new();
+        let (node, memory) = (fixture.node(true), ByteBudget::unbounded("test"));
+        let all = Selection::new(Tenant::single(), Signal::Sample, TimeRange::ALL, memory);
+        let store = node.recorder().unwrap().wrap(fixture.store.clone(), reader, &Policy::unrestricted());
+        drop(store.select(Selection { matchers: promql_syntax::parse_selector(selector).unwrap(), ..all }));
+        let log = node.reads(&Tenant::single()).await.unwrap().unwrap();
+        let of_spans = log.selectors.keys().filter(|one| one.signal == Signal::Span);
+        assert_eq!(
+            Vec::from_iter(of_spans.map(|one| one.matchers.concat().concat())),
+            expected,
+            "{selector}"
+        );
+    }
+}

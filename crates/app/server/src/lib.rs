@@ -4,6 +4,7 @@
 //! of the cluster answer.
 
 mod access_labels;
+mod agent_list;
 mod alert_distributor;
 mod alert_holders;
 mod alerting_switch;

@@ -163,6 +163,7 @@ pub async fn start(
         marks: Some(marks),
         error_cache: Some(shared.error_cache),
         prometheus_import: foundation.import.as_ref().map(|import| import.status()),
+        metric_metadata: Some(metadata.clone()),
         usage: Some(usage.clone()),
         rules: Some(rules.clone()),
         alertmanager: Some(alertmanager.clone()),
@@ -287,13 +288,22 @@ impl SharedWithRuler {
         let followed = detail.clone();
         task::spawn_restarting("detail_requests", move || followed.clone().follow());
         let (ingest_rules, tenant_rules) = crate::stored_ingest_rules::start(core, bucket, node)?;
-        Ok(Self {
-            own_changes: OwnChanges::new(
-                core.quotas.clone(),
+        let own_changes = OwnChanges::new(
+            core.quotas.clone(),
+            core.clock.clone(),
+            ingest_rules.clone(),
+            node.sources().stops(),
+        );
+        // Agents move to other nodes of a cluster during a restart, and would then be listed as silent here.
+        if !foundation.config.is_cluster_node() {
+            crate::agent_list::keep(
+                foundation.config.common.path_prefix.as_ref(),
+                own_changes.agents.clone(),
                 core.clock.clone(),
-                ingest_rules.clone(),
-                node.sources().stops(),
-            ),
+            );
+        }
+        Ok(Self {
+            own_changes,
             ingest_rules,
             tenant_rules,
             detail,

@@ -52,6 +52,8 @@ pub struct HeldLines {
     bytes: usize,
     /// Open inputs, such as connections, with each of their streams.
     streams: BTreeSet<(SourceId, SourceId)>,
+    /// Whether the log has said that lines are stored before they are masked.
+    has_warned: bool,
 }
 
 impl HeldLines {
@@ -91,6 +93,14 @@ impl HeldLines {
         for (stream, lines) in copies {
             let held_from = self.remove_released(pipeline, stream, &mut out);
             self.store(stream, &lines[lines.partition_point(|(number, _)| *number < held_from)..], &mut out);
+        }
+        if !self.has_warned && !self.is_empty() && pipeline.can_mask() {
+            self.has_warned = true;
+            tracing::warn!(
+                stages = self.prefix,
+                "lines that wait to be joined are written to the disk buffer before the stages mask them; servers get only the masked \
+                 lines, but protect the agent's data directory and its backups like the secrets"
+            );
         }
         if self.bytes > HELD_BYTES_MAX {
             tracing::warn!(
@@ -235,6 +245,20 @@ mod tests {
                 numbers.sort_unstable();
                 assert_eq!(numbers, (0..sent).collect::<Vec<_>>());
             }
+        }
+    }
+
+    #[test]
+    fn storing_a_line_that_a_stage_would_mask_gives_a_warning() {
+        let join = serde_json::json!({"multiline": {"firstline": r"^\S", "max_wait_time": "1h"}});
+        let mask = serde_json::json!({"replace": {"expression": r"password=(\S+)", "replace": "***"}});
+        for (stages, warns) in
+            [(vec![join.clone(), mask.clone()], true), (vec![join], false), (vec![mask], false)]
+        {
+            let mut pipeline = Pipeline::parse(&stages, &StageContext::default()).unwrap();
+            let mut held = HeldLines::default();
+            held.process(&mut pipeline, vec![entry(0, "a", "password=1")]);
+            assert_eq!(held.has_warned, warns, "{stages:?}");
         }
     }
 

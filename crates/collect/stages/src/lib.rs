@@ -88,6 +88,11 @@ trait Stage: Send {
         false
     }
 
+    /// Whether the stage can remove secrets from lines.
+    fn can_mask(&self) -> bool {
+        false
+    }
+
     /// Whether one line can make the stage give out several, which the next flush releases.
     fn can_split(&self) -> bool {
         false
@@ -257,6 +262,11 @@ impl Pipeline {
     /// Whether a stage can keep lines, to give them back later.
     pub fn can_keep(&self) -> bool {
         self.stages.iter().any(|stage| stage.can_keep()) || self.branches().iter().any(Self::can_keep)
+    }
+
+    /// Whether a stage can remove secrets from lines.
+    pub fn can_mask(&self) -> bool {
+        self.stages.iter().any(|stage| stage.can_mask()) || self.branches().iter().any(Self::can_mask)
     }
 
     /// Lets stages learn from lines of `source` before they process them. `age` holds for the source until the next call.

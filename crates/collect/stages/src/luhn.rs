@@ -66,6 +66,10 @@ fn has_check_digit(digits: &[u32]) -> bool {
 }
 
 impl Stage for Luhn {
+    fn can_mask(&self) -> bool {
+        true
+    }
+
     fn apply(&mut self, mut entry: Entry) -> Option<Entry> {
         let replaced = text_of(&entry, &self.config.source).and_then(|text| self.replace(&text));
         match (replaced, self.config.source.as_str()) {

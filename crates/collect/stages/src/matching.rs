@@ -145,6 +145,10 @@ impl Stage for Match {
         self.stages.is_none()
     }
 
+    fn can_mask(&self) -> bool {
+        self.stages.as_ref().is_some_and(Pipeline::can_mask)
+    }
+
     fn can_keep(&self) -> bool {
         self.stages.as_ref().is_some_and(Pipeline::can_keep)
     }

@@ -75,6 +75,10 @@ impl Replace {
 type NamedTexts = Vec<(Arc<str>, String)>;
 
 impl Stage for Replace {
+    fn can_mask(&self) -> bool {
+        true
+    }
+
     fn apply(&mut self, mut entry: Entry) -> Option<Entry> {
         let Some(text) = text_of(&entry, &self.source).map(|text| text.into_owned()) else {
             return Some(entry);

@@ -44,6 +44,10 @@ impl SecretFilter {
 }
 
 impl Stage for SecretFilter {
+    fn can_mask(&self) -> bool {
+        true
+    }
+
     fn apply(&mut self, mut entry: Entry) -> Option<Entry> {
         if self.config.rate < 1.0 && rand::random::<f64>() >= self.config.rate {
             return Some(entry);

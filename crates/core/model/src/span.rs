@@ -20,6 +20,13 @@ pub type TraceId = [u8; 16];
 /// Id of a span, unique within its trace. All zero: no span.
 pub type SpanId = [u8; 8];
 
+/// Whether the server makes a metric of this name from spans.
+pub fn is_span_metric(name: &str) -> bool {
+    ["traces_spanmetrics_", "traces_slo_", "traces_service_graph_"]
+        .iter()
+        .any(|start| name.starts_with(start))
+}
+
 /// Names of OpenTelemetry's `SpanKind` in the order of their numbers.
 pub const SPAN_KINDS: [&str; 6] = [
     "SPAN_KIND_UNSPECIFIED",

@@ -34,6 +34,9 @@ pub struct StreamOwner<'a> {
     owners: [Option<(&'static str, &'a str)>; 2],
     /// Namespace of a series. It is part of the holder, because teams can have services with the same name.
     namespace: Option<(&'static str, &'a str)>,
+    /// Number of labels of a log stream. It is part of the holder, so that the streams of a service that has stopped sending a label
+    /// with ids can use the reserve while the old streams still fill the limit.
+    label_count: u64,
 }
 
 impl<'a> StreamOwner<'a> {
@@ -41,15 +44,16 @@ impl<'a> StreamOwner<'a> {
     pub fn of(signal: Signal, labels: LabelsRef<'a>) -> Self {
         let find = |names: Names| names.iter().find_map(|name| Some((*name, labels.get(name)?)));
         let namespace = if signal == Signal::Sample { find(PlacePart::Namespace.labels()) } else { None };
-        Self { owners: signal.owner_names().map(find), namespace }
+        let label_count = if signal == Signal::Line { labels.pairs().count() as u64 } else { 0 };
+        Self { owners: signal.owner_names().map(find), namespace, label_count }
     }
 
     /// The hashed names.
     pub fn hashed(&self) -> Holder {
         let hash = |(name, value): (&str, &str)| fingerprint(&[name.as_bytes(), value.as_bytes()].concat());
         let owners = self.owners.map(|owner| owner.map(hash));
-        let namespace = self.namespace.map_or(0, hash);
-        let name = owners.iter().fold(namespace, |name: u64, owner| name.rotate_left(1) ^ owner.unwrap_or(0));
+        let group = self.namespace.map_or(self.label_count, hash);
+        let name = owners.iter().fold(group, |name: u64, owner| name.rotate_left(1) ^ owner.unwrap_or(0));
         Holder { name: name as u32, owners: owners.map(|owner| owner.map(|owner| owner as u32)) }
     }
 

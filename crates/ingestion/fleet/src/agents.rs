@@ -1,12 +1,14 @@
-//! Agents that report to this process. They are kept in memory: after a restart, the next reports bring them back.
+//! Agents that report to this process. They are kept in memory, from which a single server saves them.
 
 use base::unit::{DAY_NS, HOUR_NS, MINUTE_NS, MS_NS};
 use base::{ErrorKind, Result};
 use model::Tenant;
 use parking_lot::Mutex;
 use quota::{Charge, ObjectKind, Quotas, limit};
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
+use tokio::sync::Notify;
 use wire::agents::{AgentReport, ListedAgent};
 
 /// Agents are forgotten after this time without a report.
@@ -26,6 +28,16 @@ const ALLOCATION_BYTES: usize = 16;
 pub struct AgentRegistry {
     quotas: Quotas,
     state: Mutex<State>,
+    /// Notified when an agent is new or a tenant is removed.
+    membership: Notify,
+}
+
+/// The newest report of an agent as it is saved. It has no errors, because these can quote data that is deleted later.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct SavedAgent {
+    tenant: Tenant,
+    received_ms: i64,
+    report: AgentReport,
 }
 
 #[derive(Debug, Default)]
@@ -155,12 +167,40 @@ impl State {
 impl AgentRegistry {
     /// A registry without agents.
     pub fn new(quotas: Quotas) -> Self {
-        Self { quotas, state: Mutex::default() }
+        Self { quotas, state: Mutex::default(), membership: Notify::new() }
     }
 
     /// Drops the agents of `tenant`.
     pub fn forget_tenant(&self, tenant: &Tenant) {
         self.state.lock().tenants.remove(tenant);
+        self.membership.notify_one();
+    }
+
+    /// Waits until an agent is new or a tenant is removed.
+    pub async fn membership_changed(&self) {
+        self.membership.notified().await;
+    }
+
+    /// The agents of all tenants, sorted by tenant and name.
+    pub fn saved(&self, now_ms: i64) -> Vec<SavedAgent> {
+        let (mut state, mut all) = (self.state.lock(), Vec::new());
+        state.sweep(now_ms);
+        for (tenant, agents) in BTreeMap::from_iter(&state.tenants) {
+            all.extend(agents.by_name.values().map(|one| SavedAgent {
+                tenant: tenant.clone(),
+                received_ms: one.received_ms,
+                report: AgentReport { errors: Vec::new(), ..one.report.clone() },
+            }));
+        }
+        all
+    }
+
+    /// Adds the agents of an earlier process, before any report has arrived.
+    pub fn restore(&self, agents: Vec<SavedAgent>) {
+        for SavedAgent { tenant, received_ms, report } in agents {
+            // An agent beyond a lowered limit is rejected again, with a warning, when it reports.
+            let _ = self.add(&tenant, report, received_ms);
+        }
     }
 
     /// Notes a report that came at `now_ms`, in Unix milliseconds. At a limit, silent agents of `tenant` make room for it.
@@ -176,7 +216,11 @@ impl AgentRegistry {
             charge: self.quotas.charge(tenant, ObjectKind::Agent),
             refusal: None,
         });
+        let is_new = !agents.by_name.contains_key(report.name.as_str());
         let added = agents.add(&self.quotas, tenant, ReceivedReport { report, received_ms: now_ms });
+        if is_new && added.is_ok() {
+            self.membership.notify_one();
+        }
         added.inspect_err(|error| agents.refusal = Some((now_ms, error.to_string())))
     }
 

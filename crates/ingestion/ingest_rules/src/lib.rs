@@ -7,6 +7,7 @@
 
 mod action;
 mod checks;
+mod collisions;
 mod evaluation;
 mod hash_key;
 mod intake;

@@ -1,5 +1,6 @@
 //! The rules in force for each tenant, and their counters.
 
+use crate::collisions::CollisionWatch;
 use crate::evaluation::{RuleEffect, RuleOutcome};
 use crate::hash_key::{HashKey, SECRET_BYTES_MIN};
 use crate::plan::PlanCache;
@@ -83,6 +84,7 @@ pub struct ActiveRules {
     names: Vec<(String, String)>,
     counters: Vec<[Counter; 4]>,
     pool: OnceLock<Pool>,
+    collisions: CollisionWatch,
 }
 
 impl TenantRules {
@@ -176,6 +178,7 @@ impl TenantRules {
             sample_rules: SampleRules::new(&rules, self.key.for_tenant(tenant)),
             plans: self.plans.get_or_init(Arc::default).clone(),
             pool: OnceLock::new(),
+            collisions: CollisionWatch::default(),
             counters: rules.iter().map(counters).collect(),
             names: rules.into_iter().map(|rule| (rule.signal, rule.name)).collect(),
         }))
@@ -230,7 +233,20 @@ impl ActiveRules {
         spacer: &LineSpacer,
         repeats: Repeats,
     ) -> Result<RuleOutcome> {
-        self.set.apply_cached(batch, renamings, limits, &self.plans, spacer, repeats)
+        let outcome = self.set.apply_cached(batch, renamings, limits, &self.plans, spacer, repeats)?;
+        let changing = self.names.iter().zip(&outcome.effects).filter(|(_, effect)| effect.changed_rows > 0);
+        if batch.signal() == Signal::Sample
+            && changing.clone().next().is_some()
+            && let Some(series) = self.collisions.find(batch, &outcome.batch)
+        {
+            let rules = Vec::from_iter(changing.map(|((_, name), _)| name.as_str())).join(", ");
+            tracing::warn!(
+                tenant = %batch.tenant(), rules, metric = series.get("__name__"),
+                "ingest rules give different series equal labels, so their samples are mixed and rates are wrong; keep the label \
+                 that tells them apart, hash it, or drop the metric"
+            );
+        }
+        Ok(outcome)
     }
 
     pub(crate) fn count(&self, effects: &[RuleEffect]) {

@@ -514,3 +514,18 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn series_that_a_rule_merges_are_reported_once() {
+    let rule = ["action: relabel, relabel_configs: [{action: labeldrop, regex: user}]"];
+    for (series, collides) in [
+        (["__name__=hits user=a", "__name__=hits user=b", "__name__=up"], true),
+        (["__name__=hits user=a", "__name__=misses user=b", "__name__=up"], false),
+        (["__name__=up", "__name__=hits user=a", "__name__=up"], false),
+    ] {
+        let before = batch(Signal::Sample, &series.map(|labels| (labels, "12345678", "")));
+        let (after, watch) = (apply(&rule, &before).batch, crate::collisions::CollisionWatch::default());
+        assert_eq!(watch.find(&before, &after), collides.then(|| labels("__name__=hits")), "{series:?}");
+        assert_eq!(watch.find(&before, &after), None);
+    }
+}

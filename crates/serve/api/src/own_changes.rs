@@ -25,7 +25,8 @@ const HOST_LABELS: [&str; 5] = ["host", "host_name", "hostname", "k8s_node_name"
 pub struct OwnChanges {
     rules: Arc<IngestRuleStore>,
     stops: Stops,
-    pub(crate) agents: Arc<AgentRegistry>,
+    /// The agents that report to this process.
+    pub agents: Arc<AgentRegistry>,
     clock: base::Clock,
     /// Oldest first.
     rejections: Mutex<VecDeque<Rejections>>,

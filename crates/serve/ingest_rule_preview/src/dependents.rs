@@ -4,12 +4,13 @@ mod awaited;
 mod dashboard;
 mod effect;
 mod needs;
+mod outside;
 mod selectors;
 mod spans;
 mod templates;
 mod variables;
 
-pub use spans::{is_span_metric, resource_matchers};
+pub use spans::resource_matchers;
 
 use crate::Preview;
 use crate::example::shortened;
@@ -115,6 +116,10 @@ pub async fn find(preview: &Preview, trial: &Arc<Trial>, warnings: &mut Vec<Stri
              data may be missing."
                 .to_owned(),
         );
+    }
+    match outside::warnings(preview, trial, &finder.found).await {
+        Ok(of_readers) => warnings.extend(of_readers),
+        Err(error) => warnings.push(format!("The recorded reads were not checked: {error}")),
     }
     Ok(finder.found)
 }

@@ -72,6 +72,8 @@ pub struct Preview {
     pub dashboards: Option<TenantDashboards>,
     /// Rule groups to check.
     pub groups: Vec<Arc<Group>>,
+    /// The recorded reads of the tenant, which include those of dashboards and rules in other programs.
+    pub reads: Option<Arc<usage::ReadLog>>,
     /// Limits of the tenant.
     pub limits: Arc<Limits>,
     /// Memory of the preview.
@@ -343,7 +345,7 @@ impl Preview {
         }
         if trial
             .changed_streams()
-            .any(|(labels, _)| labels.get(METRIC_NAME).is_some_and(dependents::is_span_metric))
+            .any(|(labels, _)| labels.get(METRIC_NAME).is_some_and(model::span::is_span_metric))
         {
             warnings.push(
                 "The numbers include span metrics. The rule does not apply to those that this server makes."

@@ -49,6 +49,7 @@ pub fn preview(store: &Arc<MemoryStore>, keys: &str) -> Preview {
         store: store.clone(),
         dashboards: None,
         groups: Vec::new(),
+        reads: None,
         limits: Arc::default(),
         memory: ByteBudget::unbounded("test"),
         pool: Pool::inline(),
@@ -207,5 +208,26 @@ async fn sampling_spans_warns_that_slos_become_estimates() {
         let report =
             report(preview(&store, &format!("signal: traces, selector: '{{}}', action: {action}"))).await;
         assert_eq!(report["warnings"].to_string().contains("SLOs"), warns, "{action}");
+    }
+}
+
+#[tokio::test]
+async fn a_dashboard_that_is_known_only_by_its_reads_gives_a_warning() {
+    let store = Arc::new(MemoryStore::new());
+    for app in ["shop", "bank"] {
+        push_lines(&store, &format!("app={app}"), &["debug", "paid"]).await;
+    }
+    let selector = json!({"signal": Signal::Line, "matchers": [["app", "=", "shop"]]});
+    let log = json!({"sinceMs": 0, "selectors": [[selector, {"dashboardMs": 60_000, "count": 1}]]});
+    let reads = Some(Arc::new(serde_json::from_value::<usage::ReadLog>(log).unwrap()));
+    for (selector, warns) in [
+        (r#"{app="shop"}"#, true),
+        (r#"{app="shop"} |= "debug""#, true),
+        (r#"{app="shop"} |= "never""#, false),
+        (r#"{app="bank"}"#, false),
+    ] {
+        let rule = preview(&store, &format!("signal: logs, action: drop, selector: '{selector}'"));
+        let warnings = report(Preview { reads: reads.clone(), ..rule }).await["warnings"].to_string();
+        assert_eq!(warnings.contains("A dashboard last read"), warns, "{selector}: {warnings}");
     }
 }

@@ -1,6 +1,7 @@
 //! `trefoil import`: brings metrics in as other programs have stored them. Logs and traces are in `history`.
 
 mod destination;
+mod external_labels;
 mod history;
 mod objects;
 mod own_import;
@@ -83,6 +84,7 @@ async fn import_metrics(options: &ImportOptions) -> Result<()> {
     let (from_ms, to_ms) = time_range(options)?;
     let org_id = history::named_tenant(options).unwrap_or_default();
     let destination = Destination::ask(&client, &org_id).await?;
+    external_labels::check(&client, &sources, &labels).await?;
     let target = format!("{} {} {labels}", client.base_url(), destination.tenant);
     // An explicit start overrides the retention.
     let kept = if options.from.is_some() { KeptSamples::default() } else { destination.kept_samples()? };

@@ -216,3 +216,20 @@ fn the_check_names_differences_in_the_stages_of_a_chart() {
     });
     assert_eq!(has_note, [true, false]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_silent_agent_stays_in_the_list_after_a_restart() {
+    let mut server = Server::new("");
+    server.start().await;
+    let report =
+        json!({"name": "web-1", "intervalMs": 1, "lines": 7, "errors": ["cannot parse anna@shop.test"]});
+    let sent = http_client().post(format!("{}/{AGENTS}", server.url())).body(report.to_string()).send().await;
+    assert_eq!(sent.unwrap().status(), 204);
+    let file = server.data().join("agent-list");
+    let saved = wait_for("the saved list", async || std::fs::read_to_string(&file).ok()).await;
+    assert!(!saved.contains("anna"), "{saved}");
+    server.kill();
+    server.start().await;
+    let listed = wait_for_agent(&server, |agent| agent["isSilent"] == true).await;
+    assert_eq!((&listed["name"], &listed["lines"]), (&json!("web-1"), &json!(7)));
+}

@@ -262,3 +262,25 @@ async fn each_node_shows_its_own_roles_as_runbooks_expect() {
     let ring = querier.get_as("fake", "/store-gateway/ring").await.unwrap();
     assert_eq!([&ring["shards"][0]["id"], &ring["shards"][0]["state"]], ["querier", "ACTIVE"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_lists_the_metadata_of_metrics_that_another_has_received() {
+    let bucket = tempfile::tempdir().unwrap();
+    let (mut a, b) =
+        (start_node("a", "all", bucket.path()).await, start_node("b", "all", bucket.path()).await);
+    for node in [&a, &b] {
+        node.wait_for_ring(&[("a", "ACTIVE"), ("b", "ACTIVE")]).await;
+    }
+    let points = json!([{"timeUnixNano": now_ns().to_string(), "asInt": "1"}]);
+    let metric = json!({"name": "queue", "description": "Waiting jobs.", "gauge": {"dataPoints": points}});
+    let body = json!({"resourceMetrics": [{"scopeMetrics": [{"metrics": [metric]}]}]});
+    let push = http_client().post(format!("{}/otlp/v1/metrics", a.url())).header("x-scope-orgid", "t");
+    let pushed = push.header("content-type", "application/json").body(body.to_string()).send().await;
+    assert_eq!(pushed.unwrap().status(), 200);
+    // A node that stops stores its metadata without waiting for the next minute.
+    a.terminate().await;
+    let list =
+        http_client().get(format!("{}/prometheus/api/v1/metadata", b.url())).header("x-scope-orgid", "t");
+    let text = list.send().await.unwrap().text().await.unwrap();
+    assert!(text.contains("Waiting jobs.") && !text.contains("warnings"), "{text}");
+}

@@ -163,3 +163,23 @@ async fn they_match_only_selectors_that_name_them() {
     }
     assert!(counts[0] > 4 && counts[1] == 1, "{counts:?}");
 }
+
+#[tokio::test]
+async fn an_alert_that_can_match_its_own_record_has_a_warning() {
+    let (server, _receiver) = start("").await;
+    let client = server.member_of("fake").await;
+    let selectors = [
+        OWN_SERVICE,
+        ANY_SERVICE,
+        r#"{service_name="trefoil", job!~"trefoil/.+"}"#,
+        r#"{job="trefoil/alerts"}"#,
+    ];
+    let rule = |selector: &str| json!({"alert": "Errors", "expr": format!(r#"sum(count_over_time({selector} |= "error" [5m]))"#)});
+    fill_own_streams(&client, &selectors.map(rule)).await;
+    let listed = wait_for("the warning", async || {
+        let text = read_text(&client, "/prometheus/api/v1/rules", "").await;
+        if text.contains("its own record") { Ok(text) } else { Err(text) }
+    })
+    .await;
+    assert_eq!(listed.matches("its own record").count(), 1, "{listed}");
+}

@@ -202,3 +202,22 @@ async fn an_import_that_reaches_the_series_limit_locks_out_no_live_series() {
         assert_eq!(answer.status().is_success(), is_accepted, "{answer:?}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_import_names_the_external_labels_that_it_lacks() {
+    let mut server = Server::new("");
+    server.start().await;
+    let now_s = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
+    let import = |name: &str, labels: &[&str]| {
+        let file = server.dir().join(name);
+        std::fs::write(&file, format!("up{{job=\"shop\"}} 1 {}\n# EOF\n", now_s - 60)).unwrap();
+        let mut command = trefoil(&["import", "--addr", &server.url()]);
+        run(command.args(labels).env("XDG_STATE_HOME", server.dir()).arg(file)).err
+    };
+    for name in ["live.txt", "complete.txt"] {
+        let printed = import(name, &["--label", "cluster=eu"]);
+        assert!(!printed.contains("further labels"), "{printed}");
+    }
+    let printed = import("lacking.txt", &[]);
+    assert!(printed.contains("Without --label cluster=eu, old and new samples"), "{printed}");
+}

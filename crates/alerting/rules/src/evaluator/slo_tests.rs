@@ -105,3 +105,31 @@ async fn a_pushed_error_counter_that_appears_above_zero_gives_a_warning() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_new_latency_begins_a_new_budget() {
+    let evaluator = |fixture: &Fixture, latency: &str| {
+        let text =
+            format!("{{name: g, slos: [{{service: web, name: web, target: 99, latency: {latency}}}]}}");
+        let (namespace, name) = ("n".to_owned(), "g".to_owned());
+        let key = GroupKey { tenant: Tenant::single(), origin: Origin::PrometheusApi, namespace, name };
+        let group = Group::new(key, parse_group(&text).unwrap(), GroupDefaults::every(15 * S)).unwrap();
+        GroupEvaluator::new(fixture.environment.clone(), Arc::new(group), None)
+    };
+    let fixture = Fixture::new();
+    for (second, latency, seconds, slow, left) in [(0, "100ms", "0.1", 50.0, -49), (3600, "2s", "2", 0.0, 1)]
+    {
+        let mut recorder = Recorder::new(Arc::new(fixture.store.clone()), Tenant::single());
+        for (name, value) in [("traces_slo_requests_total", 100.0), ("traces_slo_bad_requests_total", slow)] {
+            let labels = Labels::from_pairs([(METRIC_NAME, name), ("service", "web"), ("latency", seconds)]);
+            recorder.add(labels.clone(), (START + second - 60) * S, &0.0.into());
+            recorder.add(labels, (START + second) * S, &value.into());
+        }
+        recorder.flush(0).await.unwrap();
+        evaluate(&mut evaluator(&fixture, latency), second + 1).await;
+        assert_eq!(
+            fixture.query("round(sum(slo:budget_left:ratio))", second + 2).await,
+            format!("{{}} {left}")
+        );
+    }
+}

@@ -25,6 +25,9 @@ const SLOW_RATIO: &str = "slo:slow:error_ratio";
 /// Label of the rates and ratios with a hash of what the SLO counts. It keeps the alerts of SLOs with one name apart.
 const SLI: &str = "sli";
 
+/// Label of the rates of a latency SLO with its threshold in seconds.
+const THRESHOLD: &str = "slo_latency";
+
 /// Label with the name of an SLO.
 pub(crate) const SLO: &str = "slo";
 
@@ -114,13 +117,17 @@ impl Slo {
             rule.labels.insert(SLI.to_owned(), self.sli());
             rule
         };
+        let rate = |name: &str, expr| {
+            let mut rule = measure(name, expr);
+            rule.labels.extend(self.threshold().map(|seconds| (THRESHOLD.to_owned(), seconds)));
+            rule
+        };
         let (requests, errors) = if self.requests.is_empty() {
             span_rates(&self.service, self.latency, RATE_RANGE)
         } else {
             counter_rates(&self.requests, &self.errors)
         };
-        // The budget is selected by name alone, so that it survives a change of what the SLO counts.
-        let spent = recorded_ratio(&format!("slo={}", quote(&self.name())), self.window());
+        let spent = recorded_ratio(&self.budget_matchers(), self.window());
         let mut target = record(SLO_TARGET, format!("vector({})", rounded(self.target / 100.0)));
         target.labels.insert("window".to_owned(), window);
         let alert = |name: &str, severity: &str, hold_ns: i64, expr| {
@@ -149,8 +156,8 @@ impl Slo {
         no_data.labels.insert("severity".to_owned(), "warning".to_owned());
         no_data.annotations = BTreeMap::from([("summary".to_owned(), self.no_data_summary())]);
         Ok(vec![
-            measure(REQUEST_RATE, requests),
-            measure(ERROR_RATE, errors),
+            rate(REQUEST_RATE, requests),
+            rate(ERROR_RATE, errors),
             target,
             record(BUDGET_LEFT, format!("1 - ({spent} >= 0) / {budget}")),
             measure(FAST_RATIO, self.error_ratios(FAST_BURNS)),
@@ -196,6 +203,18 @@ impl Slo {
     /// Share of the requests that may be bad.
     fn budget(&self) -> f64 {
         rounded(1.0 - self.target / 100.0)
+    }
+
+    fn threshold(&self) -> Option<String> {
+        self.latency.map(|latency| (latency.ns() as f64 / 1e9).to_string())
+    }
+
+    /// Selects the rates that count into the budget. The budget survives a new name of the service or of its counters, but requests
+    /// that were judged by another threshold say nothing about this one. Rates that an earlier release recorded lack the threshold.
+    fn budget_matchers(&self) -> String {
+        let threshold =
+            self.threshold().map(|seconds| format!(", {THRESHOLD}=~\"|{}\"", seconds.replace('.', "[.]")));
+        format!("slo={}{}", quote(&self.name()), threshold.unwrap_or_default())
     }
 
     fn sli(&self) -> String {

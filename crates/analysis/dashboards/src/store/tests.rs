@@ -184,3 +184,19 @@ async fn a_removed_tenant_has_no_dashboards_and_starts_anew() {
     assert_eq!(titles(&documents).await, ["New"]);
     assert_eq!(documents.versions("a").await.unwrap().len(), 1);
 }
+
+#[tokio::test]
+async fn a_provisioned_dashboard_takes_the_uid_of_an_imported_one() {
+    let store = node(&Bucket::memory(), Limits::default());
+    put(&at(&store, 0), "shop", r#"{"title":"Imported","uid":"shop"}"#).await.unwrap();
+    let file = ("from-git".to_owned(), Bytes::from(r#"{"title":"From git","uid":"shop"}"#));
+    store.provisioned().set(Tenant::single().as_str(), [file].into());
+    let documents = at(&store, 0);
+    assert_eq!(documents.find(Kind::Dashboard, "shop").await.unwrap().unwrap().0.name, "from-git");
+    assert_eq!(documents.find_stored(Kind::Dashboard, "shop").await.unwrap().unwrap().0.name, "shop");
+    assert_eq!(
+        titles(&documents).await,
+        ["From git", "Imported"],
+        "the copy stays until somebody deletes it"
+    );
+}

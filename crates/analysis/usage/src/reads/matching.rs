@@ -56,6 +56,28 @@ fn extend_to<T: Clone + Default>(list: &mut Vec<T>, position: usize) -> usize {
 }
 
 impl ReadLog {
+    /// Returns the last reads of any of `streams`, by selectors that name particular streams.
+    ///
+    /// # Errors
+    /// The rejection of `lease`, a cancellation, and [`base::ErrorKind::Corrupt`] for a damaged selector.
+    pub fn reads_of<'a>(
+        &self,
+        signal: Signal,
+        streams: impl Iterator<Item = &'a Labels>,
+        lease: &mut Lease,
+    ) -> Result<Reads> {
+        let (mut specific, mut found) = (Self::default(), GroupReads::default());
+        for (selector, reads) in self.selectors.iter().filter(|(one, _)| one.signal == signal) {
+            base::pool::check_cancelled()?;
+            if Selector::names_streams(&compile(&selector.matchers)?) {
+                specific.add(selector.clone(), *reads);
+            }
+        }
+        let streams = Vec::from_iter(streams.map(|labels| (labels.clone(), 0)));
+        specific.match_streams(signal, &streams, &mut found, lease)?;
+        Ok(found.of(0))
+    }
+
     /// Adds the reads of `streams` to `found`, whose memory is on `lease`. Each stream has the number of its group. A selector counts
     /// once for a group if it matches any of its streams in any batch.
     pub(crate) fn match_streams(

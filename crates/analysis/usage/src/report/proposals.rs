@@ -117,7 +117,7 @@ fn is_server_log(labels: &Labels) -> bool {
 /// Ingest rules do not apply to the metrics that the server writes.
 fn is_generated_metric(labels: &Labels) -> bool {
     let name = labels.get(METRIC_LABEL).unwrap_or_default();
-    ["traces_spanmetrics_", "traces_service_graph_", "ALERTS"].iter().any(|start| name.starts_with(start))
+    model::span::is_span_metric(name) || name.starts_with("ALERTS")
 }
 
 /// Writes a selector in the query language of `signal`.

@@ -3,6 +3,7 @@
 //! - the ends, and the samples around gaps and other irregular distances;
 //! - both sides of each fall, unless the series is known to be a gauge, since a counter was reset there;
 //! - both sides of each step, up or down; of too many steps, those whose loss would matter most;
+//! - both sides of every change of a state such as `up`, because no query for a state finds a value between two states;
 //! - the least and the greatest sample, and those with which the average stays right, unless it is known to be a counter.
 //!
 //! The steps are limited, or slow counters would hardly shrink. Counters get no samples for their average, because the
@@ -27,6 +28,9 @@ const STEP_PERIOD_NS: i64 = 5 * MINUTE_NS;
 /// Steps that even the shortest interval keeps.
 const STEP_LIMIT_MIN: usize = 4;
 
+/// A series with at most so many different values in an interval is a state.
+const STATE_VALUES_MAX: usize = 3;
+
 /// Part of their distance by which samples may be early or late, and still count as evenly spaced. A missed scrape is at least a
 /// quarter. A segment between any two such samples moves the others by at most twice this.
 const JITTER_MAX: f64 = 0.1;
@@ -44,7 +48,10 @@ pub fn choose(line: &[Point], metric_type: Option<MetricType>, resolution: Resol
         add_irregular(line, &mut kept);
     }
     let is_straight = is_straight(line);
-    if !is_straight {
+    if !is_straight && is_state(line) {
+        let changes = (1..line.len()).filter(|at| line[*at].value.to_bits() != line[at - 1].value.to_bits());
+        kept.extend(changes.flat_map(|at| [at - 1, at]));
+    } else if !is_straight {
         add_shape(line, metric_type, resolution.interval_ns, &mut kept);
     }
     kept.sort_unstable();
@@ -64,6 +71,16 @@ fn is_straight(line: &[Point]) -> bool {
     };
     line.iter().all(|point| point.value.to_bits() == first.value.to_bits())
         || first.value < last.value && line.iter().all(is_on_line)
+}
+
+fn is_state(line: &[Point]) -> bool {
+    let mut values = Vec::with_capacity(STATE_VALUES_MAX + 1);
+    line.iter().all(|point| {
+        if !values.contains(&point.value.to_bits()) {
+            values.push(point.value.to_bits());
+        }
+        values.len() <= STATE_VALUES_MAX
+    })
 }
 
 /// Adds samples to `kept` until the samples between any two kept samples are evenly spaced, so that a segment can replace them.

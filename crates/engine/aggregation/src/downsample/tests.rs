@@ -136,8 +136,20 @@ fn a_step_out_of_noise_keeps_both_sides() {
 }
 
 #[test]
+fn a_state_that_changes_often_stays_exact() {
+    for states in [2, 3] {
+        let values: Vec<f64> = (0..960).map(|at| f64::from(at / 5 % states)).collect();
+        let samples = every_15_seconds(&values);
+        let kept = downsampled("up", &samples, HOUR_NS);
+        assert!(largest_error(&samples, &kept) == 0.0 && kept.len() < samples.len() / 2, "{kept:?}");
+    }
+}
+
+#[test]
 fn a_gauge_with_too_many_steps_keeps_its_average() {
-    let values: Vec<f64> = (0..960).map(|at| f64::from(at % 12 >= 2)).collect();
+    // Several heights keep the series from being a state.
+    let height = |at: i32| 1.0 + f64::from(at / 12 % 4) / 1000.0;
+    let values: Vec<f64> = (0..960).map(|at| f64::from(at % 12 >= 2) * height(at)).collect();
     let samples = every_15_seconds(&values);
     for name in GAUGE_NAMES {
         let (before, after) = (average(&samples), average(&downsampled(name, &samples, HOUR_NS)));
@@ -152,8 +164,10 @@ fn a_long_outage_stays_among_too_many_single_failures() {
         for beside in [vec![], vec![outage.start - 3], vec![outage.start - 3, outage.end + 2]] {
             let is_down =
                 |at| (10..80).contains(&at) && at % 10 == 0 || beside.contains(&at) || outage.contains(&at);
-            let samples =
-                every_15_seconds(&(0..240_usize).map(|at| f64::from(!is_down(at))).collect::<Vec<_>>());
+            // Several depths keep the series from being a state.
+            let depth = |at: usize| if at < 80 { at as f64 / 10_000.0 } else { 0.0 };
+            let values = (0..240_usize).map(|at| if is_down(at) { depth(at) } else { 1.0 });
+            let samples = every_15_seconds(&values.collect::<Vec<_>>());
             let kept = downsampled("up", &samples, HOUR_NS);
             for at in [outage.start - 1, outage.start, outage.end - 1, outage.end] {
                 assert!(kept.contains(&samples[at]), "sample {at} is not in {kept:?}");

@@ -248,3 +248,17 @@ proptest::proptest! {
         proptest::prop_assert_eq!((admission.len(), admission.remove_idle(1)), (most, most as u64));
     }
 }
+
+#[test]
+fn logs_that_lose_their_label_with_ids_are_admitted_while_the_old_streams_fill_the_limit() {
+    let (admission, limits) = (Admission::default(), limits(100, 1000, 1000));
+    let is_admitted = |labels: &[(&str, &str)]| {
+        let mut batch = BatchBuilder::new(Tenant::single(), Signal::Line, 0);
+        let row = RowRef { ts_ns: 1, body: b"x", metadata: LabelsRef::EMPTY };
+        batch.add_rows(Labels::from_pairs(labels.iter().copied()).as_ref(), [row]);
+        admission.admit(&batch.build(), &limits, &Default::default(), 0).refused.is_empty()
+    };
+    let with_ids = (0..500).filter(|id| is_admitted(&[("app", "shop"), ("order_id", &id.to_string())]));
+    assert_eq!(with_ids.count(), 100);
+    assert!(is_admitted(&[("app", "shop")]));
+}

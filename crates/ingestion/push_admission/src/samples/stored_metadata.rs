@@ -90,7 +90,11 @@ impl StoredMetricMetadata {
         Ok(())
     }
 
-    async fn load_tenant(&self, tenant: &Tenant) -> Result<()> {
+    /// Adds the metadata of `tenant` that other nodes have stored to the cache.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Unavailable`], [`base::ErrorKind::Corrupt`].
+    pub async fn load_tenant(&self, tenant: &Tenant) -> Result<()> {
         self.add_stored(tenant, self.documents.read(tenant.as_str()).await?.as_ref())
     }
 

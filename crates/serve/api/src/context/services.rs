@@ -45,6 +45,8 @@ pub struct Services {
     pub prometheus_import: Option<tokio::sync::watch::Receiver<ImportStatus>>,
     /// Recorded reads and monthly volumes.
     pub usage: Option<Arc<usage::UsageService>>,
+    /// The metadata of metrics that all nodes have stored.
+    pub metric_metadata: Option<Arc<push_admission::samples::StoredMetricMetadata>>,
     /// Recording and alerting rules.
     pub rules: Option<RuleServices>,
     /// The ingest rules that tenants manage over the API.

@@ -40,6 +40,11 @@ pub fn of_request(path: &str, headers: &HeaderMap) -> Option<Reader> {
     })
 }
 
+/// Whether a request comes from Grafana.
+pub fn is_grafana(headers: &HeaderMap) -> bool {
+    headers.get(http::header::USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"Grafana/"))
+}
+
 /// Whether a request evaluates one of Grafana's own alert rules.
 pub fn is_grafana_alert(headers: &HeaderMap) -> bool {
     headers.get("fromalert").is_some_and(|value| value == "true")

@@ -173,6 +173,10 @@ pub async fn preview(State(context): State<Context>, request: Parts, body: Bytes
         let mut others = in_force.filter(|rule| rules.iter().all(|new| new.name != rule.name));
         has_newer_rule = others.any(|rule| stored.saved_ns(&rule.name).iter().any(|ns| *ns > range.start_ns));
     }
+    let reads = match &context.services().usage {
+        Some(usage) => usage.reads(tenant).await,
+        None => Ok(None),
+    };
     let preview = Preview {
         rules,
         active_rules,
@@ -184,11 +188,13 @@ pub async fn preview(State(context): State<Context>, request: Parts, body: Bytes
         store: request.store(signal),
         dashboards: context.dashboards_of(tenants).ok(),
         groups,
+        reads: reads.as_ref().ok().cloned().flatten(),
         limits,
         memory: request.resources.memory.clone(),
         pool: request.resources.pool.clone(),
     };
     let mut report = preview.run().await?;
+    report.warnings.extend(reads.err().map(|error| format!("The recorded reads were not checked: {error}")));
     if range.start_ns > start_ns {
         report.warnings.push(format!("Data older than max_query_lookback ({lookback}) was not read."));
     }

@@ -2,11 +2,11 @@
 //! for such a stream. The preview makes up its labels, so that the rules can be applied to them.
 
 use super::selectors::Selector;
-use super::spans::is_span_metric;
 use crate::trial::Trial;
 use base::Result;
 use base::pool::check_cancelled;
 use model::log_fields::LEVEL_LABELS;
+use model::span::is_span_metric;
 use model::{Labels, LabelsBuilder, MatchOp, Matcher, Signal};
 use query::promql::parse::ast::METRIC_NAME;
 use regex_syntax::hir::{Class, Hir, HirKind};

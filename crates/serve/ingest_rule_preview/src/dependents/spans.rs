@@ -5,7 +5,7 @@ use super::selectors::{self, RowFilter, Selector};
 use super::variables::UNKNOWN;
 use base::Result;
 use model::attribute::TextType;
-use model::span::{RESOURCE, SPAN_KINDS, STATUS_CODES, Span};
+use model::span::{RESOURCE, SPAN_KINDS, STATUS_CODES, Span, is_span_metric};
 use model::{LabelsRef, Matcher, RowRef, Signal};
 use query::promql::parse::ast::METRIC_NAME;
 use query::traceql::parse::ast::{
@@ -23,13 +23,6 @@ const ROOT_SERVICE: &str = "rootServiceName";
 const WHOLE_TRACE: &str = "trace";
 
 const SERVICE: &str = "resource.service.name";
-
-/// Whether the server makes a metric of this name from spans.
-pub fn is_span_metric(name: &str) -> bool {
-    ["traces_spanmetrics_", "traces_slo_", "traces_service_graph_"]
-        .iter()
-        .any(|start| name.starts_with(start))
-}
 
 /// The conditions of a span filter on the texts in resource attributes.
 pub fn resource_matchers(filter: &str) -> Vec<Matcher> {

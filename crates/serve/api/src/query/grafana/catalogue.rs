@@ -47,6 +47,17 @@ pub async fn get(documents: &TenantDashboards, kind: Kind, uid: &str) -> HttpRes
     })
 }
 
+/// The document that a request to delete `uid` means. That is the stored one if a provisioned dashboard has the same uid.
+///
+/// # Errors
+/// 404 if there is none.
+pub async fn get_to_delete(documents: &TenantDashboards, kind: Kind, uid: &str) -> HttpResult<Entry> {
+    match documents.find_stored(kind, uid).await? {
+        Some((entry, _)) => Ok(entry),
+        None => Ok(get(documents, kind, uid).await?.0),
+    }
+}
+
 /// Draws a uid for a document whose client has chosen none. The random part keeps concurrent requests apart, also on different nodes.
 /// The hyphen keeps Terraform from taking the uid for a numeric id.
 fn new_uid(kind: Kind, title: &str) -> String {

@@ -266,7 +266,7 @@ pub fn time(ms: Option<i64>) -> String {
 /// Deletes a dashboard.
 pub async fn delete(State(context): State<Context>, tenants: Tenants, Path(uid): Path<String>) -> HttpResult {
     let documents = context.dashboards_of(&tenants)?;
-    let entry = catalogue::get(&documents, Kind::Dashboard, &uid).await?.0;
+    let entry = catalogue::get_to_delete(&documents, Kind::Dashboard, &uid).await?;
     let title = entry.summary.title;
     documents.write(Kind::Dashboard, &entry.name, None, &Bytes::new(), author_of(&tenants, "")).await?;
     json(&json!({"id": number_of(&uid), "title": title, "message": format!("Dashboard {title} deleted")}))

@@ -301,7 +301,7 @@ pub async fn delete(
 ) -> HttpResult {
     let resource = Resource::of_path(&group, &version, &plural)?;
     let documents = context.dashboards_of(&tenants)?;
-    let entry = catalogue::get(&documents, resource.kind, &uid).await?.0;
+    let entry = catalogue::get_to_delete(&documents, resource.kind, &uid).await?;
     let author = author_of(&tenants, "");
     // Clients of Kubernetes may also send their options as the body.
     let options: Value = serde_json::from_slice(&body).unwrap_or_default();

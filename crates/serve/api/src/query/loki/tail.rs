@@ -13,6 +13,7 @@ pub use limiter::TailLimiter;
 use crate::error::{HttpError, HttpResult};
 use crate::query::QueryRequest;
 use crate::query::loki::query::run_in_row_order;
+use crate::query::reader;
 use crate::shutdown::ShutdownSignal;
 use crate::token_watch::TokenWatch;
 use axum::Extension;
@@ -21,7 +22,6 @@ use axum::extract::ws::{CloseFrame, Message, WebSocket, WebSocketUpgrade};
 use base::budget::Refusal;
 use base::unit::SECOND_NS;
 use filter::TailFilter;
-use http::header;
 use model::{Direction, QueryResult, ResultStream, Tenant};
 use query::logql::parse::ast::{Expr, LogExpr};
 use query::logql::run::RangeQuery;
@@ -175,7 +175,7 @@ async fn start_session(
         subscription,
         filter,
         format,
-        shows_only_lines: is_grafana(request),
+        shows_only_lines: reader::is_grafana(&request.headers),
         clock: request.context.clock().clone(),
         delay: query.delay,
         duration_max: request.context.config().querier.tail_max_duration.duration(),
@@ -185,10 +185,6 @@ async fn start_session(
         single_lines(streams),
         [request.notes.warnings(), request.missing.tell()].concat(),
     ))
-}
-
-fn is_grafana(request: &QueryRequest) -> bool {
-    request.headers.get(header::USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"Grafana/"))
 }
 
 fn single_lines(streams: Vec<ResultStream>) -> Vec<TailLine> {

@@ -10,9 +10,6 @@ use std::collections::BTreeMap;
 use wire::json_text::{put_array, put_key};
 use wire::response::prometheus::{Annotations, put_object, success};
 
-/// Warning in a cluster, whose nodes do not exchange metadata.
-const LOCAL_WARNING: &str = "the list has only the metadata that was pushed through the node that answers";
-
 /// Ends by which the names of series differ from that of their metric family.
 const SUFFIXES: [&str; 7] = ["", "_total", "_bucket", "_count", "_sum", "_info", "_gcount"];
 
@@ -21,7 +18,20 @@ pub async fn metadata(request: QueryRequest) -> HttpResult {
     let limit = params::metadata_limit(&request.params)?;
     let metric = request.params.get("metric");
     let mut by_metric: BTreeMap<String, Vec<CachedMetadata>> = BTreeMap::new();
+    let mut warnings = Vec::new();
+    // Nodes do not announce new metadata, so the periodic load may not have seen it yet.
+    let shared = request
+        .context
+        .services()
+        .metric_metadata
+        .as_ref()
+        .filter(|_| request.context.config().is_cluster_node());
     for tenant in request.tenants.all() {
+        if let Some(shared) = shared
+            && let Err(error) = shared.load_tenant(tenant).await
+        {
+            warnings.push(format!("the metadata that other nodes have received may be missing: {error}"));
+        }
         let visible = visible_metrics(&request, tenant).await?;
         for (name, mut metadata) in request.context.admission().metric_metadata.all(tenant) {
             let is_among = |names: &Vec<String>| {
@@ -36,7 +46,6 @@ pub async fn metadata(request: QueryRequest) -> HttpResult {
             }
         }
     }
-    let warnings = (!request.context.cluster().is_alone()).then(|| LOCAL_WARNING.to_owned());
     let annotations = Annotations {
         warnings: warnings.into_iter().chain(request.missing.tell()).collect(),
         infos: Vec::new(),

@@ -11,7 +11,7 @@ use crate::query::tempo::{engine, response_metrics};
 use crate::query::{QueryRequest, reader};
 use base::unit::{HOUR_NS, MINUTE_NS, SECOND_NS};
 use model::trace::SpanExemplar;
-use model::{Series, TimeRange};
+use model::{Labels, Series, TimeRange};
 use query::shared::eval::window::Steps;
 use query::traceql;
 use query::traceql::parse::ast::{Expr, Hint, Literal, MetricsExpr};
@@ -90,16 +90,34 @@ async fn run(
     }
     let reasons = [request.missing.tell(), request.notes.warnings()].concat();
     let partial = (!reasons.is_empty()).then(|| reasons.join("; "));
+    let (mut series, mut exemplars) = (result.series, result.exemplars);
+    if reader::is_grafana(&request.headers)
+        && let Some(warning) = warning_series(&series, &request.missing.tell())
+    {
+        series.insert(0, warning);
+        exemplars.insert(0, Vec::new());
+    }
     let status = ResponseStatus {
         metrics: response_metrics(&result.stats),
         partial,
         is_extrapolated: result.is_extrapolated,
     };
-    let (series, exemplars) = (result.series, result.exemplars);
     let format = ReplyFormat::of(request);
     let encode = if format == ReplyFormat::Protobuf { encode_proto } else { encode_json };
     let encode = move || encode(&series, &exemplars, &status);
     Ok(format.response(request.encode(result.memory.bytes(), encode).await?))
+}
+
+/// A series without values whose name says why `series` are incomplete, so that Grafana shows the `reasons` in its legend. Histograms
+/// and comparisons get none, because Grafana needs their labels, which begin with `__`, on every series.
+fn warning_series(series: &[Series], reasons: &[String]) -> Option<Series> {
+    let first = series.first().filter(|_| !reasons.is_empty())?;
+    if first.labels.iter().any(|(name, _)| name.starts_with("__") && name != "__name__") {
+        return None;
+    }
+    let labels =
+        Labels::from_pairs([("trefoil_warning", format!("Incomplete: {}", reasons.join("; ")).as_str())]);
+    Some(Series { labels, points: first.points.iter().map(|(ts_ns, _)| (*ts_ns, f64::NAN)).collect() })
 }
 
 /// Reads the query and its hints.

@@ -30,8 +30,8 @@ const LISTED_BYTES: u64 = 16;
 const RESTRICTED_WARNING: &str = "agents are listed only for readers without selectors or hidden fields";
 
 /// Without this, a short list would pass for a healthy fleet.
-const SCOPE_INFO: &str = "agents that write only to Kafka or by OTLP, or that have been silent since before this server started, are not \
-    listed; the alert HostStoppedReporting finds silent hosts";
+const SCOPE_INFO: &str = "agents that write only to Kafka or by OTLP, or that have been silent for a day, or in a cluster since before \
+    this node started, are not listed; the alert HostStoppedReporting finds silent hosts";
 
 /// Takes the report of an agent, and answers with the requests for its detail.
 pub async fn report(State(context): State<Context>, tenants: Tenants, body: Bytes) -> HttpResult {

@@ -170,3 +170,21 @@ async fn unaligned_steps_have_the_values_of_instant_queries() {
     }
     assert_eq!(chart["series"][0]["samples"], json!(expected));
 }
+
+#[tokio::test]
+async fn grafana_gets_a_series_that_says_why_others_are_missing() {
+    let router = router_with_spans().await;
+    for (query, parameters, warns) in [
+        (BY_USER, "", true),
+        (BY_USER, "maxSeries=7", true),
+        ("{} | rate()", "", false),
+        ("{} | histogram_over_time(duration)", "maxSeries=2", false),
+    ] {
+        let request = Request::get(url("query_range", query, &format!("step=600&{parameters}")));
+        let request = request.header(header::USER_AGENT, "Grafana/12.0.0").body(Body::empty()).unwrap();
+        let answer: Value = serde_json::from_slice(&send(&router, request).await.0).unwrap();
+        let first = answer["series"][0].to_string();
+        let expected = ["trefoil_warning", "the smallest are left out", "NaN"];
+        assert_eq!(expected.map(|text| first.contains(text)), [warns; 3], "{query}: {first}");
+    }
+}

@@ -1,0 +1,27 @@
+//! Alerts on the service `trefoil`, which also has the alert history and the notification log.
+
+use crate::group::ParsedRule;
+use crate::sources::{Source, sources};
+use model::{OwnStream, Signal};
+
+/// Returns a warning if the alert `rule` reads the records of alerts without naming their job. The streams are not left out, because
+/// somebody may rely on such a rule for failed notifications.
+pub(super) fn warning(rule: &ParsedRule) -> Option<String> {
+    // Few rules name the service, and the others need not be parsed once more.
+    if !rule.definition.is_alert() || !rule.expression.text.contains("trefoil") {
+        return None;
+    }
+    sources(&rule.expression).iter().any(has_records).then(|| {
+        "the selector also matches the alert history and the notification log, so this alert can fire on its own record; add \
+         job!~\"trefoil/.+\" to leave them out, or name their job"
+            .to_owned()
+    })
+}
+
+fn has_records(Source { signal, matchers, .. }: &Source) -> bool {
+    let history = OwnStream::AlertHistory.labels();
+    *signal == Signal::Line
+        && OwnStream::are_named_by(matchers)
+        && matchers.iter().all(|one| one.name != OwnStream::LABEL || !one.value.contains("trefoil"))
+        && matchers.iter().all(|one| one.matches_labels(history.as_ref()))
+}
