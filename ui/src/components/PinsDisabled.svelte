@@ -5,7 +5,5 @@
   const SETTING = 'limits_config:\n  max_pinned_size_bytes: 10GB'
 </script>
 
-<p>
-  New pins are disabled. To enable them, an operator sets a budget in the configuration file and restarts the server:
-</p>
+<p>New pins are disabled. To enable them, an operator sets a budget in the configuration file:</p>
 <ConfigText text={SETTING} />

@@ -41,6 +41,7 @@ const VIEWS: [string, PageName, Changes, string?][] = [
   ['Agents', 'server', { view: 'agents' }],
   ['Slow queries', 'server', { view: 'queries' }],
   ['Storage and cardinality', 'server', { view: 'space' }, 'series volume'],
+  ['Retention', 'server', { view: 'retention' }, 'keep delete space'],
   ['Limits', 'server', { view: 'limits' }],
   ['Configuration', 'server', { view: 'config' }, 'settings'],
 ]
@@ -48,7 +49,7 @@ const VIEWS: [string, PageName, Changes, string?][] = [
 /** Whether the user's role permits a view. */
 function isPermitted({ view, new: isNew }: Changes): boolean {
   if (['routes', 'receivers', 'agents', 'limits', 'rules'].includes(String(view))) return session.readsAllData
-  if (view === 'config') return session.isServerAdmin
+  if (view === 'config' || view === 'retention') return session.isServerAdmin
   return !isNew || session.can('rules')
 }
 

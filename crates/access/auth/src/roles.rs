@@ -14,7 +14,7 @@ use config::Config;
 use hashbrown::HashMap;
 use hidden_fields::HiddenFields;
 use model::Tenant;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use policy::Policy;
 use std::collections::BTreeMap;
 
@@ -23,7 +23,11 @@ const CACHED_POLICIES_MAX: usize = 256;
 
 /// Role bindings and hidden-field rules. The default gives nobody a role.
 #[derive(Debug, Default)]
-pub struct Roles {
+pub struct Roles(RwLock<RoleTable>);
+
+/// The compiled settings, which a reload replaces together.
+#[derive(Debug, Default)]
+struct RoleTable {
     bindings: Vec<Binding>,
     hidden: BTreeMap<String, HiddenFields>,
     audit_tenant: Option<Tenant>,
@@ -37,6 +41,43 @@ impl Roles {
     /// # Errors
     /// [`base::ErrorKind::Invalid`] for a binding or rule that cannot take effect as it is written.
     pub fn new(config: &Config) -> Result<Self> {
+        RoleTable::new(config).map(|table| Self(RwLock::new(table)))
+    }
+
+    /// Answers as `other` from now on.
+    pub fn replace(&self, other: Self) {
+        *self.0.write() = other.0.into_inner();
+    }
+
+    /// The permissions that the bindings give `person`; there may be none.
+    pub fn principal(&self, person: &Person) -> Principal {
+        let table = self.0.read();
+        let grants = table.bindings.iter().filter_map(|binding| binding.grant_for(person)).collect();
+        Principal::of_person(person.clone(), grants, table.audit_tenant.clone())
+    }
+
+    /// The permissions of a service token.
+    ///
+    /// # Errors
+    /// 403 if its restriction cannot be applied, as after the removal of its hidden-field rule.
+    pub fn principal_of_token(&self, token: &Token) -> Result<Principal, Rejection> {
+        let policy = self.policy(&token.restriction).map_err(|error| {
+            Rejection::Forbidden(format!("the token {:?} cannot be used: {error}", token.name))
+        })?;
+        Ok(Principal::of_token(token, policy))
+    }
+
+    /// Compiles `restriction`, or takes the result from a cache.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for an invalid selector or an unknown hidden-field rule.
+    pub fn policy(&self, restriction: &Restriction) -> Result<Policy> {
+        self.0.read().policy(restriction)
+    }
+}
+
+impl RoleTable {
+    fn new(config: &Config) -> Result<Self> {
         let settings = &config.trefoil;
         let mut roles = Self { audit_tenant: Tenant::new(&settings.audit_tenant).ok(), ..Self::default() };
         for (name, rule) in &settings.hidden_fields {
@@ -68,28 +109,7 @@ impl Roles {
         Ok(roles)
     }
 
-    /// The permissions that the bindings give `person`; there may be none.
-    pub fn principal(&self, person: &Person) -> Principal {
-        let grants = self.bindings.iter().filter_map(|binding| binding.grant_for(person)).collect();
-        Principal::of_person(person.clone(), grants, self.audit_tenant.clone())
-    }
-
-    /// The permissions of a service token.
-    ///
-    /// # Errors
-    /// 403 if its restriction cannot be applied, as after the removal of its hidden-field rule.
-    pub fn principal_of_token(&self, token: &Token) -> Result<Principal, Rejection> {
-        let policy = self.policy(&token.restriction).map_err(|error| {
-            Rejection::Forbidden(format!("the token {:?} cannot be used: {error}", token.name))
-        })?;
-        Ok(Principal::of_token(token, policy))
-    }
-
-    /// Compiles `restriction`, or takes the result from a cache.
-    ///
-    /// # Errors
-    /// [`base::ErrorKind::Invalid`] for an invalid selector or an unknown hidden-field rule.
-    pub fn policy(&self, restriction: &Restriction) -> Result<Policy> {
+    fn policy(&self, restriction: &Restriction) -> Result<Policy> {
         if restriction.is_empty() {
             return Ok(Policy::unrestricted());
         }

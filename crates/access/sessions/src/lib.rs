@@ -12,8 +12,8 @@ mod store;
 
 pub use secrets::server_secrets;
 pub use sign_in::{
-    AccessTokenLimit, CallbackOutcome, DeviceCodes, DevicePoll, NewCredential, OidcRedirect, Proof, SignIn,
-    SignInParts,
+    AccessTokenLimit, CallbackOutcome, DeviceCodes, DevicePoll, NewCredential, OidcRedirect, People, Proof,
+    SignIn, SignInParts,
 };
 
 #[cfg(test)]

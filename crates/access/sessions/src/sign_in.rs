@@ -12,6 +12,7 @@ pub use access_token::AccessTokenLimit;
 pub use credentials::NewCredential;
 pub use device::{DeviceCodes, DevicePoll};
 pub use oidc::{CallbackOutcome, OidcRedirect};
+pub use password::People;
 
 use crate::attempts::AttemptLimits;
 use crate::records::{Account, Credential, Status};
@@ -28,9 +29,9 @@ use config::sign_in::SignInConfig;
 use identity::{Failure, Profile};
 use model::time::rfc3339;
 use model::{BoxFuture, Tenant};
+use parking_lot::RwLock;
 use policy::Policy;
 use serde::{Deserialize, Serialize};
-use std::collections::HashSet;
 use std::sync::Arc;
 use tenant_state::Documents;
 
@@ -83,9 +84,9 @@ pub struct SignInParts {
 
 /// The sign-in of one node.
 pub struct SignIn {
+    /// The settings at the start. `people` has the current users.
     settings: SignInConfig,
-    /// Groups that role bindings name.
-    bound_groups: HashSet<String>,
+    people: RwLock<Arc<People>>,
     roles: Arc<Roles>,
     store: SessionStore,
     oidc: Option<oidc::Oidc>,
@@ -105,14 +106,13 @@ impl SignIn {
     /// Unusable settings, and a key file that cannot be read or created.
     pub fn open(config: &Config, parts: SignInParts) -> Result<Arc<Self>> {
         let SignInParts { documents, roles, audit, clock, registry } = parts;
-        let groups = config.trefoil.role_bindings.iter().flat_map(|binding| &binding.groups);
         Ok(Arc::new(Self {
             settings: config.trefoil.sign_in.clone(),
-            bound_groups: groups.cloned().collect(),
+            people: RwLock::new(Arc::new(People::new(config, &clock)?)),
             roles,
             store: SessionStore::new(documents, clock.clone()),
             oidc: oidc::Oidc::open(config, &clock)?,
-            passwords: password::Passwords::new(&config.trefoil.sign_in, &clock)?,
+            passwords: password::Passwords::new(&config.trefoil.sign_in, &clock),
             limits: AttemptLimits::default(),
             renewals: renewal::Renewals::default(),
             visitors: proxy::Visitors::default(),
@@ -120,6 +120,15 @@ impl SignIn {
             clock,
             registry,
         }))
+    }
+
+    /// Replaces the local users. The sessions and personal tokens of a user who is gone, or has a new password, end.
+    pub fn set_people(&self, people: People) {
+        *self.people.write() = Arc::new(people);
+    }
+
+    fn people(&self) -> Arc<People> {
+        self.people.read().clone()
     }
 
     /// Follows the sign-outs and other changes at other nodes. Never returns.
@@ -207,6 +216,7 @@ impl SignIn {
     fn current_person(&self, account: &Account) -> Result<Person, Rejection> {
         if account.person.method == SignInMethod::Local {
             let profile = self
+                .people()
                 .local_profile(&account.person.subject)
                 .filter(|profile| profile.fingerprint == account.fingerprint);
             let profile = profile.ok_or_else(|| ended("the user was removed, or has a new password"))?;
@@ -230,7 +240,7 @@ impl SignIn {
         let settings = &self.settings;
         let (is_missing, issuer) = match method {
             SignInMethod::Oidc => (self.oidc.is_none(), settings.oidc.issuer.as_str()),
-            SignInMethod::Local => (settings.users.is_empty(), method.name()),
+            SignInMethod::Local => (self.people().users.is_empty(), method.name()),
             SignInMethod::Proxy => (settings.proxy.trusted_networks.is_empty(), method.name()),
             SignInMethod::Ldap => (settings.ldap.url.is_empty(), method.name()),
         };
@@ -241,9 +251,9 @@ impl SignIn {
         let Profile { subject, name, mut groups, .. } = profile;
         groups.sort_unstable();
         groups.dedup();
-        let mut unbound_bytes = 0;
+        let (people, mut unbound_bytes) = (self.people(), 0);
         groups.retain(|group| {
-            let is_bound = self.bound_groups.contains(group);
+            let is_bound = people.bound_groups.contains(group);
             unbound_bytes += if is_bound { 0 } else { group.len() };
             is_bound || unbound_bytes <= UNBOUND_GROUP_BYTES_MAX
         });

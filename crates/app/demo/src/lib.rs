@@ -17,7 +17,7 @@ use base::metrics::Registry;
 use base::platform::check_port_is_free;
 use base::unit::Period;
 use config::client::TlsClientConfig;
-use config::{Config, Secret};
+use config::{Config, Limits, Secret};
 use model::Labels;
 use sender::DemoSender;
 use std::net::TcpListener;
@@ -38,7 +38,7 @@ const OWN_LINES_MAX: usize = 200;
 const QUERY_LINE: &str = " component=querier ";
 
 /// Listens on this host only unless the configuration names an address, because anybody who reaches the server reads
-/// this host's logs. Enables patterns, and accepts existing log files, which are old and come as fast as they can be read.
+/// this host's logs.
 /// Does without the ports of OTLP if another server has them. Adds people on call unless the configuration has receivers.
 ///
 /// # Errors
@@ -63,7 +63,11 @@ pub fn adjust(config: &mut Config) -> Result<()> {
             *port = 0;
         }
     }
-    let limits = &mut config.limits_config;
+    add_receiver(config)
+}
+
+/// Lets the server accept the history of the demo and existing log files, which are old and come as fast as they can be read.
+pub fn raise_limits(limits: &mut Limits) {
     limits.metrics_generator_ingestion_time_range_slack = Period::seconds(past_metrics::SLACK_S);
     // The demo sends the metrics of its history itself, because it needs the service graph, too.
     limits.metrics_generator_max_late_span_age = Period(0);
@@ -72,7 +76,6 @@ pub fn adjust(config: &mut Config) -> Result<()> {
     limits.ingestion_burst_size_mb = limits.ingestion_burst_size_mb.max(128.0);
     limits.per_stream_rate_limit.0 = limits.per_stream_rate_limit.0.max(64 << 20);
     limits.per_stream_rate_limit_burst.0 = limits.per_stream_rate_limit_burst.0.max(128 << 20);
-    add_receiver(config)
 }
 
 fn add_receiver(config: &mut Config) -> Result<()> {

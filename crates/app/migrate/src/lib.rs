@@ -55,6 +55,7 @@ mod prerequisites;
 pub mod product;
 mod protective;
 mod public;
+mod retention;
 mod review;
 mod runtime_file;
 mod scraping;
@@ -76,6 +77,7 @@ pub use mixed_file::MixedFile;
 pub use product::Product;
 pub use runtime_file::parse_overrides;
 pub use server::{LoadedConfig, Sources, load};
+pub use web_config::FLAG as WEB_CONFIG_FLAG;
 
 use anyhow::{Context as _, Result, bail};
 use config::Config;

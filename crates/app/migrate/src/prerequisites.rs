@@ -1,7 +1,7 @@
 //! Settings that have an effect only together with another one. The other products accept them alone, so they are no errors.
 
 use crate::review::is_unset;
-use crate::{product, tree, walk};
+use crate::{product, retention, tree, walk};
 use config::Config;
 use serde_json::Value;
 use std::sync::LazyLock;
@@ -38,7 +38,10 @@ pub fn unmet(settings: &Value, runtime: &Value) -> Vec<(String, String)> {
         Some(format!("overrides.{tenant}.{limit}"))
     };
     let mut found = Vec::new();
-    for (keys, needed) in NEEDS.into_iter().filter(|(_, needed)| place_of(needed).is_none()) {
+    // The values of a chart still have `retention` instead of the keys that it stands for.
+    let is_implied = |needed| needed == retention::SWITCH && place_of(retention::KEY).is_some();
+    let is_missing = |needed| place_of(needed).is_none() && !is_implied(needed);
+    for (keys, needed) in NEEDS.into_iter().filter(|(_, needed)| is_missing(*needed)) {
         let places = walk::paths_of(keys).filter_map(|key| place_of(&key));
         found.extend(places.map(|place| (place, format!("it has no effect without {needed}"))));
     }

@@ -98,6 +98,7 @@ pub(crate) fn resolve(sources: &Sources<'_>, original: &Value) -> Result<(Loaded
     if let Some(names) = tree::text(&file, PERMISSIONS).map(str::to_owned) {
         tree::set(&mut file, PERMISSIONS, names.split(',').map(str::trim).collect());
     }
+    crate::retention::expand(&mut file)?;
     let mut notes = overridden_by_flags(sources);
     if product == Product::Prometheus && !product::has_retention(&file) {
         if sources.keeps_metrics {

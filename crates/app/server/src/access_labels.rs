@@ -9,6 +9,7 @@ use spanmetrics::{AccessLabels, SpanMetrics};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::watch;
 
 /// Time after which the selectors of a new token count.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -21,7 +22,12 @@ const GATEWAY_LABEL: &str = "namespace";
 
 /// Follows the role bindings, service tokens and rule groups from now on. A group keeps its policy when its token is revoked. Personal
 /// tokens do not count, or any viewer could add series.
-pub fn start(config: Arc<Config>, access: Access, ruler: Arc<Ruler>, metrics: Arc<SpanMetrics>) {
+pub fn start(
+    config: watch::Receiver<Arc<Config>>,
+    access: Access,
+    ruler: Arc<Ruler>,
+    metrics: Arc<SpanMetrics>,
+) {
     metrics.set_access_labels(by_tenant(&config, &access, &ruler.policy_labels()));
     task::spawn_restarting("access_labels", move || {
         follow(config.clone(), access.clone(), ruler.clone(), metrics.clone())
@@ -30,13 +36,18 @@ pub fn start(config: Arc<Config>, access: Access, ruler: Arc<Ruler>, metrics: Ar
 
 /// Keeps label aggregation from removing the labels of policies. A team would lose its data, and a selector such as
 /// `{team!="bank"}` would permit the bank's sums.
-pub fn protect(config: Arc<Config>, access: Access, rules: &RuleServices, metrics: &store::Store) {
+pub fn protect(
+    config: watch::Receiver<Arc<Config>>,
+    access: Access,
+    rules: &RuleServices,
+    metrics: &store::Store,
+) {
     // The ruler holds the stores.
     let (ruler, store) = (Arc::downgrade(&rules.ruler), rules.store.as_ref().map(Arc::downgrade));
     metrics.set_policy_labels(Arc::new(move |tenant, mut labels| {
         let (config, access, ruler, store) = (config.clone(), access.clone(), ruler.clone(), store.clone());
         Box::pin(async move {
-            if config.trefoil.require_token {
+            if requires_token(&config) {
                 access.tokens.refresh().await?;
             }
             let is_read = store.is_none_or(|store| store.upgrade().is_some_and(|store| store.is_read()));
@@ -58,7 +69,12 @@ pub fn protect(config: Arc<Config>, access: Access, rules: &RuleServices, metric
     }));
 }
 
-async fn follow(config: Arc<Config>, access: Access, ruler: Arc<Ruler>, metrics: Arc<SpanMetrics>) {
+async fn follow(
+    config: watch::Receiver<Arc<Config>>,
+    access: Access,
+    ruler: Arc<Ruler>,
+    metrics: Arc<SpanMetrics>,
+) {
     let mut changes = ruler.changes();
     let mut of_rules = ruler.policy_labels();
     loop {
@@ -66,18 +82,22 @@ async fn follow(config: Arc<Config>, access: Access, ruler: Arc<Ruler>, metrics:
         tokio::time::sleep(PAUSE).await;
         tokio::select! {
             _ = changes.changed() => of_rules = ruler.policy_labels(),
-            () = tokio::time::sleep(POLL_INTERVAL - PAUSE), if config.trefoil.require_token => {}
+            () = tokio::time::sleep(POLL_INTERVAL - PAUSE), if requires_token(&config) => {}
         }
     }
 }
 
+fn requires_token(config: &watch::Receiver<Arc<Config>>) -> bool {
+    config.borrow().trefoil.require_token
+}
+
 /// Returns the labels of each tenant; `None` stands for all tenants.
 fn by_tenant(
-    config: &Config,
+    config: &watch::Receiver<Arc<Config>>,
     access: &Access,
     of_rules: &BTreeSet<(Tenant, String)>,
 ) -> BTreeMap<Option<Tenant>, AccessLabels> {
-    let mut all = BTreeMap::<_, AccessLabels>::new();
+    let (config, mut all) = (config.borrow().clone(), BTreeMap::<_, AccessLabels>::new());
     let mut add = |tenant: Option<Tenant>, name: &str| {
         all.entry(tenant)
             .or_default()

@@ -5,14 +5,14 @@ use crate::external_url::external_url;
 use crate::kubernetes::ClusterObjects;
 use crate::stores::Stores;
 use alertmanager::AlertmanagerService;
-use alertmanager::tenant::{ConfigFiles, Environment};
+use alertmanager::tenant::{ConfigFiles, Environment, Setup};
 use anyhow::{Context as _, Result, bail, ensure};
 use api::context::SignalStore;
 use base::Reload;
 use base::metrics::{Gauge, Metric, Registry};
 use bucket::Bucket;
-use config::Config;
 use config::alerting::AlertmanagerConfig;
+use config::{Config, Secret};
 use model::Tenant;
 use parking_lot::Mutex;
 use quota::Quotas;
@@ -48,11 +48,7 @@ pub fn start(
     objects: Option<&ClusterObjects>,
 ) -> Result<(Arc<AlertmanagerService>, Arc<FallbackFile>)> {
     let settings = &config.alertmanager;
-    let failure = match settings.fallback_config_file.as_str() {
-        "" => "cannot configure the Alertmanager".to_owned(),
-        path => format!("cannot configure the Alertmanager from {path}"),
-    };
-    let files = config_files(settings).context(failure.clone())?;
+    let (files, setup) = load(settings)?;
     let environment = Environment {
         append: logs.append.clone(),
         select: logs.select.clone(),
@@ -66,9 +62,6 @@ pub fn start(
         quotas: quotas.clone(),
         cluster: rulers,
     };
-    let is_built_in = settings.webhook_url.is_empty() && settings.fallback_config_file.is_empty();
-    let setup = if is_built_in { files.built_in_setup() } else { files.setup() };
-    let setup = setup.context(failure)?;
     let service = Arc::new(AlertmanagerService::new(environment, setup));
     if let Some(objects) = objects {
         objects.provision_routes(&service)?;
@@ -82,9 +75,8 @@ pub fn start(
     task::spawn_restarting("alertmanager_refresh", move || followed.clone().follow());
     task::spawn_restarting("alertmanager_idle", move || stop_idle(swept.clone()));
     let file = Arc::new(FallbackFile {
-        path: settings.fallback_config_file.clone(),
         service: service.clone(),
-        files: Mutex::new(Reload::in_force("the configuration of the Alertmanager", files)),
+        source: Mutex::new(Source::new(settings, files)),
         is_loaded: registry.gauge(&IS_LOADED, &[]),
     });
     file.is_loaded.set(1.0);
@@ -101,7 +93,18 @@ pub fn follow_tenants(config: &Config, rulers: Arc<Rulers>, stores: &Stores, rul
     task::spawn_restarting("alertmanager_takeover", move || rulers.clone().follow_tenants(known.clone()));
 }
 
-/// The configuration that the settings name.
+/// Reads and checks the configuration that the settings name.
+fn load(settings: &AlertmanagerConfig) -> Result<(ConfigFiles, Setup)> {
+    let failure = match settings.fallback_config_file.as_str() {
+        "" => "cannot configure the Alertmanager".to_owned(),
+        path => format!("cannot configure the Alertmanager from {path}"),
+    };
+    let files = config_files(settings).context(failure.clone())?;
+    let is_built_in = settings.webhook_url.is_empty() && settings.fallback_config_file.is_empty();
+    let setup = if is_built_in { files.built_in_setup() } else { files.setup() };
+    Ok((files, setup.context(failure)?))
+}
+
 fn config_files(settings: &AlertmanagerConfig) -> Result<ConfigFiles> {
     Ok(match (settings.webhook_url.reveal(), settings.fallback_config_file.as_str()) {
         ("", "") if settings.example.is_empty() => ConfigFiles::without_receiver(),
@@ -120,40 +123,77 @@ async fn stop_idle(service: Arc<AlertmanagerService>) {
     }
 }
 
-/// The operator's configuration file. While it is invalid, the last valid one stays in force.
+/// The operator's routes and receivers. While their file is invalid, the last valid one stays in force.
 pub struct FallbackFile {
-    /// Empty if there is none.
-    path: String,
     service: Arc<AlertmanagerService>,
-    files: Mutex<Reload<ConfigFiles>>,
+    source: Mutex<Source>,
     is_loaded: Gauge,
 }
 
+struct Source {
+    webhook_url: Secret,
+    /// Empty if there is no file.
+    path: String,
+    files: Reload<ConfigFiles>,
+}
+
+impl Source {
+    fn new(settings: &AlertmanagerConfig, files: ConfigFiles) -> Self {
+        Self {
+            webhook_url: settings.webhook_url.clone(),
+            path: settings.fallback_config_file.clone(),
+            files: Reload::in_force("the configuration of the Alertmanager", files),
+        }
+    }
+}
+
 impl FallbackFile {
+    /// Checks reloaded `settings`, and returns the function that puts their webhook or file in force.
+    ///
+    /// # Errors
+    /// They name another webhook or file, and that is invalid.
+    pub fn prepare<'a>(&'a self, settings: &'a AlertmanagerConfig) -> Result<impl FnOnce() + use<'a>> {
+        let is_same = {
+            let source = self.source.lock();
+            source.webhook_url == settings.webhook_url && source.path == settings.fallback_config_file
+        };
+        let loaded = (!is_same).then(|| load(settings)).transpose()?;
+        Ok(move || {
+            let Some((files, setup)) = loaded else { return };
+            let mut source = self.source.lock();
+            *source = Source::new(settings, files);
+            self.service.set_fallback(setup);
+            self.report(true);
+        })
+    }
+
     /// Uses the file if it has changed. Blocks.
     ///
     /// # Errors
     /// The file is invalid.
     pub fn reload(&self) -> Result<()> {
         let apply = |files: &ConfigFiles| files.setup().map(|setup| self.service.set_fallback(setup));
-        let is_loaded =
-            self.path.is_empty() || self.files.lock().update(ConfigFiles::read(Path::new(&self.path)), apply);
-        self.is_loaded.set(is_loaded.into());
-        self.service.set_fallback_outdated(!is_loaded);
-        ensure!(
-            is_loaded,
-            "cannot load the Alertmanager's configuration {}; the log has the error",
-            self.path
-        );
+        let mut source = self.source.lock();
+        let Source { path, files, .. } = &mut *source;
+        let is_loaded = path.is_empty() || files.update(ConfigFiles::read(Path::new(path)), apply);
+        self.report(is_loaded);
+        ensure!(is_loaded, "cannot load the Alertmanager's configuration {path}; the log has the error");
         Ok(())
     }
 
+    fn report(&self, is_loaded: bool) {
+        self.is_loaded.set(is_loaded.into());
+        self.service.set_fallback_outdated(!is_loaded);
+    }
+
     async fn watch(self: Arc<Self>) {
-        while !self.path.is_empty() {
+        loop {
             tokio::time::sleep(FILE_CHECK_INTERVAL).await;
-            let file = self.clone();
-            // The log, a metric and the API show the error.
-            let _ = task::run_blocking(move || file.reload()).await;
+            if !self.source.lock().path.is_empty() {
+                let file = self.clone();
+                // The log, a metric and the API show the error.
+                let _ = task::run_blocking(move || file.reload()).await;
+            }
         }
     }
 }

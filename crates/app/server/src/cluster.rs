@@ -1,5 +1,6 @@
 //! This process as a member of a cluster: its record, gossip, and the port for requests of other nodes.
 
+mod access_report;
 mod alerts;
 mod bucket_move;
 mod disk_peers;

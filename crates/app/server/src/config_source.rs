@@ -129,6 +129,7 @@ impl ConfigSource {
         let installation = Installation::find(self.clone())?;
         let mut loaded = installation.load()?;
         installation.check_unread_file(&loaded.config)?;
+        installation.check_unread_retention(&loaded.config)?;
         let tenancy = Tenancy::open(&loaded.config);
         tenancy.check_settings(&loaded.config)?;
         if tenancy.has_several() {
@@ -144,7 +145,7 @@ impl ConfigSource {
 }
 
 /// Checks the sections that the crates which use them know best.
-fn check(config: &Config) -> Result<()> {
+pub(crate) fn check(config: &Config) -> Result<()> {
     bucket::Writers::of(config).context("invalid configuration")?;
     sessions::settings::check(config).context("invalid configuration")?;
     scrape::Scraper::check(&config.global, &config.scrape_configs).context("invalid configuration")?;

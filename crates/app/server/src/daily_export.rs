@@ -1,6 +1,7 @@
 //! The daily export in this process.
 
 use crate::cluster::ClusterNode;
+use crate::runtime_limits::RuntimeLimits;
 use crate::stores::Stores;
 use anyhow::Result;
 use api::cluster::Cluster;
@@ -10,7 +11,7 @@ use export::daily::{DailyExport, ExportedDays, Node, Settings};
 use model::late_days::{LateDays, LateDaysQuery};
 use model::{BoxFuture, Operate as _, PerSignal, Select, Signal, Tenant};
 use std::sync::Arc;
-use store::{Division, Store};
+use store::{Division, SizeLimits, Store};
 
 struct ExportingNode {
     cluster: Arc<dyn Cluster>,
@@ -51,12 +52,14 @@ impl Node for ExportingNode {
 /// Invalid settings.
 pub fn start(
     core: &Core,
+    limits: &Arc<RuntimeLimits>,
     bucket: &Bucket,
     stores: &Stores,
     node: &ClusterNode,
     cluster: Arc<dyn Cluster>,
 ) -> Result<()> {
     let Some(settings) = Settings::new(&core.config)? else { return Ok(()) };
+    let sizes = limits.size_limits();
     let export = Arc::new(DailyExport {
         settings,
         destination: Settings::open_destination(&core.config, bucket)?,
@@ -66,7 +69,11 @@ pub fn start(
             stores: stores.shared(),
             visible_rows: core.stores.as_ref().map(|store| store.select.clone()),
         }),
-        limits: core.limits.clone(),
+        limits: limits.enforced(),
+        has_size_retention: Box::new(move || {
+            let SizeLimits { block_bytes, free_bytes, .. } = sizes();
+            free_bytes > 0 || Signal::ALL.into_iter().any(|signal| block_bytes[signal] > 0)
+        }),
         memory: core.query_memory.clone(),
         pool: core.pool.sibling(),
         clock: core.clock.clone(),

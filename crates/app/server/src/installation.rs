@@ -6,6 +6,7 @@
 
 mod backup_record;
 mod directory;
+mod files;
 mod last_run;
 mod replacement;
 mod retention;
@@ -15,7 +16,7 @@ pub use retention::retention_text;
 
 use crate::config_source::ConfigSource;
 use anyhow::{Result, bail};
-use config::Config;
+use config::{Config, Limits};
 use directory::{Candidates, Directory};
 use last_run::{DirectoryUse, LastRun};
 use migrate::{FileKind, LoadedConfig, MixedFile, Product};
@@ -49,6 +50,10 @@ pub struct Installation {
     unread_directories: Vec<PathBuf>,
     /// Whether 0.1.0 has run here without reading the default file.
     has_run_without_file: bool,
+    /// Fingerprint of the file before it was first read.
+    file_at_start: Option<u64>,
+    /// Changes the limits of each configuration that is loaded.
+    adjust_limits: Option<fn(&mut Limits)>,
 }
 
 /// The reason for which a file is read as that of a product.
@@ -71,7 +76,7 @@ impl Installation {
         source.config_file = source.config_file.or_else(default_file);
         setup_link::follow(&mut source, default_file().as_deref())?;
         let is_default_file = source.config_file.is_some() && source.config_file == default_file();
-        let keys = source.read_file()?;
+        let (file_at_start, keys) = (files::of_main_file(&source), source.read_file()?);
         let suggested = match (&source.config_file, source.product) {
             (None, _) => Product::Trefoil,
             (Some(_), Some(named)) => named,
@@ -110,6 +115,8 @@ impl Installation {
             replaces_prometheus,
             unread_directories,
             has_run_without_file,
+            file_at_start,
+            adjust_limits: None,
         })
     }
 
@@ -143,6 +150,12 @@ impl Installation {
         (self.basis == Basis::LastRun && !had_file).then_some(&self.directory.path)
     }
 
+    /// Lets `adjust` change the limits of the configuration, also at each reload. None of them follows the number of tenants then.
+    #[must_use]
+    pub fn with_adjusted_limits(self, adjust: fn(&mut Limits)) -> Self {
+        Self { adjust_limits: Some(adjust), ..self }
+    }
+
     /// Reads the file again and loads the configuration.
     ///
     /// # Errors
@@ -152,6 +165,11 @@ impl Installation {
         let has_default_retention = self.default_retention != DefaultRetention::Off;
         let mut loaded =
             self.source.load_with(self.product, has_default_retention, self.replaces_prometheus)?;
+        if let Some(adjust) = self.adjust_limits {
+            adjust(&mut loaded.config.limits_config);
+            loaded.derived_limits.clear();
+            loaded.shared_limits.clear();
+        }
         loaded.notes.extend(notes);
         loaded.notes.extend(auth::cancelled_restrictions(&loaded.config.trefoil.role_bindings));
         loaded.notes.extend(self.directory_notes());
@@ -255,7 +273,7 @@ impl Installation {
 
     fn last_run(&self, config: &Config) -> LastRun {
         let last_run = LastRun::new(&self.source, self.product, retention::of_metrics(config));
-        LastRun { replaces_prometheus: self.replaces_prometheus, ..last_run }
+        LastRun { replaces_prometheus: self.replaces_prometheus, reads_retention: true, ..last_run }
     }
 
     /// Logs how the server runs, and records it in the data directory.

@@ -56,6 +56,7 @@ pub use config_source::ConfigSource;
 pub use external_url::local_url;
 pub use incident_viewer::IncidentViewer;
 pub use installation::{Installation, is_in_image, retention_text};
+pub use lifecycle::RELOADED_KEYS;
 pub use process::{RunningServer, ServerOptions, start};
 pub use runtime_limits::RuntimeLimits;
 pub use stop_signal::{StopSignals, stop_signal};

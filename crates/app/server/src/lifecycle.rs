@@ -1,32 +1,46 @@
-//! Reloads the configuration after `SIGHUP` or a request to `/-/reload`.
+//! Reloads the configuration when its file changes, after `SIGHUP`, and on a request to `/-/reload`
+//! (`docs/reference/configuration-files.md#changes-without-a-restart`).
+//!
+//! A reload first checks and prepares everything, and only then changes anything. So an invalid file changes nothing.
 
-use crate::error_text;
+mod keys;
+mod restart_notice;
+
+pub use keys::RELOADED_KEYS;
+
+use crate::alertmanager::FallbackFile;
 use crate::installation::Installation;
+use crate::runtime_limits::RuntimeLimits;
+use crate::scraper::ScrapeJobs;
+use crate::{config_source, error_text};
+use anyhow::{Context as _, ensure};
 use api::context::{Access, Core, Lifecycle};
-use auth::Tenancy;
-use auth::audit::{AuditEntry, AuditLog};
+use auth::audit::AuditEntry;
 use base::metrics::{Gauge, Metric};
 use base::unit::SECOND_NS;
 use base::{Clock, Error, Result, Warning, Warnings};
 use config::Config;
 use forward::Forwarder;
+use migrate::LoadedConfig;
 use model::select::BoxFuture;
 use parking_lot::Mutex;
+use restart_notice::RestartNotice;
 use rules::expand::ExternalLabels;
 use rules::source::RuleFiles;
-use scrape::Scraper;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
+/// Time between two looks at the files. A change is applied when two looks agree, so that a file that is being written is left alone.
+const LOOK_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Looks after which a failed reload is tried again, because its cause may be another file.
+const RETRY_LOOKS: u32 = 5;
+
 static RELOAD_FAILED: Warning = Warning {
     cause: "the last reload of the configuration has failed, so the previous one is in force",
-    fix: "correct the error that the log and `trefoil check` name, and send SIGHUP",
-};
-
-static RESTART_NEEDED: Warning = Warning {
-    cause: "a reload has changed settings that are not in force, and that the log names",
-    fix: "restart the node",
+    fix: "correct the error that the log and `trefoil check` name",
 };
 
 pub static SUCCESSFUL: Metric = Metric::gauge(
@@ -41,22 +55,21 @@ static SUCCESS_TIME: Metric = Metric::gauge(
     &[],
 );
 
-/// Sections that a reload applies. Others need a restart.
-const RELOADED: [&str; 5] = ["global", "scrape_configs", "scrape_config_files", "rule_files", "remote_write"];
-
-/// Keys of the section `trefoil` whose change makes a reload fail.
-const ACCESS_KEYS: [&str; 4] = ["audit_queries", "hidden_fields", "role_bindings", "sign_in"];
-
 /// Parts of the process that follow changes of the configuration.
 #[derive(Clone)]
 pub struct ReloadedParts {
+    /// The configuration in force.
+    pub config: watch::Sender<Arc<Config>>,
+    /// Follows the limits and the retention.
+    pub limits: Arc<RuntimeLimits>,
     /// Follows `scrape_configs`.
-    pub scraper: Arc<Scraper>,
+    pub scrape_jobs: Arc<ScrapeJobs>,
     /// Follows `remote_write`.
     pub forwarder: Arc<Forwarder>,
     /// Tells the ruler where `rule_files` are.
     pub rule_files: watch::Sender<RuleFiles>,
-    pub routes: Arc<crate::alertmanager::FallbackFile>,
+    /// Follows the receivers in the section `alertmanager`.
+    pub routes: Arc<FallbackFile>,
     /// Follows `ruler.external_labels`.
     pub alert_labels: ExternalLabels,
 }
@@ -64,19 +77,27 @@ pub struct ReloadedParts {
 impl ReloadedParts {
     /// Ends scrapes, with a last sample for their series, and then the copies for other servers.
     pub async fn shutdown(&self) {
-        self.scraper.shutdown().await;
+        self.scrape_jobs.scraper.shutdown().await;
         self.forwarder.shutdown().await;
     }
 }
 
+/// The occasion of a reload.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Trigger {
+    /// A signal or a request.
+    Operator,
+    FileChange,
+}
+
 /// Reads the configuration again.
 pub struct Reloader {
-    installation: Installation,
+    /// The configuration of the start.
+    started: Arc<Config>,
     parts: ReloadedParts,
-    /// Decides whether `remote_write` may be added.
-    tenancy: Tenancy,
+    access: Access,
     clock: Clock,
-    /// Configuration in force, and the result of the last reload.
+    /// Its lock is held during a reload.
     state: Mutex<ReloadState>,
     successful: Gauge,
     success_time: Gauge,
@@ -84,13 +105,18 @@ pub struct Reloader {
 }
 
 struct ReloadState {
-    config: Arc<Config>,
-    is_successful: bool,
+    installation: Installation,
+    /// Fingerprint of the files that the last reload has read.
+    files: u64,
+    restart: RestartNotice,
+    /// The error and the time of the last reload.
+    error: Option<String>,
     time_ns: i64,
 }
 
 impl Reloader {
-    /// A reloader for a process that runs with the configuration of `core`, which comes from `installation`. It waits for `SIGHUP` from now on.
+    /// A reloader for a process that runs with the configuration of `core`, which comes from `installation`. It follows the file and waits
+    /// for `SIGHUP` from now on.
     pub fn start(
         installation: Installation,
         core: &Core,
@@ -98,94 +124,147 @@ impl Reloader {
         access: &Access,
     ) -> Arc<Self> {
         let Core { config, registry, clock, .. } = core;
-        let state = ReloadState { config: config.clone(), is_successful: true, time_ns: 0 };
+        let (files, restart) =
+            (installation.fingerprint_at_start(config), RestartNotice::new(registry.warnings().clone()));
         let reloader = Arc::new(Self {
-            installation,
+            started: config.clone(),
             parts,
-            tenancy: access.tenancy.clone(),
+            access: access.clone(),
             clock: clock.clone(),
-            state: Mutex::new(state),
+            state: Mutex::new(ReloadState { installation, files, restart, error: None, time_ns: 0 }),
             successful: registry.gauge(&SUCCESSFUL, &[]),
             success_time: registry.gauge(&SUCCESS_TIME, &[]),
             warnings: registry.warnings().clone(),
         });
-        reloader.report(true);
-        let (signalled, audit) = (reloader.clone(), access.audit.clone());
-        task::spawn_restarting("reload", move || signalled.clone().reload_on_signal(audit.clone()));
+        reloader.report(&mut reloader.state.lock(), None);
+        let (signalled, following) = (reloader.clone(), reloader.clone());
+        task::spawn_restarting("reload", move || signalled.clone().reload_on_signal());
+        task::spawn_restarting("config_file", move || following.clone().follow_files());
         reloader
     }
 
     /// Reloads after every `SIGHUP`. Never returns.
-    async fn reload_on_signal(self: Arc<Self>, audit: Option<Arc<AuditLog>>) {
+    async fn reload_on_signal(self: Arc<Self>) {
         let Ok(mut hangups) = signal(SignalKind::hangup()) else { return };
         while hangups.recv().await.is_some() {
             // An error is in the log.
-            if let (Ok(()), Some(audit)) = (self.reload().await, &audit) {
-                let details = "reloaded the configuration after SIGHUP".to_owned();
-                audit.write(AuditEntry { kind: "server", details, ..AuditEntry::default() }).await;
+            if self.reload().await.is_ok() {
+                self.audit("reloaded the configuration after SIGHUP").await;
             }
         }
     }
 
-    fn report(&self, is_successful: bool) {
-        self.successful.set(f64::from(u8::from(is_successful)));
-        self.warnings.set(&RELOAD_FAILED, "", !is_successful);
-        let now_ns = self.clock.now_ns();
-        if is_successful {
-            self.success_time.set((now_ns / SECOND_NS) as f64);
+    /// Reloads after every change of the files. Never returns.
+    async fn follow_files(self: Arc<Self>) {
+        let (mut seen, mut failed_looks) = (None, 0);
+        loop {
+            tokio::time::sleep(LOOK_INTERVAL).await;
+            let is_due = {
+                let state = self.state.lock();
+                state.restart.show(self.clock.monotonic_ns());
+                let Some(files) = state.installation.fingerprint(&self.in_force()) else { continue };
+                failed_looks = if state.error.is_some() { failed_looks + 1 } else { 0 };
+                seen.replace(files) == Some(files) && (files != state.files || failed_looks >= RETRY_LOOKS)
+            };
+            if is_due {
+                failed_looks = 0;
+                if self.load(Trigger::FileChange).is_ok() {
+                    self.audit("reloaded the configuration after a change of its file").await;
+                }
+            }
         }
-        let mut state = self.state.lock();
-        (state.is_successful, state.time_ns) = (is_successful, now_ns);
     }
 
-    /// Returns the places of the rule files that are now in force.
-    fn apply(&self) -> anyhow::Result<RuleFiles> {
-        let config = self.installation.load()?.config;
-        check_access_unchanged(&self.state.lock().config, &config)?;
-        let files = rule_files(&config);
-        let ReloadedParts { scraper, forwarder, rule_files, routes, alert_labels } = &self.parts;
-        routes.reload()?;
-        if config.remote_write != self.state.lock().config.remote_write {
-            self.tenancy.check_settings(&config)?;
+    async fn audit(&self, details: &str) {
+        if let Some(audit) = &self.access.audit {
+            audit
+                .write(AuditEntry { kind: "server", details: details.to_owned(), ..AuditEntry::default() })
+                .await;
         }
-        scraper.apply(&config.global, &config.scrape_configs)?;
-        forwarder.apply(&config.global, &config.remote_write)?;
-        rule_files.send_replace(files.clone());
-        alert_labels.set(&config.ruler.external_labels);
-        let config = Arc::new(config);
-        let old = std::mem::replace(&mut self.state.lock().config, config.clone());
-        for warning in restart_warnings(&old, &config) {
-            tracing::warn!("{warning}");
-            self.warnings.set(&RESTART_NEEDED, "", true);
+    }
+
+    fn in_force(&self) -> Arc<Config> {
+        self.parts.config.borrow().clone()
+    }
+
+    fn report(&self, state: &mut ReloadState, error: Option<String>) {
+        self.successful.set(f64::from(u8::from(error.is_none())));
+        self.warnings.set(&RELOAD_FAILED, "", error.is_some());
+        let now_ns = self.clock.now_ns();
+        if error.is_none() {
+            self.success_time.set((now_ns / SECOND_NS) as f64);
+        }
+        (state.error, state.time_ns) = (error, now_ns);
+    }
+
+    /// Reloads and reports the result. Returns the places of the rule files that are now in force.
+    fn load(&self, trigger: Trigger) -> Result<RuleFiles> {
+        let mut state = self.state.lock();
+        state.files = state.installation.fingerprint(&self.in_force()).unwrap_or(state.files);
+        let result = self.apply(&mut state, trigger).map_err(|error| error_text::with_causes(&error));
+        match &result {
+            Ok(_) => tracing::info!("reloaded the configuration"),
+            Err(error) if trigger == Trigger::FileChange && state.error.as_ref() == Some(error) => {}
+            Err(error) => {
+                tracing::error!(error, "cannot reload the configuration; the previous one stays in force");
+            }
+        }
+        self.report(&mut state, result.as_ref().err().cloned());
+        result.map_err(Error::invalid)
+    }
+
+    fn apply(&self, state: &mut ReloadState, trigger: Trigger) -> anyhow::Result<RuleFiles> {
+        let ReloadState { installation, restart, .. } = state;
+        ensure!(
+            trigger == Trigger::Operator || !installation.has_empty_file(),
+            "the configuration file is empty; write {{}} into it if all settings are to have their defaults"
+        );
+        let LoadedConfig { config: loaded, shared_limits, warnings, notes, .. } = installation.load()?;
+        let (parts, running) = (&self.parts, self.in_force());
+        let config = Arc::new(keys::after_reload(&running, &loaded));
+        let pending = keys::pending_keys(&self.started, &config, &loaded);
+        let mut check_pending = |changes_retention| {
+            let blocking = keys::blocking_keys(&pending, changes_retention);
+            restart.set(
+                &pending,
+                trigger == Trigger::Operator || !blocking.is_empty(),
+                self.clock.monotonic_ns(),
+            );
+            ensure!(
+                blocking.is_empty(),
+                "a reload cannot change {}; restart the server",
+                blocking.join(", ")
+            );
+            Ok(())
+        };
+        check_pending(false)?;
+        if !pending.is_empty() {
+            let advice = || format!("the file is valid only with {}; restart the server", pending.join(", "));
+            config_source::check(&config).with_context(advice)?;
+        }
+        let set_access = self.access.prepare_reload(&running, &config, &self.clock)?;
+        let set_routes = parts.routes.prepare(&config.alertmanager)?;
+        parts.limits.reload(&config, &shared_limits, |changes_retention| {
+            check_pending(changes_retention)?;
+            // This is the last step that can fail, and it changes nothing then.
+            Ok(parts.forwarder.apply(&config.global, &config.remote_write)?)
+        })?;
+        set_access();
+        set_routes();
+        parts.scrape_jobs.set(config.clone());
+        let files = rule_files(&loaded);
+        parts.rule_files.send_replace(files.clone());
+        parts.alert_labels.set(&config.ruler.external_labels);
+        installation.record_reload(&running, &config);
+        parts.config.send_replace(config);
+        for warning in warnings {
+            tracing::warn!(%warning, "configuration key is not used");
+        }
+        for note in notes {
+            tracing::warn!("{note}");
         }
         Ok(files)
     }
-}
-
-/// Describes the changes from `old` to `new` that a reload does not apply.
-fn restart_warnings(old: &Config, new: &Config) -> Vec<String> {
-    let (mut warnings, mut new) = (Vec::new(), new.clone());
-    // Two keys of `global` are stored in the section `ruler`, which a file of Prometheus does not have.
-    new.ruler.external_labels.clone_from(&old.ruler.external_labels);
-    if new.ruler.evaluation_interval != old.ruler.evaluation_interval {
-        warnings.push("evaluation_interval has changed, which takes effect after a restart".to_owned());
-        new.ruler.evaluation_interval = old.ruler.evaluation_interval;
-    }
-    let sections = new.changed_keys(old).into_iter().filter(|section| !RELOADED.contains(section));
-    warnings.extend(
-        sections.map(|name| format!("the section {name} has changed, which takes effect after a restart")),
-    );
-    warnings
-}
-
-/// Rejects a change of access control. After a successful reload, an operator would believe that a removed permission has ended.
-fn check_access_unchanged(running: &Config, loaded: &Config) -> anyhow::Result<()> {
-    let changed =
-        loaded.trefoil.changed_keys(&running.trefoil).into_iter().filter(|key| ACCESS_KEYS.contains(key));
-    let mut changed: Vec<String> = changed.map(|key| format!("trefoil.{key}")).collect();
-    changed.extend((loaded.lbac != running.lbac).then(|| "lbac.enabled".to_owned()));
-    anyhow::ensure!(changed.is_empty(), "a reload cannot change {}; restart the server", changed.join(", "));
-    Ok(())
 }
 
 /// Places of rule files in `config`.
@@ -196,37 +275,25 @@ pub fn rule_files(config: &Config) -> RuleFiles {
 impl Lifecycle for Reloader {
     fn reload(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async {
-            let result = self.apply();
-            self.report(result.is_ok());
-            match result {
-                Ok(files) => {
-                    tracing::info!("reloaded the configuration");
-                    // The ruler reports such a file in the status until it is repaired, which needs no further reload.
-                    task::run_blocking(move || files.read()).await.map(drop).map_err(|error| {
-                        Error::invalid(format!(
-                            "everything was reloaded except for these rule files: {error}"
-                        ))
-                    })
-                }
-                Err(error) => {
-                    let error = error_text::with_causes(&error);
-                    tracing::error!(
-                        error,
-                        "cannot reload the configuration; the previous one stays in force"
-                    );
-                    Err(Error::invalid(error))
-                }
-            }
+            let (files, routes) = (self.load(Trigger::Operator)?, self.parts.routes.clone());
+            // These files are followed by themselves, and are reported until they are repaired, which needs no further reload.
+            task::run_blocking(move || {
+                let except =
+                    |error: String| Error::invalid(format!("everything was reloaded except for {error}"));
+                routes.reload().map_err(|error| except(format!("the receivers: {error}")))?;
+                files.read().map(drop).map_err(|error| except(format!("these rule files: {error}")))
+            })
+            .await
         })
     }
 
     fn last_reload(&self) -> (bool, i64) {
         let state = self.state.lock();
-        (state.is_successful, state.time_ns)
+        (state.error.is_none(), state.time_ns)
     }
 
     fn config(&self) -> Option<Arc<Config>> {
-        Some(self.state.lock().config.clone())
+        Some(self.in_force())
     }
 
     fn quit(&self) {
@@ -234,6 +301,3 @@ impl Lifecycle for Reloader {
         let _ = rustix::process::kill_process(rustix::process::getpid(), rustix::process::Signal::TERM);
     }
 }
-
-#[cfg(test)]
-mod tests;

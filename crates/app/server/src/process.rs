@@ -10,7 +10,7 @@ use crate::stop_signal::StopSignals;
 use crate::storage::{create_data_directory, open_bucket, unless_refused};
 use crate::stores::{StartupProgress, Stores};
 use anyhow::Result;
-use api::context::{Build, LogLevel};
+use api::context::{Build, Context, LogLevel};
 use auth::Tenancy;
 use base::metrics::Registry;
 use base::{Clock, Pool};
@@ -22,6 +22,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use store::SharedResources;
 use tenant_state::{Documents, StateKind};
+use tokio::sync::watch;
 
 /// Everything that a server gets from the command line.
 pub struct ServerOptions {
@@ -63,6 +64,7 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     let ServerOptions { mut config, shared_limits, mut installation, build, log_level, clock } = options;
     let start_ns = clock.now_ns();
     installation.check_unread_file(&config)?;
+    installation.check_unread_retention(&config)?;
     let data = create_data_directory(&config)?;
     installation.claim_new_directory(&config);
     let tenancy = Tenancy::open(&config);
@@ -73,27 +75,24 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     let (bucket, bucket_move) = open_bucket(&config, &registry, &clock).await?;
     installation.confirm_retention(&mut config, &bucket).await?;
     let config = Arc::new(config);
-    let runtime_limits = RuntimeLimits::with_tenancy(&config, &shared_limits, tenancy.clone())?;
-    let (watched, period, metrics) =
-        (runtime_limits.clone(), config.runtime_config.period.duration(), registry.clone());
-    task::spawn_restarting("runtime_config", move || watched.clone().watch(period, metrics.clone()));
+    let limits = RuntimeLimits::with_tenancy(&config, &shared_limits, tenancy.clone())?;
+    limits.follow_file(config.runtime_config.period.duration(), &registry);
     let release = format!("{} (commit {:.12})", build.version, build.revision);
     let mut node =
         unless_refused(&bucket, Box::pin(ClusterNode::open(&config, &bucket, &registry, release))).await?;
     node.take_part_in(bucket_move);
-    let limits = runtime_limits.by_tenant();
-    node.retention().set_own(runtime_limits.watch_retention());
+    node.retention().set_own(limits.watch_retention());
     let pins = Arc::new(pins::PinStore::new(Documents::open(&bucket, StateKind::Pins)));
     let shared = SharedResources::new(
         config.clone(),
         bucket.clone(),
-        node.retention().limits(&config, limits.clone()),
+        node.retention().limits(limits.enforced()),
         clock.clone(),
         registry.clone(),
         pool.clone(),
     )
     .with_selector_parser(query::parse_row_selector)
-    .with_size_limits(node.retention().size_limits(&config))
+    .with_size_limits(node.retention().size_limits(limits.size_limits()))
     .with_pins(pins.clone())
     .with_division(node.division())
     .with_copies(node.has_copies());
@@ -103,27 +102,53 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
     crate::storage::warn_of_volatile_directories(&config, &bucket, &registry);
     node.check_disk(&stores).await;
     let time = node.keep_time(timekeeper, &stores);
-    let (cleaned, interval) = (stores.clone(), config.compactor.compaction_interval.duration());
-    task::spawn_restarting("cache_cleanup", move || cleaned.clone().clean_caches(interval));
-    let watched = stores.clone();
-    task::spawn_restarting("disk_space", move || watched.clone().make_room());
-    let process = process_info(&config, installation.product(), build, log_level, stores.clone(), start_ns);
+    start_cleanup(&config, &stores);
+    let current = watch::Sender::new(config.clone());
+    let process =
+        process_info(current.subscribe(), installation.product(), build, log_level, stores.clone(), start_ns);
     let flush_on_shutdown = config.ingester.wal.flush_on_shutdown;
-    let import = PrometheusImport::open(&installation, &config, &limits, &clock).await;
-    let foundation =
-        Foundation { config, clock, registry, pool, bucket, limits, tenancy, node, stores, time, import };
+    let import = PrometheusImport::open(&installation, &config, &limits.enforced(), &clock).await;
+    let foundation = Foundation {
+        config,
+        current,
+        clock,
+        registry,
+        pool,
+        bucket,
+        limits,
+        tenancy,
+        node,
+        stores,
+        time,
+        import,
+    };
     let (context, services, handoff) = services::start(&foundation, pins, process, installation).await?;
-    let Foundation { bucket, node, stores, import, .. } = foundation;
+    let http = bind(&foundation, context).await?;
+    let Foundation { bucket, node, stores, .. } = foundation;
+    Ok(RunningServer { http, data, bucket, node, stores, services, handoff, flush_on_shutdown })
+}
+
+/// Binds the ports, and starts the work that needs the whole `context`.
+async fn bind(foundation: &Foundation, context: Context) -> Result<api::Server> {
+    let Foundation { limits, node, stores, import, .. } = foundation;
     if let Some(audit) = context.access().audit.clone() {
-        runtime_limits.note_changes(audit);
+        limits.note_changes(audit);
     }
     let http = api::Server::bind(context.clone()).await?;
     api::reports::start(&context, http.local_url())?;
     node.serve_http(&http);
-    if let Some(import) = import {
+    if let Some(import) = import.clone() {
         import.start(context, stores.clone());
     }
-    Ok(RunningServer { http, data, bucket, node, stores, services, handoff, flush_on_shutdown })
+    Ok(http)
+}
+
+/// Starts the tasks that free space in the caches and on the disk.
+fn start_cleanup(config: &Config, stores: &Stores) {
+    let (cleaned, interval) = (stores.clone(), config.compactor.compaction_interval.duration());
+    task::spawn_restarting("cache_cleanup", move || cleaned.clone().clean_caches(interval));
+    let watched = stores.clone();
+    task::spawn_restarting("disk_space", move || watched.clone().make_room());
 }
 
 impl RunningServer {

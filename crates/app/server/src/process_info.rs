@@ -7,27 +7,31 @@ use migrate::flags::prometheus;
 use migrate::{Product, changes_to_yaml, to_prometheus_yaml, to_public_yaml};
 use std::sync::Arc;
 use store::Phase;
+use tokio::sync::watch;
 
-/// Information about the process that runs with `config`.
+/// Information about the process whose configuration in force is `current`.
 pub fn process_info(
-    config: &Arc<Config>,
+    current: watch::Receiver<Arc<Config>>,
     product: Product,
     build: Build,
     log_level: Box<dyn LogLevel>,
     stores: Stores,
     start_ns: i64,
 ) -> Process {
+    let config = current.borrow().clone();
     let flags = prometheus::of_process(&config.common.path_prefix);
     // The start has rejected an unknown target.
     let roles = Role::of_target(&config.target).unwrap_or_default();
-    let config = config.clone();
-    let text = move |which| match which {
-        ConfigMode::Prometheus if product == Product::Prometheus => {
-            to_prometheus_yaml(&config).unwrap_or_default()
+    let text = move |which| {
+        let config = current.borrow().clone();
+        match which {
+            ConfigMode::Prometheus if product == Product::Prometheus => {
+                to_prometheus_yaml(&config).unwrap_or_default()
+            }
+            ConfigMode::Effective | ConfigMode::Prometheus => to_public_yaml(&*config).unwrap_or_default(),
+            ConfigMode::Changed => changes_to_yaml(&config).unwrap_or_default(),
+            ConfigMode::Defaults => to_public_yaml(&Config::default()).unwrap_or_default(),
         }
-        ConfigMode::Effective | ConfigMode::Prometheus => to_public_yaml(&*config).unwrap_or_default(),
-        ConfigMode::Changed => changes_to_yaml(&config).unwrap_or_default(),
-        ConfigMode::Defaults => to_public_yaml(&Config::default()).unwrap_or_default(),
     };
     Process {
         build,

@@ -9,7 +9,7 @@ use crate::installation::Installation;
 use crate::stores::Stores;
 use api::context::{Context, ImportStatus};
 use api::push::import::{UnstoredRows, store_samples};
-use base::unit::{ByteSize, MS_NS, Period};
+use base::unit::{ByteSize, MS_NS};
 use base::{Clock, Error, Result, Warning};
 use config::Config;
 use futures_util::{StreamExt as _, stream};
@@ -122,10 +122,7 @@ impl PrometheusImport {
 
     fn retention(&self) -> Result<Retention> {
         let (limits, signal) = ((self.limits)(&Tenant::single()), Signal::Sample);
-        let (period, rules) = match self.config.compactor.retention_enabled {
-            true => (signal.retention_period(&limits), signal.stream_retention(&limits)),
-            false => (Period(0), Vec::new()),
-        };
+        let (period, rules) = (signal.retention_period(&limits), signal.stream_retention(&limits));
         Retention::new(signal, period, rules, self.clock.now_ns())
     }
 

@@ -1,18 +1,19 @@
 //! The retention that this process applies: the longest of all compactors, including those that are down.
 //!
 //! The settings of this node are never copied into the result. Each lookup combines its current limits with the settings of the others,
-//! so a reloaded runtime file cannot delete anything before it has been compared.
+//! so a reload cannot delete anything before it has been compared.
 
 mod differences;
+mod report;
 mod settings;
 
-pub use settings::RetentionSettings;
+pub use report::RetentionReporter;
+pub use settings::{RetentionSettings, enforced_limits};
 
 use arc_swap::ArcSwap;
 use base::{Warning, Warnings};
 use cluster::expected::{ExpectedMembers, PeerRetention};
 use cluster::member::{Member, Role};
-use config::Config;
 use differences::{Group, describe};
 use model::TenantLimits;
 use serde::Deserialize as _;
@@ -20,7 +21,7 @@ use settings::TenantRetention;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use store::{ReadSizeLimits, SizeLimits};
+use store::ReadSizeLimits;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
@@ -70,13 +71,13 @@ impl AgreedRetention {
         let _ = self.own.set(own);
     }
 
-    /// `limits` with the agreed retention, for the code that destroys data.
-    pub fn limits(self: &Arc<Self>, config: &Config, limits: TenantLimits) -> TenantLimits {
-        let (agreed, is_enabled) = (self.clone(), config.compactor.retention_enabled);
+    /// The [`enforced_limits`] of this node with the agreed retention, for the code that destroys data.
+    pub fn limits(self: &Arc<Self>, limits: TenantLimits) -> TenantLimits {
+        let agreed = self.clone();
         Arc::new(move |tenant| {
             let (mut limits, state) = (limits(tenant), agreed.state.load());
             for other in state.others.iter().map(|settings| settings.of(tenant.as_str())) {
-                if *other != TenantRetention::new(&limits, is_enabled) {
+                if *other != TenantRetention::new(&limits, true) {
                     other.extend(Arc::make_mut(&mut limits));
                 }
             }
@@ -84,11 +85,11 @@ impl AgreedRetention {
         })
     }
 
-    /// The agreed limits on the size of stored data.
-    pub fn size_limits(self: &Arc<Self>, config: &Config) -> ReadSizeLimits {
-        let (agreed, own) = (self.clone(), SizeLimits::of(config));
+    /// The agreed limits on the size of stored data. `own` are those of this node.
+    pub fn size_limits(self: &Arc<Self>, own: ReadSizeLimits) -> ReadSizeLimits {
+        let agreed = self.clone();
         Arc::new(move || {
-            agreed.state.load().others.iter().fold(own, |limits, other| other.extend_sizes(limits))
+            agreed.state.load().others.iter().fold(own(), |limits, other| other.extend_sizes(limits))
         })
     }
 

@@ -1,7 +1,7 @@
 //! Limits of each tenant: those of the configuration, overridden by the runtime file. The file is reloaded when
 //! it changes. While it is invalid, the last valid version stays in force.
 
-use crate::retention::RetentionSettings;
+use crate::retention::{RetentionSettings, enforced_limits};
 use anyhow::{Context, Result};
 use arc_swap::ArcSwap;
 use auth::Tenancy;
@@ -12,11 +12,12 @@ use base::metrics::{Metric, Registry};
 use config::{Config, DerivedLimit};
 use ingest_rules::{HashKey, RuleSet};
 use migrate::parse_overrides;
-use model::{Limits, TenantLimits};
+use model::{Limits, Tenant, TenantLimits};
+use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
+use store::{ReadSizeLimits, SizeLimits};
 use tokio::sync::watch;
 
 static SUCCESSFUL: Metric = Metric::gauge(
@@ -25,32 +26,51 @@ static SUCCESSFUL: Metric = Metric::gauge(
     &[],
 );
 
+static INVALID: Warning = Warning {
+    cause: "the runtime file is invalid, so its last valid version is in force",
+    fix: "correct the file of `runtime_config.file`, whose error is in the log",
+};
+
+/// The runtime file in messages.
+const FILE_NAME: &str = "the runtime file";
+
 /// Current limits of all tenants.
 pub struct RuntimeLimits {
-    /// Limits of tenants without overrides.
-    defaults: Arc<Limits>,
-    /// The same while the server has several tenants.
-    shared_defaults: Arc<Limits>,
+    current: ArcSwap<Snapshot>,
     tenancy: Tenancy,
-    file: Option<PathBuf>,
-    hash_key: HashKey,
-    overrides: ArcSwap<Overrides>,
-    /// The same overrides on top of `shared_defaults`.
-    shared_overrides: ArcSwap<Overrides>,
-    has_retention: bool,
+    /// Its lock is held while `current` is replaced, because both the configuration and the runtime file do that.
+    file: Mutex<Reload<Option<String>>>,
     /// The settings that destroy data, with the current overrides.
     retention: watch::Sender<Arc<RetentionSettings>>,
     /// Where changes are noted, once the stores are there.
     audit: OnceLock<Arc<AuditLog>>,
 }
 
-static INVALID: Warning = Warning {
-    cause: "the runtime file is invalid, so its last valid version is in force",
-    fix: "correct the file of `runtime_config.file`, whose error is in the log",
-};
+/// The limits by one configuration and one version of the runtime file. They change together, so that retention never combines the
+/// switch of one configuration with the periods of another.
+struct Snapshot {
+    config: Arc<Config>,
+    shared_limits: Vec<DerivedLimit>,
+    /// The runtime file; `None` without one.
+    text: Option<String>,
+    single: Arc<LimitSet>,
+    /// The limits while the server has several tenants.
+    shared: Arc<LimitSet>,
+    sizes: SizeLimits,
+    retention: Arc<RetentionSettings>,
+}
 
-/// Limits by tenant.
-type Overrides = BTreeMap<String, Arc<Limits>>;
+struct LimitSet {
+    /// Limits of tenants without overrides.
+    defaults: Entry,
+    overrides: BTreeMap<String, Entry>,
+}
+
+struct Entry {
+    configured: Arc<Limits>,
+    /// See [`enforced_limits`].
+    enforced: Arc<Limits>,
+}
 
 impl RuntimeLimits {
     /// Loads the runtime file of `config`, if it names one.
@@ -70,26 +90,14 @@ impl RuntimeLimits {
         shared_limits: &[DerivedLimit],
         tenancy: Tenancy,
     ) -> Result<Arc<Self>> {
-        let mut shared_defaults = config.limits_config.clone();
-        shared_limits.iter().for_each(|limit| limit.apply(&mut shared_defaults));
-        let file = &config.runtime_config.file;
-        let file = (!file.is_empty()).then(|| PathBuf::from(file));
-        let limits = Self {
-            defaults: Arc::new(config.limits_config.clone()),
-            shared_defaults: Arc::new(shared_defaults),
+        let snapshot = Snapshot::new(Arc::new(config.clone()), shared_limits, read(config)?)?;
+        Ok(Arc::new(Self {
             tenancy,
-            hash_key: HashKey::of_config(config),
-            file,
-            overrides: ArcSwap::default(),
-            shared_overrides: ArcSwap::default(),
-            has_retention: config.compactor.retention_enabled,
-            retention: watch::Sender::new(Arc::new(RetentionSettings::new(config))),
+            file: Mutex::new(Reload::in_force(FILE_NAME, snapshot.text.clone())),
+            retention: watch::Sender::new(snapshot.retention.clone()),
+            current: ArcSwap::from_pointee(snapshot),
             audit: OnceLock::new(),
-        };
-        if let Some(text) = limits.read()? {
-            limits.apply(&text)?;
-        }
-        Ok(Arc::new(limits))
+        }))
     }
 
     /// Checks the ingest rules of a runtime file on its own, which does not show whether the server has a key for hashes.
@@ -103,14 +111,25 @@ impl RuntimeLimits {
     /// Limits by tenant.
     pub fn by_tenant(self: &Arc<Self>) -> TenantLimits {
         let limits = self.clone();
-        Arc::new(move |tenant| {
-            let (overrides, defaults) = if limits.tenancy.has_several() {
-                (&limits.shared_overrides, &limits.shared_defaults)
-            } else {
-                (&limits.overrides, &limits.defaults)
-            };
-            overrides.load().get(tenant.as_str()).unwrap_or(defaults).clone()
-        })
+        Arc::new(move |tenant| limits.get(tenant, |entry| &entry.configured))
+    }
+
+    /// Like [`RuntimeLimits::by_tenant`], but all retention periods are 0 while retention is off.
+    pub(crate) fn enforced(self: &Arc<Self>) -> TenantLimits {
+        let limits = self.clone();
+        Arc::new(move |tenant| limits.get(tenant, |entry| &entry.enforced))
+    }
+
+    fn get(&self, tenant: &Tenant, choose: fn(&Entry) -> &Arc<Limits>) -> Arc<Limits> {
+        let current = self.current.load();
+        let set = if self.tenancy.has_several() { &current.shared } else { &current.single };
+        choose(set.overrides.get(tenant.as_str()).unwrap_or(&set.defaults)).clone()
+    }
+
+    /// The limits on the size of stored data.
+    pub(crate) fn size_limits(self: &Arc<Self>) -> ReadSizeLimits {
+        let limits = self.clone();
+        Arc::new(move || limits.current.load().sizes)
     }
 
     /// Follows the settings that destroy data.
@@ -123,19 +142,54 @@ impl RuntimeLimits {
         let _ = self.audit.set(audit);
     }
 
-    /// Reloads the file whenever it has changed. Never returns.
-    pub async fn watch(self: Arc<Self>, interval: Duration, registry: Registry) {
+    /// Puts the limits of a reloaded `config` in force, if they are valid and `confirm` then succeeds. That is told whether they destroy
+    /// other data than those in force.
+    ///
+    /// # Errors
+    /// An invalid runtime file, and the error of `confirm`. Nothing has changed then.
+    pub(crate) fn reload(
+        &self,
+        config: &Arc<Config>,
+        shared_limits: &[DerivedLimit],
+        confirm: impl FnOnce(bool) -> Result<()>,
+    ) -> Result<()> {
+        let (mut file, old) = (self.file.lock(), self.current.load_full());
+        let with_text = |text| Snapshot::new(config.clone(), shared_limits, text);
+        let mut new = read(config).and_then(with_text).or_else(|error| {
+            // A broken runtime file has a warning of its own, and must not keep a user from being removed.
+            let is_same_file = config.runtime_config.file == old.config.runtime_config.file;
+            if is_same_file { with_text(old.text.clone()) } else { Err(error) }
+        })?;
+        let changes_retention = new.retention != old.retention;
+        confirm(changes_retention)?;
+        let restarts_rounds = changes_retention || new.sizes.is_enabled != old.sizes.is_enabled;
+        new.sizes.revision = old.sizes.revision + u64::from(restarts_rounds);
+        if new.text != old.text {
+            *file = Reload::in_force(FILE_NAME, new.text.clone());
+        }
+        self.publish(new);
+        Ok(())
+    }
+
+    fn publish(&self, snapshot: Snapshot) {
+        self.retention.send_replace(snapshot.retention.clone());
+        self.current.store(Arc::new(snapshot));
+    }
+
+    /// Reloads the runtime file from now on if it has changed, which is checked every `interval`.
+    pub(crate) fn follow_file(self: &Arc<Self>, interval: Duration, registry: &Registry) {
+        let (limits, registry) = (self.clone(), registry.clone());
+        task::spawn_restarting("runtime_config", move || limits.clone().watch(interval, registry.clone()));
+    }
+
+    async fn watch(self: Arc<Self>, interval: Duration, registry: Registry) {
         let successful = registry.gauge(&SUCCESSFUL, &[]);
         successful.set(1.0);
-        let mut file = Reload::in_force("the runtime file", self.read().ok().flatten());
         loop {
             tokio::time::sleep(interval).await;
-            let before = self.overrides.load_full();
-            let is_in_force =
-                file.update(self.read(), |text| text.as_deref().map_or(Ok(()), |text| self.apply(text)));
+            let (is_in_force, tenants) = self.read_again();
             successful.set(f64::from(u8::from(is_in_force)));
             registry.warnings().set(&INVALID, "", !is_in_force);
-            let tenants = changed_tenants(&before, &self.overrides.load());
             if let Some(audit) = self.audit.get().filter(|_| !tenants.is_empty()) {
                 let details = "the runtime file has changed".to_owned();
                 audit
@@ -145,36 +199,67 @@ impl RuntimeLimits {
         }
     }
 
-    fn read(&self) -> Result<Option<String>> {
-        let Some(file) = &self.file else { return Ok(None) };
-        let text = base::text_file::read(file)
-            .with_context(|| format!("cannot read the runtime file {}", file.display()))?;
-        Ok(Some(text))
-    }
-
-    /// Replaces all overrides by those in `text` and logs keys without effect.
-    fn apply(&self, text: &str) -> Result<()> {
-        let (overrides, warnings) = parse_overrides(text, &self.defaults)?;
-        check_rules(&overrides, &self.hash_key)?;
-        for warning in warnings {
-            tracing::warn!(%warning, "key of the runtime file is not used");
-        }
-        let overrides = into_overrides(overrides);
-        let shared_overrides = if self.shared_defaults == self.defaults {
-            overrides.clone()
-        } else {
-            into_overrides(parse_overrides(text, &self.shared_defaults)?.0)
-        };
-        self.retention
-            .send_modify(|known| *known = Arc::new(known.with_overrides(self.has_retention, &overrides)));
-        self.overrides.store(overrides);
-        self.shared_overrides.store(shared_overrides);
-        Ok(())
+    /// Returns whether the newest version of the file is in force, and the tenants whose limits it has changed.
+    fn read_again(&self) -> (bool, String) {
+        let (mut file, old, mut tenants) = (self.file.lock(), self.current.load_full(), String::new());
+        let is_in_force = file.update(read(&old.config), |text| {
+            let new = Snapshot::new(old.config.clone(), &old.shared_limits, text.clone())?;
+            tenants = changed_tenants(&old.single.overrides, &new.single.overrides);
+            self.publish(Snapshot { sizes: old.sizes, ..new });
+            Ok(())
+        });
+        (is_in_force, tenants)
     }
 }
 
-fn into_overrides(parsed: BTreeMap<String, Limits>) -> Arc<Overrides> {
-    Arc::new(parsed.into_iter().map(|(tenant, limits)| (tenant, Arc::new(limits))).collect())
+impl Snapshot {
+    /// Logs the keys of `text` that have no effect.
+    fn new(config: Arc<Config>, shared_limits: &[DerivedLimit], text: Option<String>) -> Result<Self> {
+        let (defaults, is_enabled) = (&config.limits_config, config.compactor.retention_enabled);
+        let parse = |defaults: &Limits| match &text {
+            Some(text) => parse_overrides(text, defaults),
+            None => Ok(Default::default()),
+        };
+        let (overrides, warnings) = parse(defaults)?;
+        check_rules(&overrides, &HashKey::of_config(&config))?;
+        for warning in warnings {
+            tracing::warn!(%warning, "key of the runtime file is not used");
+        }
+        let single = LimitSet::new(defaults.clone(), overrides, is_enabled);
+        let mut shared_defaults = defaults.clone();
+        shared_limits.iter().for_each(|limit| limit.apply(&mut shared_defaults));
+        let shared = if shared_defaults == *defaults {
+            single.clone()
+        } else {
+            let overrides = parse(&shared_defaults)?.0;
+            LimitSet::new(shared_defaults, overrides, is_enabled)
+        };
+        let overrides =
+            single.overrides.iter().map(|(tenant, entry)| (tenant.clone(), entry.configured.clone()));
+        let retention =
+            Arc::new(RetentionSettings::new(&config).with_overrides(is_enabled, &overrides.collect()));
+        let (shared_limits, sizes) = (shared_limits.to_vec(), SizeLimits::of(&config));
+        Ok(Self { config, shared_limits, text, single, shared, sizes, retention })
+    }
+}
+
+impl LimitSet {
+    /// `is_enabled` is `compactor.retention_enabled`.
+    fn new(defaults: Limits, overrides: BTreeMap<String, Limits>, is_enabled: bool) -> Arc<Self> {
+        let entry = |limits: Limits| {
+            let configured = Arc::new(limits);
+            Entry { enforced: enforced_limits(&configured, is_enabled), configured }
+        };
+        let overrides = overrides.into_iter().map(|(tenant, limits)| (tenant, entry(limits))).collect();
+        Arc::new(Self { defaults: entry(defaults), overrides })
+    }
+}
+
+/// The runtime file of `config`; `None` if it names none.
+fn read(config: &Config) -> Result<Option<String>> {
+    let file = &config.runtime_config.file;
+    let text = (!file.is_empty()).then(|| base::text_file::read(file));
+    text.transpose().with_context(|| format!("cannot read the runtime file {file}"))
 }
 
 fn check_rules(overrides: &BTreeMap<String, Limits>, key: &HashKey) -> Result<()> {
@@ -186,8 +271,12 @@ fn check_rules(overrides: &BTreeMap<String, Limits>, key: &HashKey) -> Result<()
 }
 
 /// Names of the tenants whose limits differ, joined by `|`.
-fn changed_tenants(before: &Overrides, after: &Overrides) -> String {
-    let names = before.keys().chain(after.keys()).filter(|tenant| before.get(*tenant) != after.get(*tenant));
-    let names: BTreeSet<&str> = names.map(String::as_str).collect();
+fn changed_tenants(before: &BTreeMap<String, Entry>, after: &BTreeMap<String, Entry>) -> String {
+    let differs = |tenant: &&String| {
+        let [old, new] = [before, after].map(|all| all.get(*tenant).map(|entry| &entry.configured));
+        old != new
+    };
+    let names: BTreeSet<&str> =
+        before.keys().chain(after.keys()).filter(differs).map(String::as_str).collect();
     names.into_iter().collect::<Vec<_>>().join("|")
 }

@@ -29,7 +29,7 @@ pub fn start(
         operate: by_signal.traces.operate.clone(),
         pins,
         documents: Documents::open(bucket, StateKind::SamplingProgress),
-        limits: node.retention().limits(config, limits.clone()),
+        limits: node.retention().limits(limits.clone()),
         clock: bucket.clock().clone(),
         interval: store::rewriting_interval(config).duration(),
         tenants: Box::new(move || store.tenants_with_blocks()),

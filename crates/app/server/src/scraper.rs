@@ -132,6 +132,29 @@ impl Receiver for StoreReceiver {
     }
 }
 
+/// A scraper that follows the jobs of the configuration.
+pub struct ScrapeJobs {
+    pub scraper: Arc<Scraper>,
+    /// The newest configuration, until the stores are ready for its samples.
+    waiting: Mutex<Option<Arc<Config>>>,
+}
+
+impl ScrapeJobs {
+    /// Replaces the jobs by those of `config`, which [`Scraper::check`] has accepted.
+    pub fn set(&self, config: Arc<Config>) {
+        match &mut *self.waiting.lock() {
+            Some(waiting) => *waiting = config,
+            None => self.apply(&config),
+        }
+    }
+
+    fn apply(&self, config: &Config) {
+        if let Err(error) = self.scraper.apply(&config.global, &config.scrape_configs) {
+            tracing::error!(%error, "cannot scrape");
+        }
+    }
+}
+
 /// Creates a scraper for `core`. It begins with the configured jobs when the stores are ready.
 ///
 /// # Errors
@@ -141,7 +164,7 @@ pub fn start(
     stores: &Stores,
     rules: Arc<TenantRules>,
     node: &ClusterNode,
-) -> Result<Arc<Scraper>> {
+) -> Result<Arc<ScrapeJobs>> {
     let config = &core.config;
     Scraper::check(&config.global, &config.scrape_configs)?;
     let receiver = StoreReceiver {
@@ -167,7 +190,8 @@ pub fn start(
         let has_jobs = !reporting.job_names().is_empty();
         Vec::from_iter(has_jobs.then(|| Report { source: Source::any_scraper(), failure: None }))
     });
-    let (config, stores, started) = (config.clone(), stores.clone(), scraper.clone());
+    let jobs = Arc::new(ScrapeJobs { scraper, waiting: Mutex::new(Some(config.clone())) });
+    let (stores, started) = (stores.clone(), jobs.clone());
     task::spawn("scrape_start", async move {
         let mut progress = stores.startup_progress();
         while progress.phase() != Phase::Ready {
@@ -175,11 +199,10 @@ pub fn start(
                 return;
             }
         }
-        if let Err(error) = started.apply(&config.global, &config.scrape_configs) {
-            tracing::error!(%error, "cannot scrape");
-        }
+        let mut waiting = started.waiting.lock();
+        waiting.take().inspect(|config| started.apply(config));
     });
-    Ok(scraper)
+    Ok(jobs)
 }
 
 /// A number that differs between the servers of a pair, so that they scrape at different times. The nodes of a cluster have the same

@@ -8,7 +8,9 @@ use crate::kafka::Consumers;
 use crate::kubernetes::ClusterObjects;
 use crate::lifecycle::{self, ReloadedParts, Reloader};
 use crate::process_history::ProcessHistory;
+use crate::retention::RetentionReporter;
 use crate::ruler::{self, RulerParts};
+use crate::runtime_limits::RuntimeLimits;
 use crate::stores::Stores;
 use crate::{
     alertmanager, deletes, ha_tracker, incident_viewer, push_groups, remote_write, sampling, scraper, slos,
@@ -32,7 +34,7 @@ use dashboards::DashboardStore;
 use deletion::deletes::DeleteRequests;
 use error_groups::MarkStore;
 use fleet::detail::DetailRequests;
-use model::{PerSignal, Tenant, TenantLimits};
+use model::{PerSignal, Tenant};
 use policy::PseudonymKey;
 use push_admission::samples::StoredMetricMetadata;
 use quota::Quotas;
@@ -46,8 +48,10 @@ use wire::series::MetricType;
 
 /// Components that all services use.
 pub struct Foundation {
-    /// Configuration of the process.
+    /// Configuration of the start.
     pub config: Arc<Config>,
+    /// Configuration in force, which a reload replaces.
+    pub current: watch::Sender<Arc<Config>>,
     /// The clock of all components.
     pub clock: Clock,
     /// Metrics of the process.
@@ -57,7 +61,7 @@ pub struct Foundation {
     /// Storage of blocks and documents.
     pub bucket: Bucket,
     /// Limits of each tenant.
-    pub limits: TenantLimits,
+    pub limits: Arc<RuntimeLimits>,
     /// Whether the server has several tenants.
     pub tenancy: Tenancy,
     /// Membership of a cluster.
@@ -73,7 +77,19 @@ pub struct Foundation {
 impl Foundation {
     fn quotas(&self) -> Quotas {
         let Self { config, limits, clock, registry, .. } = self;
-        Quotas::new(limits.clone(), config.memory_plan().object_bytes, clock.clone(), registry.clone())
+        Quotas::new(limits.by_tenant(), config.memory_plan().object_bytes, clock.clone(), registry.clone())
+    }
+
+    fn retention_reporter(&self, pins: Arc<pins::PinStore>) -> Arc<RetentionReporter> {
+        let Self { current, limits, node, bucket, .. } = self;
+        let agreed = node.retention().clone();
+        Arc::new(RetentionReporter::new(current.subscribe(), limits.clone(), agreed, bucket.clone(), pins))
+    }
+
+    fn follow_access_labels(&self, access: &Access, rules: &RuleServices, span_metrics: &Arc<SpanMetrics>) {
+        let config = self.current.subscribe();
+        crate::access_labels::protect(config.clone(), access.clone(), rules, &self.stores.shared().metrics);
+        crate::access_labels::start(config, access.clone(), rules.ruler.clone(), span_metrics.clone());
     }
 }
 
@@ -139,7 +155,8 @@ pub async fn start(
     let forwarder = remote_write::start(config, tenancy, &mut by_signal.metrics, registry, clock)?;
     let quotas = foundation.quotas();
     let deletes = deletes::start(config, stores, &mut by_signal, bucket, &quotas, pool, node.division())?;
-    sampling::start(config, stores, &by_signal, bucket, limits, pins.clone(), node)?;
+    sampling::start(config, stores, &by_signal, bucket, &limits.enforced(), pins.clone(), node)?;
+    let retention = foundation.retention_reporter(pins.clone());
     let core = start_core(foundation, by_signal, quotas).await?;
     let shared = SharedWithRuler::start(foundation, &core, pins, &deletes)?;
     let (rule_files, watched_rule_files) = watch::channel(lifecycle::rule_files(config));
@@ -150,13 +167,13 @@ pub async fn start(
     let alert_labels = distributor.external_labels();
     let cluster = watch_health(foundation, &core, older_blocks, distributor);
     let access = open_access(foundation, &core)?;
-    crate::daily_export::start(&core, bucket, stores, node, cluster.clone())?;
+    crate::daily_export::start(&core, limits, bucket, stores, node, cluster.clone())?;
     let metadata = keep_metric_metadata(&core, bucket, &stores.shared().metrics)?;
-    crate::access_labels::protect(config.clone(), access.clone(), &rules, &stores.shared().metrics);
-    crate::access_labels::start(config.clone(), access.clone(), rules.ruler.clone(), span_metrics.clone());
-    let scraper = scraper::start(&core, stores, tenant_rules.clone(), node)?;
+    foundation.follow_access_labels(&access, &rules, &span_metrics);
+    let scrape_jobs = scraper::start(&core, stores, tenant_rules.clone(), node)?;
     remote_write::send_metadata(&forwarder, core.admission.clone(), tenancy.clone());
-    let reloaded = ReloadedParts { scraper: scraper.clone(), forwarder, rule_files, routes, alert_labels };
+    let (config, limits) = (foundation.current.clone(), limits.clone());
+    let reloaded = ReloadedParts { config, limits, scrape_jobs, forwarder, rule_files, routes, alert_labels };
     let services = Services {
         dashboards: Some(open_dashboards(foundation, &core, objects.as_ref())?),
         integrations: shared.integrations,
@@ -167,7 +184,7 @@ pub async fn start(
         usage: Some(usage.clone()),
         rules: Some(rules.clone()),
         alertmanager: Some(alertmanager.clone()),
-        scraper: Some(scraper),
+        scraper: Some(reloaded.scrape_jobs.scraper.clone()),
         pushgateway: push_groups::start(foundation, &core, &deletes, tenant_rules.clone(), cluster.clone()),
         rejected_objects: objects.map(|objects| objects.rejected).unwrap_or_default(),
         ingest_rule_store: Some(ingest_rules),
@@ -177,6 +194,7 @@ pub async fn start(
         deletes: Some(deletes.clone()),
         detail: Some(detail),
         pins: Some(pins),
+        retention: Some(retention),
         lifecycle: Some(Reloader::start(installation, &core, reloaded.clone(), &access)),
         incidents: Incidents { encoder: Some(incident_viewer::ENCODER), opened: None },
     };
@@ -191,7 +209,7 @@ pub async fn start(
 
 /// Starts the alerts and the history of the installation itself, and returns the cluster whose status has them.
 fn watch_health(
-    Foundation { config, tenancy, node, stores, time, .. }: &Foundation,
+    Foundation { config, current, tenancy, node, stores, time, .. }: &Foundation,
     core: &Core,
     older_blocks: Option<Arc<MissingRows>>,
     distributor: AlertDistributor,
@@ -207,6 +225,7 @@ fn watch_health(
         disks: crate::disk_warnings::start(core, node, stores, alerts.clone()),
         history: ProcessHistory::start(core),
         alert_choice: choice.clone(),
+        config: current.subscribe(),
     };
     let cluster = Arc::new(HttpCluster::new(node, stores.clone(), older_blocks, time.clone(), reports));
     health_alerts::start(core, alerts, cluster.clone(), choice);
@@ -230,7 +249,7 @@ async fn start_core(
     quotas: Quotas,
 ) -> Result<Core> {
     let Foundation { config, clock, registry, pool, bucket, limits, node, .. } = foundation;
-    let query_memory = api::context::query_memory(config);
+    let (limits, query_memory) = (&limits.by_tenant(), api::context::query_memory(config));
     let delta_sums = stores.metrics.delta_sums(limits, &query_memory, pool);
     if let Some(import) = &foundation.import {
         import.warn_in(&mut stores.metrics.select);
@@ -372,7 +391,7 @@ fn start_alerting(
         assignment: rulers.clone(),
         tenancy: &foundation.tenancy,
         bucket,
-        limits,
+        limits: &limits.by_tenant(),
         clock,
         registry,
         pool,

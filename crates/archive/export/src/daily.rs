@@ -67,7 +67,10 @@ pub struct DailyExport {
     pub settings: Settings,
     pub destination: Bucket,
     pub node: Box<dyn Node>,
+    /// Limits whose retention periods are 0 while retention is off.
     pub limits: TenantLimits,
+    /// Whether retention removes blocks by their size or for free space, at an age that nobody can tell.
+    pub has_size_retention: Box<dyn Fn() -> bool + Send + Sync>,
     /// Memory of all queries, of which the export takes at most half.
     pub memory: ByteBudget,
     pub pool: Pool,
@@ -226,8 +229,8 @@ impl DailyExport {
         folder: &DayFolder<'_>,
     ) -> Result<()> {
         let age_ns = self.clock.now_ns() - day.range().start_ns;
-        let is_whole =
-            self.settings.shortest_lifetime_ns(signal, &(self.limits)(tenant)).is_none_or(|ns| age_ns < ns);
+        let is_whole = !(self.has_size_retention)()
+            && Settings::shortest_lifetime_ns(signal, &(self.limits)(tenant)).is_none_or(|ns| age_ns < ns);
         let rows = folder.published_rows().await?.filter(|_| is_whole);
         if rows.is_none() && folder.keep_earlier_files().await? {
             let error = Error::invalid(format!(
@@ -274,7 +277,7 @@ impl DailyExport {
 
     /// Retention by size removes the oldest rows first, so a day is complete while the day before it still has rows.
     async fn size_warning(&self, tenant: &Tenant, signal: Signal, day: Day) -> Result<Option<&'static str>> {
-        if !self.settings.has_size_retention {
+        if !(self.has_size_retention)() {
             return Ok(None);
         }
         let query = StreamQuery::new(tenant.clone(), signal, Day(day.0 - 1).range(), self.memory.clone());
@@ -307,7 +310,7 @@ impl DailyExport {
         let size_warning = self.size_warning(tenant, signal, day).await?;
         let warning = || {
             let age_ns = self.clock.now_ns() - day.range().start_ns;
-            self.settings.age_warning(signal, &limits, age_ns).or_else(|| size_warning.map(str::to_owned))
+            Settings::age_warning(signal, &limits, age_ns).or_else(|| size_warning.map(str::to_owned))
         };
         if let Some(manifest) = folder.write(&export, rows_min, &warning).await? {
             self.registry.counter(&ROWS, &[signal.name()]).add(manifest.rows as f64);

@@ -9,6 +9,7 @@
 //! | `sections.rs` | the whole configuration and its sections |
 //! | `cluster.rs` | how nodes find each other, and the roles of a process |
 //! | `storage.rs` | sections that say where blocks are stored |
+//! | `retention.rs` | the one key for how long data is kept |
 //! | `ruler.rs` | sections about recording and alerting rules |
 //! | `alerting.rs` | receivers of alerts outside of this server |
 //! | `reports.rs` | dashboards that are sent by mail |
@@ -61,6 +62,7 @@ mod overrides;
 pub mod receivers;
 mod reference;
 pub mod reports;
+pub mod retention;
 pub mod ruler;
 pub mod scrape;
 pub mod sections;

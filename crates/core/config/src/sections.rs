@@ -8,6 +8,7 @@ use crate::integrations::IntegrationsConfig;
 use crate::kubernetes::KubernetesObjectsConfig;
 use crate::receivers::ReceiversConfig;
 use crate::reports::ReportsConfig;
+use crate::retention::Retention;
 use crate::ruler::{RulerConfig, RulerStorageConfig};
 use crate::scrape::{GlobalConfig, RemoteWriteConfig, ScrapeConfig};
 use crate::sign_in::SignInConfig;
@@ -33,6 +34,10 @@ settings! {
         auth_enabled: bool = false,
         /// After `SIGTERM` the server keeps serving for this long while `/ready` fails, so that load balancers can drain it.
         shutdown_delay: Period = Period(0),
+        /// Limit beyond which the oldest data of each signal is deleted: an age (`30d`), a size (`200GB`), both (`30d or 200GB`), or
+        /// `forever`. As a section, it has such a value for `logs`, `metrics`, `traces` or their `default`, and may have the `free_space` of
+        /// the disk. It sets `compactor.retention_enabled` and the periods and sizes that need it. Empty: those keys decide.
+        retention: Retention = Retention::default(),
         /// Network addresses and limits of connections.
         server: ServerConfig,
         /// Label-based access control by a gateway.
@@ -298,7 +303,8 @@ settings! {
         /// Time during which a delete request can be cancelled. The data is hidden at once, and removed from storage after this time.
         delete_request_cancel_period: Period = Period(24 * HOUR_NS),
         /// Delete blocks when all their data is older than the tenant's retention period in `limits_config`: `retention_period` for logs,
-        /// `compactor_blocks_retention_period` for metrics, `block_retention` for traces. If `false`, data is kept forever.
+        /// `compactor_blocks_retention_period` for metrics, `block_retention` for traces. If `false`, data is kept forever. The key
+        /// `retention` turns it on.
         retention_enabled: bool = false,
         /// Maximum size of the metrics of all tenants in long-term storage; 0 means no limit. Beyond it the blocks with the oldest
         /// samples are deleted. Requires `retention_enabled`.
@@ -377,8 +383,8 @@ settings! {
         /// Passwords by user, as bcrypt hashes (`htpasswd -nB`). Each user can do everything in a server without tenants. All other clients
         /// need a token, as with `require_token`.
         basic_auth_users: BTreeMap<String, Secret> = BTreeMap::new(),
-        /// Allow `POST /-/reload` and `POST /-/quit`, as Prometheus does with `--web.enable-lifecycle`. The signal `SIGHUP` reloads the
-        /// configuration in any case.
+        /// Allow `POST /-/reload` and `POST /-/quit`, as Prometheus does with `--web.enable-lifecycle`. The server follows changes of
+        /// its file in any case, and the signal `SIGHUP` reloads it at once.
         enable_lifecycle: bool = false,
         /// Let clients delete data over the API. A Prometheus configuration also needs `--web.enable-admin-api`.
         enable_admin_api: bool = true,

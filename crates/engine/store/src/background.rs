@@ -69,6 +69,40 @@ impl Schedule {
     }
 }
 
+/// Schedules of the rounds that destroy data.
+struct RetentionSchedules {
+    /// See [`crate::SizeLimits::revision`].
+    revision: u64,
+    retention: Schedule,
+    urgent: Schedule,
+    row_retention: Schedule,
+    aggregation: Schedule,
+    downsampling: Schedule,
+}
+
+impl RetentionSchedules {
+    fn new(engine: &Engine, now_ns: i64) -> Self {
+        let revision = (engine.size_limits)().revision;
+        let (retention, rewriting) = (retention_interval(engine), rewriting_interval(&engine.config));
+        Self {
+            revision,
+            retention: Schedule::new(retention, now_ns),
+            urgent: Schedule::new(retention.min(URGENT_RETENTION_INTERVAL), now_ns),
+            row_retention: Schedule::new(retention, now_ns),
+            aggregation: Schedule::new(rewriting, now_ns),
+            downsampling: Schedule::new(rewriting, now_ns),
+        }
+    }
+
+    /// Begins all periods again if a reload has changed the settings.
+    fn follow(&mut self, engine: &Engine, now_ns: i64) -> &mut Self {
+        if (engine.size_limits)().revision != self.revision {
+            *self = Self::new(engine, now_ns);
+        }
+        self
+    }
+}
+
 /// Runs the background work until the store shuts down.
 pub async fn run(engine: Arc<Engine>) {
     let mut phase = engine.phase();
@@ -231,7 +265,7 @@ async fn run_flush_loop(engine: &Arc<Engine>) {
 /// Interval between searches for rows beyond their retention period. As in Loki, a shorter interval of the
 /// compactor applies to retention as well.
 fn retention_interval(engine: &Engine) -> Period {
-    if engine.config.compactor.retention_enabled { rewriting_interval(&engine.config) } else { Period(0) }
+    if engine.has_retention() { rewriting_interval(&engine.config) } else { Period(0) }
 }
 
 /// Time between searches for blocks with rows that are old enough to leave.
@@ -251,11 +285,10 @@ async fn wait_for_confirmed_time(engine: &Engine) -> i64 {
 }
 
 async fn run_retention_loop(engine: &Engine) {
-    let now_ns = wait_for_confirmed_time(engine).await;
-    let mut retention = Schedule::new(retention_interval(engine), now_ns);
-    let mut urgent = Schedule::new(retention_interval(engine).min(URGENT_RETENTION_INTERVAL), now_ns);
+    let mut schedules = RetentionSchedules::new(engine, wait_for_confirmed_time(engine).await);
     loop {
         let now_ns = engine.clock.confirmed_ns();
+        let RetentionSchedules { retention, urgent, .. } = schedules.follow(engine, now_ns);
         let is_urgent = urgent.is_due(now_ns) && engine.bucket.is_full();
         if retention.is_due(now_ns) || is_urgent {
             let round = engine.retain(now_ns);
@@ -285,15 +318,12 @@ async fn run_compaction_loop(engine: &Engine) {
     let now_ns = wait_for_confirmed_time(engine).await;
     let mut compaction = Schedule::new(engine.config.compactor.compaction_interval, now_ns);
     let mut orphans = Schedule::new(ORPHAN_INTERVAL, now_ns.saturating_sub(ORPHAN_INTERVAL.ns()));
-    let mut retention = Schedule::new(retention_interval(engine), now_ns);
-    let mut urgent_retention =
-        Schedule::new(retention_interval(engine).min(URGENT_RETENTION_INTERVAL), now_ns);
-    let mut row_retention = Schedule::new(retention_interval(engine), now_ns);
-    let mut aggregation = Schedule::new(rewriting_interval(&engine.config), now_ns);
-    let mut downsampling = Schedule::new(rewriting_interval(&engine.config), now_ns);
+    let mut schedules = RetentionSchedules::new(engine, now_ns);
     loop {
         let now_ns = engine.clock.confirmed_ns();
-        let is_urgent = urgent_retention.is_due(now_ns) && engine.is_disk_full();
+        let RetentionSchedules { retention, urgent, row_retention, aggregation, downsampling, .. } =
+            schedules.follow(engine, now_ns);
+        let is_urgent = urgent.is_due(now_ns) && engine.is_disk_full();
         // Rules for single rows come first: their rewrite also removes expired streams, so a block is rewritten once.
         if row_retention.is_due(now_ns) {
             let round = engine.drop_expired_rows(now_ns, CompactionMode::Background);

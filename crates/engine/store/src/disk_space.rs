@@ -6,6 +6,7 @@ mod forecast;
 mod measure;
 mod reserve;
 
+pub(crate) use forecast::bytes_in_a_year;
 pub use measure::{Disk, DiskKind, measure};
 
 use crate::block::BlockMeta;
@@ -160,7 +161,7 @@ impl Engine {
         }
         let (now_ns, leads) = (self.clock.confirmed_ns(), self.division.leads(self.signal));
         let deleted = if leads { self.delete_removed_after(now_ns, DELETE_DELAY).await } else { Ok(0) };
-        if self.config.compactor.retention_enabled {
+        if self.has_retention() {
             self.retain(now_ns).await?;
         }
         deleted.map(drop)

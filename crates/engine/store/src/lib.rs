@@ -121,7 +121,7 @@ pub use import_blocks::import_blocks;
 pub use log_files::LogFiles;
 pub use resources::SharedResources;
 pub use retention::RetentionStats;
-pub use retention::preview::{ExpiredRows, expired_rows};
+pub use retention::preview::{ExpiredRows, RetentionPreview, expired_rows, preview_retention};
 pub use retention_rules::SelectorParser;
 pub use select::RowSource;
 pub use size_limits::{ReadSizeLimits, SizeLimits};

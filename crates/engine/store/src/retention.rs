@@ -17,8 +17,7 @@ use crate::engine::Engine;
 use crate::sync_points::SyncPoint;
 use base::Result;
 use base::unit::{DAY_NS, MINUTE_NS, Period};
-use config::Config;
-use model::{BoxFuture, PerSignal, PinnedRows, Signal, Tenant};
+use model::{BoxFuture, PinnedRows, Tenant};
 use pinned::PinReader;
 use std::sync::Arc;
 use tenant_rules::RulesByTenant;
@@ -76,11 +75,6 @@ fn beyond_size(mut blocks: Vec<Arc<BlockMeta>>, size_max: u64) -> ExpiredBlocks 
     expired
 }
 
-/// Maximum number of bytes of all blocks of `signal`; 0 for no limit.
-fn size_max(config: &Config, signal: Signal) -> u64 {
-    PerSignal::from(config.compactor.retention_sizes())[signal].0
-}
-
 /// Chooses the `blocks` that are beyond their period at `now_ns`, or beyond `size_max`.
 fn expired_blocks(
     blocks: Vec<Arc<BlockMeta>>,
@@ -98,6 +92,11 @@ fn expired_blocks(
 }
 
 impl Engine {
+    /// Whether retention runs now.
+    pub(crate) fn has_retention(&self) -> bool {
+        (self.size_limits)().is_enabled
+    }
+
     /// Current rules of all tenants.
     pub(crate) fn retention_rules(&self) -> RulesByTenant<'_> {
         RulesByTenant::new(&self.limits, self.signal, self.parse_selector)
@@ -142,7 +141,7 @@ impl Engine {
     /// has to decide that by itself, because a full bucket takes no entry that could tell it.
     pub(crate) fn has_expired<'a>(&'a self, meta: &'a BlockMeta) -> BoxFuture<'a, bool> {
         Box::pin(async move {
-            if !self.config.compactor.retention_enabled || !self.clock.has_confirmed_time() {
+            if !self.has_retention() || !self.clock.has_confirmed_time() {
                 return false;
             }
             let (now_ns, state) = (self.clock.confirmed_ns(), self.catalogue.state());

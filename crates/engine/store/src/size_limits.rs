@@ -1,4 +1,4 @@
-//! Limits on the size of stored blocks, which the other compactors of a cluster can extend.
+//! The switch of retention and the limits on the size of stored blocks, which a reload can change, and which the other compactors of a cluster can extend.
 
 use config::Config;
 use model::PerSignal;
@@ -7,6 +7,11 @@ use std::sync::Arc;
 /// Limits on the size of stored blocks. 0 stands for no limit.
 #[derive(Clone, Copy, Debug)]
 pub struct SizeLimits {
+    /// Whether retention runs at all.
+    pub is_enabled: bool,
+    /// Changes with each reload that changes what is deleted. The next round then waits as it does after a start, which leaves time to
+    /// correct a mistake.
+    pub revision: u64,
     /// Maximum size of all blocks of each signal.
     pub block_bytes: PerSignal<u64>,
     /// Space that stays free on the disk of the blocks.
@@ -17,7 +22,9 @@ impl SizeLimits {
     /// The limits in `config`.
     pub fn of(config: &Config) -> Self {
         let block_bytes = PerSignal::from(config.compactor.retention_sizes().map(|size| size.0));
-        Self { block_bytes, free_bytes: config.compactor.retention_free_space.0 }
+        let (is_enabled, free_bytes) =
+            (config.compactor.retention_enabled, config.compactor.retention_free_space.0);
+        Self { is_enabled, revision: 0, block_bytes, free_bytes }
     }
 }
 

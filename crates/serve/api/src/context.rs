@@ -232,7 +232,7 @@ impl Context {
         &self.0.parts.core.config
     }
 
-    /// The configuration that was last loaded. Use it only for the settings that a reload applies.
+    /// The configuration in force. Settings that a reload applies must be read from it.
     pub fn reloaded_config(&self) -> Arc<Config> {
         let reloaded = self.services().lifecycle.as_ref().and_then(|lifecycle| lifecycle.config());
         reloaded.unwrap_or_else(|| self.config().clone())

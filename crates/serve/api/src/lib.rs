@@ -34,6 +34,7 @@ mod query;
 mod query_notes;
 pub mod reports;
 mod request_resources;
+pub mod retention;
 mod router;
 pub mod rules;
 pub mod server;

@@ -112,7 +112,7 @@ fn check_separate_tokens(config: &Config, tenant: &str, tokens: &[ListedToken]) 
 
 /// The token with which `report` is drawn. A directory has one for each receiver.
 fn read_token(context: &Context, report: &Report) -> Result<String> {
-    let config = context.config();
+    let config = &context.reloaded_config();
     let (token, path) = (config.reports.token.reveal(), &config.reports.token_file);
     check_separate_tokens(config, report.tenant.as_str(), &context.access().tokens.list())?;
     if std::path::Path::new(path).is_dir() {

@@ -54,7 +54,9 @@ pub async fn run(options: RetentionOptions) -> Result<()> {
         );
     }
     if !config.compactor.retention_enabled {
-        eprintln!("nothing is deleted: compactor.retention_enabled is false");
+        eprintln!(
+            "nothing is deleted: compactor.retention_enabled is false, and there is no key `retention`"
+        );
     }
     Ok(())
 }

@@ -21,7 +21,10 @@ pub async fn run(options: RunOptions, is_demo: bool) -> Result<()> {
         let file = file.display();
         bail!("{file} is a configuration of {collector}; run it with `trefoil agent -config.file={file}`");
     }
-    let installation = Installation::find(options.source())?;
+    let mut installation = Installation::find(options.source())?;
+    if is_demo {
+        installation = installation.with_adjusted_limits(demo::raise_limits);
+    }
     let loaded = if options.verify_config { options.source().verify() } else { installation.load() }?;
     if options.print_config {
         eprint!("{}", migrate::to_public_yaml(&loaded.config)?);
@@ -40,12 +43,9 @@ pub async fn run(options: RunOptions, is_demo: bool) -> Result<()> {
 }
 
 async fn serve(loaded: LoadedConfig, installation: Installation, is_demo: bool) -> Result<()> {
-    let LoadedConfig { mut config, warnings, notes, mut derived_limits, mut shared_limits, .. } = loaded;
+    let LoadedConfig { mut config, warnings, notes, derived_limits, shared_limits, .. } = loaded;
     if is_demo {
         demo::adjust(&mut config)?;
-        // The demo has rates of its own.
-        derived_limits.clear();
-        shared_limits.clear();
     }
     let (log_level, log_copy) = server_log::start(&config.server.log_level, is_demo);
     for warning in &warnings {

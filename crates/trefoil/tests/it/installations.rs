@@ -131,6 +131,37 @@ async fn a_first_file_at_an_upgrade_is_not_guessed_and_a_start_without_it_forget
 }
 
 #[tokio::test]
+async fn a_retention_that_an_earlier_release_has_ignored_needs_a_confirmation() {
+    let mut server = server();
+    server.config_name = Some("trefoil.yaml");
+    server.write_config("retention: 30d");
+    run_once(&mut server).await;
+    run_once(&mut server).await;
+    forget_last_run(&server, "data");
+    assert!(server.refusal().await.contains("ignored the key `retention`"));
+    server.flags.push("--set=retention=30d".to_owned());
+    run_once(&mut server).await;
+    server.flags.pop();
+    assert_eq!(run_once(&mut server).await, 3);
+}
+
+#[tokio::test]
+async fn naming_the_product_later_does_not_begin_to_delete_metrics() {
+    for (first_flags, deletes_metrics) in [(0, false), (1, true)] {
+        let (mut server, flag) = (server(), "-config.from=prometheus".to_owned());
+        server.config_name = Some("config.yaml");
+        server.write_config(SCRAPING);
+        server.flags.extend(vec![flag.clone(); first_flags]);
+        run_once(&mut server).await;
+        server.flags.extend(vec![flag; 1 - first_flags]);
+        for _ in 0..2 {
+            assert_eq!(defaults(&server).deletes_metrics, deletes_metrics);
+            run_once(&mut server).await;
+        }
+    }
+}
+
+#[tokio::test]
 async fn a_restored_server_and_the_command_that_check_prints_keep_the_defaults() {
     for name in NAMES {
         let mut server = server();

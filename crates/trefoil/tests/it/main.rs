@@ -88,6 +88,7 @@ mod pushgateway;
 mod receiver_guards;
 mod receiver_isolation;
 mod reference_company;
+mod reload;
 mod replace_prometheus;
 mod restarts;
 mod restore;

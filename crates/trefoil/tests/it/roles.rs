@@ -52,14 +52,14 @@ async fn restricted_tokens_stay_restricted_after_a_restart() {
 }
 
 #[tokio::test]
-async fn changed_bindings_are_checked_and_need_a_restart() {
+async fn changed_bindings_are_checked_and_changed_masks_need_a_restart() {
     let mut server = Server::with_tokens(SETTINGS, "");
     server.start().await;
     assert_eq!(server.admin().send(Method::POST, "/-/reload", String::new()).await.0, 200);
     let (file, text) = (server.config(), std::fs::read_to_string(server.config()).unwrap());
-    std::fs::write(&file, text.replace("viewer", "editor")).unwrap();
+    std::fs::write(&file, text.replace("[email]", "[email], fields: [user]")).unwrap();
     let (status, error) = server.admin().send(Method::POST, "/-/reload", String::new()).await;
-    assert!(status >= 400 && error.contains("trefoil.role_bindings; restart"), "{status} {error}");
+    assert!(status >= 400 && error.contains("trefoil.hidden_fields; restart"), "{status} {error}");
     for (right, wrong) in [("viewer", "reader"), ("hide:", "hides:"), ("email", "postcard")] {
         std::fs::write(&file, text.replace(right, wrong)).unwrap();
         let error = run(&format!("check {}", file.display())).unwrap_err();

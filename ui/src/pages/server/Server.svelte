@@ -20,6 +20,7 @@
   import History from './History.svelte'
   import Overview from './Overview.svelte'
   import { diskFindings, findings, KEPT, withParts, type Reading } from './readings'
+  import Retention from './Retention.svelte'
   import SlowQueries from './SlowQueries.svelte'
   import Space from './Space.svelte'
 
@@ -29,6 +30,7 @@
   const VIEWS = {
     ...(isServerAdmin && { '': 'Overview', dashboard: 'Dashboard' }),
     ...(hasTenant && { queries: 'Slow queries', space: 'Storage and cardinality' }),
+    ...(isServerAdmin && !server.start?.incident && { retention: 'Retention' }),
     ...(session.readsAllData && { limits: 'Limits' }),
     ...(isServerAdmin && { config: 'Configuration' }),
     // It comes last, so that the others stay in place when it appears.
@@ -131,6 +133,7 @@
   {:else if view === 'dashboard'}<History />
   {:else if view === 'queries'}<SlowQueries />
   {:else if view === 'space'}<Space />
+  {:else if view === 'retention'}<Retention />
   {:else if view === 'limits' || view === 'config'}
     <div class="row choice">
       <input class="input" type="search" placeholder="Find a setting" aria-label="Find a setting" bind:value={wanted} />

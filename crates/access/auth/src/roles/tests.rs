@@ -209,6 +209,6 @@ fn the_cache_of_policies_is_bounded_and_mixes_none_up() {
     for team in (0..=CACHED_POLICIES_MAX).flat_map(|team| [team, team]) {
         let restriction = Restriction { selectors: vec![format!("{{team=\"t{team}\"}}")], hide: Vec::new() };
         assert_eq!(roles.policy(&restriction).unwrap().selectors(), restriction.selectors);
-        assert!(roles.policies.lock().len() <= CACHED_POLICIES_MAX);
+        assert!(roles.0.read().policies.lock().len() <= CACHED_POLICIES_MAX);
     }
 }

@@ -65,7 +65,7 @@ impl PasswordUsers {
         Ok(Some(Self { hashes: hashes.clone(), correct, turn, tokens }))
     }
 
-    /// Whether `token` belongs to one of the users. The set of users does not change while the process runs.
+    /// Whether `token` belongs to one of the users.
     pub fn has(&self, token: &Token) -> bool {
         self.tokens.get(&token.name).is_some_and(|own| own.sha256 == token.sha256)
     }

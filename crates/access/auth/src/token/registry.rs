@@ -54,7 +54,7 @@ pub struct TokenRegistry {
     last_look: tokio::sync::Mutex<Option<Instant>>,
     /// A token of this process for requests to itself, with its secret.
     own: Option<(Secret, Arc<Token>)>,
-    users: Option<PasswordUsers>,
+    users: RwLock<Option<Arc<PasswordUsers>>>,
     audit: Option<Arc<AuditLog>>,
 }
 
@@ -70,7 +70,7 @@ impl Default for TokenRegistry {
             charge: Mutex::default(),
             last_look: tokio::sync::Mutex::default(),
             own: None,
-            users: None,
+            users: RwLock::default(),
             audit: None,
         }
     }
@@ -94,6 +94,7 @@ impl TokenRegistry {
         };
         let (secret, own) = Token::create(request, clock.now_ns())?;
         let users = PasswordUsers::new(&config.trefoil.basic_auth_users, clock.now_ns())?;
+        let users = RwLock::new(users.map(Arc::new));
         let own = Some((Secret::new(secret), Arc::new(own)));
         let registry = Self { clock, shared, own, users, ..Self::default() };
         registry.set_file(file.read()?)?;
@@ -121,6 +122,11 @@ impl TokenRegistry {
         Self { quotas, charge, ..self }
     }
 
+    /// Replaces the users of `trefoil.basic_auth_users`. The running requests of the former ones end.
+    pub fn set_users(&self, users: Option<PasswordUsers>) {
+        *self.users.write() = users.map(Arc::new);
+    }
+
     /// Records the rejection of a wrong token in the audit log. Requests without credentials are not recorded, because the first
     /// request of a browser has none.
     pub async fn record_rejection(&self, client: String, rejection: &Rejection) {
@@ -137,7 +143,7 @@ impl TokenRegistry {
             let Some(file) = &self.file else { return };
             if let Err(error) = in_time(self.look()).await {
                 tracing::warn!(%error, "cannot read the shared tokens yet");
-            } else if self.users.is_none() && self.list().is_empty() {
+            } else if self.users.read().is_none() && self.list().is_empty() {
                 tracing::warn!(file = %file.path().display(), "there are no tokens yet, so no program can send or read data; \
                 create one with `trefoil token create`");
             }
@@ -167,7 +173,8 @@ impl TokenRegistry {
                 result => return result,
             };
             let Some((user, secret)) = credentials(headers) else { return Err(refused) };
-            if let Some(users) = &self.users
+            let users = self.users.read().clone();
+            if let Some(users) = users
                 && let Some(token) = users.authenticate(&user, &secret).await
             {
                 return Ok(token);
@@ -226,7 +233,7 @@ impl TokenRegistry {
     /// # Errors
     /// It was revoked, has expired, has lost a tenant or a permission, or has another restriction.
     pub fn check_again(&self, token: &Token) -> Result<(), Rejection> {
-        if self.users.as_ref().is_some_and(|users| users.has(token)) {
+        if self.users.read().as_ref().is_some_and(|users| users.has(token)) {
             return Ok(());
         }
         let now = self.valid_token(&token.sha256)?;

@@ -53,7 +53,9 @@ struct State {
     is_auth_enabled: bool,
     /// The tenants of role bindings and passwords.
     configured: BTreeSet<Tenant>,
-    /// The configured tenants, at most two tenants of tokens, and `fake` if a token names it.
+    /// At most two tenants of tokens, and `fake` if a token names it.
+    of_tokens: BTreeSet<Tenant>,
+    /// The union of these two sets.
     named: BTreeSet<Tenant>,
     /// The first tenant that this process has served as the only one.
     first: Option<Tenant>,
@@ -81,10 +83,8 @@ impl Tenancy {
     /// The tenancy by `config` and its token file. A [`crate::token::TokenRegistry`] adds the stored tokens and later changes.
     pub fn open(config: &Config) -> Self {
         let (settings, mut tokens) = (&config.trefoil, TokenCounts::default());
-        let bound = settings.role_bindings.iter().flat_map(|binding| &binding.tenants);
-        // `Roles` reports an invalid id, and the registry an invalid file.
-        let bound = bound.filter(|id| *id != ALL_TENANTS).filter_map(|id| Tenant::new(id).ok());
-        let configured = bound.chain((!settings.basic_auth_users.is_empty()).then(Tenant::single)).collect();
+        let configured = configured_tenants(config);
+        // The registry reports an invalid file.
         if settings.require_token {
             TokenFile::new(config.token_file()).read().iter().flatten().for_each(|token| tokens.add(token));
         }
@@ -145,12 +145,14 @@ impl Tenancy {
         self.0.write().former.get_or_insert(tenant);
     }
 
-    /// Checks that `config` has no setting that needs a single tenant, if the server has several.
+    /// Checks that `config` has no setting that needs a single tenant, if the server has several with it and with its tokens.
     ///
     /// # Errors
     /// [`base::ErrorKind::Invalid`] with the setting, and why the server has several tenants.
     pub fn check_settings(&self, config: &Config) -> Result<()> {
-        let state = self.0.read();
+        let running = self.0.read();
+        let named = &configured_tenants(config) | &running.of_tokens;
+        let state = State { is_auth_enabled: running.is_auth_enabled, named, ..State::default() };
         match single_tenant_setting(config).filter(|_| state.has_several()) {
             Some(setting) => Err(Error::invalid(format!(
                 "{setting} would mix the samples of all tenants, because {}; remove {setting}, or use only one tenant; \
@@ -191,12 +193,27 @@ impl Tenancy {
         }
     }
 
+    /// Whether the role bindings and passwords of `config` name the same tenants as those in force.
+    pub fn has_tenants_of(&self, config: &Config) -> bool {
+        self.0.read().configured == configured_tenants(config)
+    }
+
+    /// Follows a change of the role bindings and passwords.
+    pub fn set_config(&self, config: &Config) {
+        self.change(|state| state.configured = configured_tenants(config));
+    }
+
     /// Follows a change of the accepted tokens.
     pub(super) fn set_tokens(&self, TokenCounts(tokens): &TokenCounts) {
+        let fake = Some(Tenant::single()).filter(|fake| tokens.contains_key(fake));
+        self.change(|state| state.of_tokens = tokens.keys().take(2).cloned().chain(fake).collect());
+    }
+
+    fn change(&self, change: impl FnOnce(&mut State)) {
         let mut state = self.0.write();
         let had_several = state.has_several();
-        let fake = Some(Tenant::single()).filter(|fake| tokens.contains_key(fake));
-        state.named = state.configured.iter().chain(tokens.keys().take(2)).cloned().chain(fake).collect();
+        change(&mut state);
+        state.named = &state.configured | &state.of_tokens;
         // Until the first read is complete, the shared tokens may still add tenants or revoke tokens of the file.
         if state.first.is_none() || !state.has_started {
             state.first = state.named.first().filter(|_| !state.has_several()).cloned();
@@ -212,6 +229,14 @@ impl Tenancy {
             _ => {}
         }
     }
+}
+
+/// The tenants of the role bindings and passwords in `config`. `Roles` reports an invalid id.
+fn configured_tenants(config: &Config) -> BTreeSet<Tenant> {
+    let settings = &config.trefoil;
+    let bound = settings.role_bindings.iter().flat_map(|binding| &binding.tenants);
+    let bound = bound.filter(|id| *id != ALL_TENANTS).filter_map(|id| Tenant::new(id).ok());
+    bound.chain((!settings.basic_auth_users.is_empty()).then(Tenant::single)).collect()
 }
 
 /// The setting of `config` that sends samples on without their tenant, if it has one.

@@ -8,30 +8,62 @@ use auth::SignInMethod;
 use auth::audit::AuditEntry;
 use auth::token::PasswordUsers;
 use base::{Clock, Error, Result};
-use config::sign_in::SignInConfig;
+use config::Config;
+use config::sign_in::{LocalUserConfig, SignInConfig};
 use identity::ldap::Directory;
 use identity::{Failure, Profile};
+use std::collections::{BTreeMap, HashSet};
 use tokio::sync::Semaphore;
 
 /// Passwords that wait for their check. Local ones are checked one after the other.
 const WAITING_MAX: usize = 32;
 
-/// The backends that check passwords: local users and an LDAP directory.
+/// The settings of sign-in that a reload changes: local users, and the groups that role bindings name.
+pub struct People {
+    pub(super) users: BTreeMap<String, LocalUserConfig>,
+    passwords: Option<PasswordUsers>,
+    pub(super) bound_groups: HashSet<String>,
+}
+
+impl People {
+    /// The people of `config`.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for a password that is not a bcrypt hash.
+    pub fn new(config: &Config, clock: &Clock) -> Result<Self> {
+        let settings = &config.trefoil.sign_in;
+        let groups = config.trefoil.role_bindings.iter().flat_map(|binding| &binding.groups);
+        Ok(Self {
+            users: settings.users.clone(),
+            passwords: PasswordUsers::new(&password_hashes(settings), clock.now_ns())?,
+            bound_groups: groups.cloned().collect(),
+        })
+    }
+
+    /// The local user `name` as the configuration has it. The fingerprint hides the salt, so it does not help to guess the password.
+    pub(super) fn local_profile(&self, name: &str) -> Option<Profile> {
+        let user = self.users.get(name)?;
+        let fingerprint = sha256(user.password_hash.reveal());
+        Some(Profile {
+            subject: name.to_owned(),
+            groups: user.groups.clone(),
+            fingerprint,
+            ..Profile::default()
+        })
+    }
+}
+
+/// The LDAP directory, and the queue of all passwords.
 pub(super) struct Passwords {
-    local: Option<PasswordUsers>,
     pub directory: Option<Directory>,
     waiting: Semaphore,
 }
 
 impl Passwords {
-    pub fn new(settings: &SignInConfig, clock: &Clock) -> Result<Self> {
+    pub fn new(settings: &SignInConfig, clock: &Clock) -> Self {
         let directory =
             (!settings.ldap.url.is_empty()).then(|| Directory::new(&settings.ldap, clock.clone()));
-        Ok(Self {
-            local: PasswordUsers::new(&password_hashes(settings), clock.now_ns())?,
-            directory,
-            waiting: Semaphore::new(WAITING_MAX),
-        })
+        Self { directory, waiting: Semaphore::new(WAITING_MAX) }
     }
 }
 
@@ -86,13 +118,14 @@ impl SignIn {
     }
 
     async fn check_password(&self, user: &str, password: &str) -> Result<Account, Failure> {
-        let Passwords { local, directory, .. } = &self.passwords;
+        // The profile must have the fingerprint of the hash that was checked, also if a reload changes the password meanwhile.
+        let (people, directory) = (self.people(), &self.passwords.directory);
         // This runs for every name, so that the time does not tell which are local.
-        let is_correct = match local {
+        let is_correct = match &people.passwords {
             Some(local) => !password.is_empty() && local.authenticate(user, password).await.is_some(),
             None => false,
         };
-        match (self.local_profile(user), directory) {
+        match (people.local_profile(user), directory) {
             (Some(profile), _) if is_correct => Ok(self.account(SignInMethod::Local, profile)),
             (Some(_), _) => Err(Failure::Rejected("the password is wrong".to_owned())),
             (None, Some(directory)) if !user.is_empty() => {
@@ -101,17 +134,5 @@ impl SignIn {
             }
             (None, _) => Err(Failure::Rejected("there is no such user".to_owned())),
         }
-    }
-
-    /// The local user `name` as the configuration has it. The fingerprint hides the salt, so it does not help to guess the password.
-    pub(super) fn local_profile(&self, name: &str) -> Option<Profile> {
-        let user = self.settings.users.get(name)?;
-        let fingerprint = sha256(user.password_hash.reveal());
-        Some(Profile {
-            subject: name.to_owned(),
-            groups: user.groups.clone(),
-            fingerprint,
-            ..Profile::default()
-        })
     }
 }

@@ -266,7 +266,7 @@ const DESTINATIONS: KeyEffect = ignored(
     "the agents send to the server of this release; for another one, set server.enabled to false and agent.client",
 );
 const STORES_ALL: &str = "The agents collect metrics without the original's default allow lists, and the server keeps all data forever; \
-                          set config.compactor.retention_enabled and the retention periods in config.limits_config.";
+                          set config.retention.";
 const COLLECTORS: &str =
     "collectorCommon alloy-metrics alloy-logs alloy-singleton alloy-receiver alloy-operator";
 const OWN_RULES: KeyEffect = refused(

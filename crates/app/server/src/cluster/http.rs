@@ -2,6 +2,7 @@
 
 mod problems;
 
+use super::access_report::AccessReport;
 use super::disk_peers::DiskReports;
 use super::peer_reports::PeerReports;
 use super::{ClusterNode, ClusterTime, Network};
@@ -54,6 +55,7 @@ pub struct HttpCluster {
     time: ClusterTime,
     disks: PeerReports<DiskReport>,
     history: PeerReports<NodeHistory>,
+    access: PeerReports<AccessReport>,
     alert_choice: AlertChoice,
     maintenance: PeerReports<MaintenanceReport>,
     alerting: AlertingSwitch,
@@ -68,6 +70,8 @@ pub struct OwnHealth {
     pub disks: Arc<DiskReports>,
     pub history: Arc<ProcessHistory>,
     pub alert_choice: AlertChoice,
+    /// The configuration in force.
+    pub config: watch::Receiver<Arc<config::Config>>,
 }
 
 impl HttpCluster {
@@ -77,11 +81,15 @@ impl HttpCluster {
         stores: Stores,
         older_blocks: Option<Arc<MissingRows>>,
         time: ClusterTime,
-        OwnHealth { disks, history, alert_choice }: OwnHealth,
+        OwnHealth { disks, history, alert_choice, config }: OwnHealth,
     ) -> Self {
         let connect = |network: &Network| (Forwarder::new(network.security.clone()), network.gossip.clone());
         let (own_stores, own_name) = (stores.clone(), node.members.own().name.clone());
         let name = node.name();
+        let reporter = name.to_string();
+        let access = PeerReports::new(node, "access", move || {
+            Vec::from_iter(AccessReport::of(&reporter, &config.borrow()))
+        });
         Self {
             stores,
             bucket: node.disks.bucket().clone(),
@@ -100,6 +108,7 @@ impl HttpCluster {
             time,
             disks: PeerReports::new(node, "disk_space", move || disks.get()),
             history: PeerReports::new(node, "history", move || vec![history.report(&name)]),
+            access,
             alert_choice,
             maintenance: PeerReports::new(node, "maintenance", move || {
                 own_stores.maintenance_reports(&own_name)
@@ -308,7 +317,8 @@ impl Cluster for HttpCluster {
                 self.stores.check_lost_blocks().await;
                 self.notices().await
             };
-            let (health, notices, disks) = tokio::join!(handoff.health(), checked_notices, self.disks());
+            let (health, notices, disks, (access, _)) =
+                tokio::join!(handoff.health(), checked_notices, self.disks(), self.access.collect());
             let mut problems = self.problems(&health, &notices).await;
             problems.extend(disks.disks.iter().filter_map(DiskReport::problem));
             let mut notes = notices.notes(self.members.read(|_, now_ns| now_ns));
@@ -318,6 +328,7 @@ impl Cluster for HttpCluster {
             notes.extend(self.format.as_ref().and_then(|format| format.status().note));
             notes.extend(self.alerting.note().map(str::to_owned));
             notes.extend(self.retention.notes());
+            notes.extend(AccessReport::difference(access));
             notes.extend(self.bucket_move.as_ref().map(|bucket_move| bucket_move.note()));
             notes.extend(self.older_blocks.iter().flat_map(|missing| missing.texts()));
             let unhealthy_count = problems.iter().filter(|problem| problem.is_unhealthy).count();

@@ -54,8 +54,8 @@ pub fn warning(disk: &Disk) -> DiskWarning {
     let (name, fix) = match (disk.kind, disk.kept_free_bytes) {
         (DiskKind::Blocks, 0) => (
             "The disk of the stored data",
-            "Enlarge the disk, or keep less: set compactor.retention_enabled with a shorter retention period or with \
-             compactor.retention_free_space, and restart the server.",
+            "Enlarge the disk, or keep less: set a shorter retention, or retention.free_space. Both apply without a \
+             restart.",
         ),
         (DiskKind::Blocks, _) => (
             "The disk of the stored data",

@@ -30,6 +30,9 @@ pub struct LastRun {
     /// Whether the first server in the directory has taken the place of a Prometheus.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub replaces_prometheus: bool,
+    /// Whether that server has known the key `retention`. Earlier releases ignored it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub reads_retention: bool,
 }
 
 impl LastRun {
@@ -39,6 +42,7 @@ impl LastRun {
             config_file: absolute_file(source),
             metrics_retention_ns: metrics_retention.ns(),
             replaces_prometheus: false,
+            reads_retention: false,
         }
     }
 

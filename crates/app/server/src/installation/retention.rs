@@ -5,7 +5,7 @@ use super::Installation;
 use super::last_run::{DirectoryUse, modified};
 use crate::config_source::ConfigSource;
 use crate::runtime_limits::RuntimeLimits;
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use base::unit::{DAY_NS, Period};
 use bucket::Bucket;
 use config::Config;
@@ -37,7 +37,8 @@ impl DefaultRetention {
         if product != Product::Prometheus {
             return Self::Off;
         }
-        if source.product.is_some() {
+        // The flag is also the way to add settings to the file of a server that runs, and must not shorten its retention.
+        if source.product.is_some() && usage.last_run().is_none() {
             return Self::On;
         }
         let has_its_name = source.is_named_after(product);
@@ -72,6 +73,42 @@ pub fn has_run_as_prometheus(source: &ConfigSource, time: SystemTime) -> bool {
 }
 
 impl Installation {
+    /// Rejects the key `retention` in a file with which an earlier release may have run. That ignored the key, so the upgrade would begin
+    /// to delete data.
+    pub(crate) fn check_unread_retention(&self, config: &Config) -> Result<()> {
+        let may_have_ignored = match &self.directory.usage {
+            DirectoryUse::Recorded { last_run, .. } => {
+                !last_run.reads_retention && last_run.had_file_of(&self.source)
+            }
+            DirectoryUse::Unrecorded { damage, .. } => damage.is_none(),
+            DirectoryUse::New | DirectoryUse::Restored => false,
+        };
+        // Earlier releases refused the key in `--set`, and in a file of Prometheus.
+        let is_confirmed = self.product == Product::Prometheus
+            || self
+                .source
+                .set
+                .iter()
+                .any(|pair| pair.starts_with("retention=") || pair.starts_with("retention."));
+        ensure!(
+            !may_have_ignored || is_confirmed || !config.retention.is_set(),
+            "the release that last ran in {} ignored the key `retention`, which would delete data now. Start once without the key \
+             and add it while the server runs, or confirm it once with `--set retention=VALUE`",
+            self.directory.path.display()
+        );
+        Ok(())
+    }
+
+    /// Records that a reload has replaced `old` by `new`. From then on, the default retention is the one that a restart would choose.
+    pub(crate) fn record_reload(&mut self, old: &Config, new: &Config) {
+        if Signal::ALL.into_iter().all(|signal| retention_text(old, signal) == retention_text(new, signal)) {
+            return;
+        }
+        self.record(new);
+        let usage = DirectoryUse::Recorded { last_run: self.last_run(new), started: None };
+        self.default_retention = DefaultRetention::of(&self.source, self.product, &usage);
+    }
+
     /// Takes an unconfirmed default retention out of `config` if the stored metrics show that it has not applied to them.
     pub(crate) async fn confirm_retention(&mut self, config: &mut Config, bucket: &Bucket) -> Result<()> {
         let DefaultRetention::Unconfirmed { last_used } = self.default_retention else { return Ok(()) };

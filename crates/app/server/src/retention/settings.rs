@@ -77,6 +77,7 @@ impl RetentionSettings {
         SizeLimits {
             block_bytes: PerSignal::new(largest),
             free_bytes: limits.free_bytes.min(self.free_bytes),
+            ..limits
         }
     }
 }
@@ -85,10 +86,11 @@ impl TenantRetention {
     /// `is_enabled` is `compactor.retention_enabled`.
     pub fn new(limits: &Limits, is_enabled: bool) -> Self {
         let (after, share) = (limits.trace_sampling_after, limits.trace_sampling_share.clamp(0.0, 1.0));
+        let is_active = |rule: &&StreamRetention| is_enabled && !rule.period.is_zero();
         Self {
             periods: Signal::ALL
                 .map(|signal| if is_enabled { signal.retention_period(limits) } else { Period(0) }),
-            streams: if is_enabled { limits.retention_stream.clone() } else { Vec::new() },
+            streams: limits.retention_stream.iter().filter(is_active).cloned().collect(),
             downsampling: limits.downsampling.clone(),
             label_aggregation: limits.label_aggregation.clone(),
             trace_sampling: (!after.is_zero()).then(|| (after, (share * MILLION).round() as u32)),
@@ -128,6 +130,20 @@ impl TenantRetention {
         limits.trace_sampling_after = longest(limits.trace_sampling_after, after);
         limits.trace_sampling_share = limits.trace_sampling_share.max(f64::from(millionths) / MILLION);
     }
+}
+
+/// `limits` with periods that keep everything, unless retention `is_enabled`. The rules keep their selectors, whose labels aggregation
+/// spares.
+pub fn enforced_limits(limits: &Arc<Limits>, is_enabled: bool) -> Arc<Limits> {
+    if is_enabled || TenantRetention::new(limits, true) == TenantRetention::new(limits, false) {
+        return limits.clone();
+    }
+    let mut limits = Limits::clone(limits);
+    limits.retention_period = Period(0);
+    limits.compactor_blocks_retention_period = Period(0);
+    limits.block_retention = Period(0);
+    limits.retention_stream.iter_mut().for_each(|rule| rule.period = Period(0));
+    Arc::new(limits)
 }
 
 /// The longer period. 0 keeps data forever.

@@ -1,7 +1,9 @@
 use super::*;
 use base::unit::{ByteSize, DAY_NS, Period};
+use config::Config;
 use model::limits::{AggregationRule, DownsamplingRule, StreamRetention};
 use model::{Limits, Signal, Tenant};
+use store::SizeLimits;
 
 const SELECTORS: [&str; 2] = [r#"{app="a"}"#, r#"{app="b"}"#];
 
@@ -49,9 +51,12 @@ impl Node {
     }
 
     fn agreed_limits(&self, peers: Option<&[PeerRetention]>, tenant: &str) -> Arc<Limits> {
-        self.among(peers).limits(&self.config, self.limits(tenant).clone().fixed())(
-            &Tenant::new(tenant).unwrap(),
-        )
+        let own = self.enforced(tenant);
+        self.among(peers).limits(Arc::new(move |_| own.clone()))(&Tenant::new(tenant).unwrap())
+    }
+
+    fn enforced(&self, tenant: &str) -> Arc<Limits> {
+        enforced_limits(&Arc::new(self.limits(tenant).clone()), self.config.compactor.retention_enabled)
     }
 }
 
@@ -110,13 +115,13 @@ fn kept_ns(limits: &Limits, is_enabled: bool, signal: Signal, selector: &str) ->
     if is_enabled && !period.is_zero() { period.ns() } else { i64::MAX }
 }
 
-fn assert_keeps_all_of(agreed: &Limits, is_enabled: bool, node: &Node, tenant: &str, seed: u64) {
+fn assert_keeps_all_of(agreed: &Limits, node: &Node, tenant: &str, seed: u64) {
     let limits = node.limits(tenant);
     for (signal, selector) in
         Signal::ALL.into_iter().flat_map(|signal| [SELECTORS[0], SELECTORS[1], ""].map(|it| (signal, it)))
     {
         let wanted_ns = kept_ns(limits, node.config.compactor.retention_enabled, signal, selector);
-        assert!(kept_ns(agreed, is_enabled, signal, selector) >= wanted_ns, "seed {seed}");
+        assert!(kept_ns(agreed, true, signal, selector) >= wanted_ns, "seed {seed}");
     }
     assert!(agreed.downsampling.iter().all(|rule| limits.downsampling.contains(rule)), "seed {seed}");
     assert!(
@@ -153,12 +158,13 @@ fn nothing_is_destroyed_that_any_compactor_keeps_and_every_difference_is_named()
             agreed.notes().iter().all(|note| !note.contains("team") && !note.contains("app=")),
             "seed {seed}"
         );
-        let sizes = agreed.size_limits(&own.config)();
+        let own_sizes = SizeLimits::of(&own.config);
+        let sizes = agreed.size_limits(Arc::new(move || own_sizes))();
         for node in others.iter().chain([&own]) {
             for tenant in ["team", "other"] {
                 let limits = own.agreed_limits(Some(&peers), tenant);
-                assert_keeps_all_of(&limits, own.config.compactor.retention_enabled, node, tenant, seed);
-                assert!(!are_equal || *limits == *own.limits(tenant), "seed {seed}");
+                assert_keeps_all_of(&limits, node, tenant, seed);
+                assert!(!are_equal || limits == own.enforced(tenant), "seed {seed}");
             }
             let wanted = SizeLimits::of(&node.config);
             let fits = |signal: Signal| {

@@ -17,9 +17,6 @@ pub struct Settings {
     pub(super) first_day: Option<Day>,
     pub(super) delay: Period,
     pub(super) check_interval: Period,
-    has_retention: bool,
-    /// Whether retention removes blocks by their size or for free space, at an age that nobody can tell.
-    pub(super) has_size_retention: bool,
 }
 
 fn invalid(key: &str, text: impl std::fmt::Display) -> Error {
@@ -84,24 +81,14 @@ impl Settings {
                 ));
             }
         }
-        Ok(Some(Self {
-            tenants: tenants.collect::<Result<_>>()?,
-            signals,
-            first_day,
-            delay,
-            check_interval,
-            has_retention,
-            has_size_retention: has_retention
-                && (config.compactor.retention_sizes() != [ByteSize(0); 3]
-                    || config.compactor.retention_free_space.0 > 0),
-        }))
+        Ok(Some(Self { tenants: tenants.collect::<Result<_>>()?, signals, first_day, delay, check_interval }))
     }
 
     /// The shortest retention period of any rows of `signal`.
-    fn shortest_retention(&self, signal: Signal, limits: &Limits) -> Option<Period> {
+    fn shortest_retention(signal: Signal, limits: &Limits) -> Option<Period> {
         let periods = signal.stream_retention(limits).into_iter().map(|rule| rule.period);
         let periods = periods.chain([signal.retention_period(limits)]);
-        periods.filter(|period| self.has_retention && !period.is_zero()).min_by_key(|period| period.ns())
+        periods.filter(|period| !period.is_zero()).min_by_key(|period| period.ns())
     }
 
     /// The age from which the store may have downsampled, aggregated or sampled rows of `signal`.
@@ -118,18 +105,16 @@ impl Settings {
         ages.into_iter().min_by_key(|age| age.ns())
     }
 
-    /// The age from which the store may have removed or reduced rows of `signal` without a delete request.
-    pub(super) fn shortest_lifetime_ns(&self, signal: Signal, limits: &Limits) -> Option<i64> {
-        let by_size = self.has_size_retention.then_some(Period(0));
-        let ages =
-            [self.shortest_retention(signal, limits), Self::earliest_reduction(signal, limits), by_size];
+    /// The age from which the store may have removed or reduced rows of `signal` by a rule.
+    pub(super) fn shortest_lifetime_ns(signal: Signal, limits: &Limits) -> Option<i64> {
+        let ages = [Self::shortest_retention(signal, limits), Self::earliest_reduction(signal, limits)];
         ages.into_iter().flatten().map(|age| age.ns()).min()
     }
 
     /// The warning for the export of a day that began `age_ns` ago, if a rule by age may have changed its rows.
-    pub(super) fn age_warning(&self, signal: Signal, limits: &Limits, age_ns: i64) -> Option<String> {
+    pub(super) fn age_warning(signal: Signal, limits: &Limits, age_ns: i64) -> Option<String> {
         let has_passed = |period: &Period| age_ns > period.ns();
-        if let Some(period) = self.shortest_retention(signal, limits).filter(has_passed) {
+        if let Some(period) = Self::shortest_retention(signal, limits).filter(has_passed) {
             return Some(format!(
                 "the day is older than a retention period of {period}, so some of its data may have been deleted"
             ));

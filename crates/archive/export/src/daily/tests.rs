@@ -51,6 +51,7 @@ fn node(store: impl Select + 'static, destination: &Bucket, hours: i64) -> Daily
         destination: destination.clone(),
         node: Box::new(TestNode(Arc::new(store), true, LateDays::new())),
         limits: Arc::new(move |_| Arc::new(config.limits_config.clone())),
+        has_size_retention: Box::new(|| false),
         memory: ByteBudget::new("test", 1 << 20),
         pool: Pool::inline(),
         clock: Clock::manual(hours * HOUR_NS),
@@ -119,7 +120,7 @@ async fn under_retention_by_size_only_the_oldest_day_has_a_warning() {
     }
     for hours in [54, 78] {
         let mut node = node(store.clone(), &bucket, hours);
-        node.settings.has_size_retention = true;
+        node.has_size_retention = Box::new(|| true);
         node.check().await;
     }
     assert!(
@@ -130,16 +131,15 @@ async fn under_retention_by_size_only_the_oldest_day_has_a_warning() {
 
 #[test]
 fn a_day_has_a_warning_exactly_if_its_rows_may_have_changed_by_age() {
-    let settings = Settings::new(&config(json!({}))).unwrap().unwrap();
     let mut limits = config(json!({})).limits_config;
     limits.trace_sampling_after = Period(2 * DAY_NS);
     for (signal, days) in Signal::ALL.into_iter().flat_map(|signal| (0..40).map(move |days| (signal, days))) {
         let age_ns = days * DAY_NS + HOUR_NS;
-        let may_have_changed = settings.shortest_lifetime_ns(signal, &limits).is_some_and(|ns| ns < age_ns);
-        let warning = settings.age_warning(signal, &limits, age_ns);
+        let may_have_changed = Settings::shortest_lifetime_ns(signal, &limits).is_some_and(|ns| ns < age_ns);
+        let warning = Settings::age_warning(signal, &limits, age_ns);
         assert_eq!(warning.is_some(), may_have_changed, "{signal:?} after {days} days");
     }
-    assert!(settings.age_warning(Signal::Span, &limits, 2 * DAY_NS + HOUR_NS).unwrap().contains("sampled"));
+    assert!(Settings::age_warning(Signal::Span, &limits, 2 * DAY_NS + HOUR_NS).unwrap().contains("sampled"));
 }
 
 #[tokio::test]

@@ -85,8 +85,7 @@ impl Engine {
         let soon_ns = self.clock.confirmed_ns().saturating_add(LIFETIME_NS_MIN);
         let (mut rules_by_tenant, mut groups) = (self.retention_rules(), Vec::new());
         for blocks in own.chunk_by(|one, next| one.tenant == next.tenant) {
-            let has_retention = self.config.compactor.retention_enabled;
-            let rules = has_retention.then(|| rules_by_tenant.get(&blocks[0].tenant)).flatten();
+            let rules = self.has_retention().then(|| rules_by_tenant.get(&blocks[0].tenant)).flatten();
             let is_candidate = |meta: &BlockMeta| {
                 !meta.is_dense
                     && !failed.contains(&meta.name)

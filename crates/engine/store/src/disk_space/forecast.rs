@@ -8,9 +8,11 @@
 //! the space that the write-ahead log and replaced blocks take for a while.
 
 use crate::block::BlockMeta;
+use crate::catalogue::State;
 use crate::engine::Engine;
+use crate::retention_rules::RetentionRules;
 use base::unit::{DAY_NS, HOUR_NS};
-use model::TimeRange;
+use model::{Tenant, TimeRange};
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
@@ -153,6 +155,39 @@ fn steady_daily_bytes(blocks: &[&BlockMeta], range: Range<i64>) -> f64 {
     windows.iter().map(|bytes| bytes.min(most_bytes)).sum::<f64>() * DAY_NS as f64 / length_ns as f64
 }
 
+/// The blocks of `state` by the periods of their tenants. A tenant without `rules` keeps everything.
+fn groups(
+    state: &State,
+    mut rules: impl FnMut(&Tenant) -> Option<Arc<RetentionRules>>,
+) -> Vec<RetentionGroup> {
+    let mut by_periods: BTreeMap<Vec<i64>, Vec<Arc<BlockMeta>>> = BTreeMap::new();
+    for tenant in state.tenants() {
+        let mut periods_ns: Vec<i64> = match rules(tenant) {
+            Some(rules) => {
+                rules.periods().map(|period| if period.ns() > 0 { period.ns() } else { FOREVER_NS }).collect()
+            }
+            None => vec![FOREVER_NS],
+        };
+        periods_ns.sort_unstable();
+        by_periods.entry(periods_ns).or_default().extend(state.blocks(tenant, TimeRange::ALL));
+    }
+    by_periods.into_iter().map(|(periods_ns, blocks)| RetentionGroup { periods_ns, blocks }).collect()
+}
+
+/// Size of the blocks of `state` in a year from `now_ns`; `None` if too little has arrived for an estimate. Rows that are younger than
+/// `unflushed_ns` may be in no block yet.
+pub fn bytes_in_a_year(
+    state: &State,
+    rules: impl FnMut(&Tenant) -> Option<Arc<RetentionRules>>,
+    size_max: u64,
+    (now_ns, unflushed_ns): (i64, i64),
+) -> Option<u64> {
+    let (groups, times) = (groups(state, rules), Times { now_ns, confirmed_ns: now_ns, unflushed_ns });
+    let has_intake = groups.iter().any(|group| group.daily_intake(times) > 0.0);
+    let added_bytes = Growth::of_signal(&groups, size_max, times).0[HORIZON_DAYS];
+    has_intake.then(|| (size_bytes(&groups) as f64 + added_bytes).max(0.0) as u64)
+}
+
 impl Engine {
     /// Size of the blocks of this store, and their growth with that of their key indexes. `None` while the catalogue in memory lacks
     /// blocks, which may be those that expire.
@@ -161,24 +196,9 @@ impl Engine {
         if !self.has_read_catalogue() || !state.is_complete() {
             return None;
         }
-        let (compactor, mut rules_by_tenant) = (&self.config.compactor, self.retention_rules());
-        let mut by_periods: BTreeMap<Vec<i64>, Vec<Arc<BlockMeta>>> = BTreeMap::new();
-        for tenant in state.tenants() {
-            let mut periods_ns: Vec<i64> =
-                match compactor.retention_enabled.then(|| rules_by_tenant.get(tenant)).flatten() {
-                    Some(rules) => rules
-                        .periods()
-                        .map(|period| if period.ns() > 0 { period.ns() } else { FOREVER_NS })
-                        .collect(),
-                    None => vec![FOREVER_NS],
-                };
-            periods_ns.sort_unstable();
-            by_periods.entry(periods_ns).or_default().extend(state.blocks(tenant, TimeRange::ALL));
-        }
-        let groups: Vec<_> = by_periods
-            .into_iter()
-            .map(|(periods_ns, blocks)| RetentionGroup { periods_ns, blocks })
-            .collect();
+        let mut rules_by_tenant = self.retention_rules();
+        let groups =
+            groups(&state, |tenant| self.has_retention().then(|| rules_by_tenant.get(tenant)).flatten());
         let times = Times {
             now_ns: self.clock.now_ns(),
             confirmed_ns: self.clock.confirmed_ns(),

@@ -9,7 +9,9 @@ use super::tenant_rules::RulesByTenant;
 use crate::block::{Block, BlockMeta};
 use crate::catalogue::Catalogue;
 use crate::compact::BlockCursor;
+use crate::disk_space::bytes_in_a_year;
 use crate::retention_rules::{BlockRetention, RetentionRules, RowRetention, SelectorParser};
+use crate::size_limits::SizeLimits;
 use base::{ByteBudget, Error, Result};
 use bucket::Bucket;
 use config::Config;
@@ -51,6 +53,37 @@ pub fn expired_rows<'a>(
     now_ns: i64,
 ) -> BoxFuture<'a, Result<Vec<ExpiredRows>>> {
     Box::pin(async move {
+        let settings = (config, limits, SizeLimits::of(config).block_bytes[signal]);
+        Ok(preview_retention(bucket, signal, settings, parse_selector, pins, now_ns).await?.expired)
+    })
+}
+
+/// The stored data of a signal, and the effect of retention on it.
+#[derive(Clone, Debug)]
+pub struct RetentionPreview {
+    /// Size of all blocks.
+    pub stored_bytes: u64,
+    /// Time of the oldest row in a block.
+    pub oldest_ns: Option<i64>,
+    /// Estimated size of all blocks in a year; `None` if too little has arrived for an estimate.
+    pub bytes_in_a_year: Option<u64>,
+    /// The rows that retention would delete now, for each tenant that has some.
+    pub expired: Vec<ExpiredRows>,
+}
+
+/// Like [`expired_rows`], with the limit `size_max` for all blocks of `signal`, and with their size now and later.
+///
+/// # Errors
+/// The errors of [`expired_rows`].
+pub fn preview_retention<'a>(
+    bucket: &'a Bucket,
+    signal: Signal,
+    (config, limits, size_max): (&'a Config, &'a TenantLimits, u64),
+    parse_selector: SelectorParser,
+    pins: Option<&'a dyn ReadPins>,
+    now_ns: i64,
+) -> BoxFuture<'a, Result<RetentionPreview>> {
+    Box::pin(async move {
         let catalogue = Catalogue::new(bucket.clone(), signal, String::new(), bucket.clock().clone());
         catalogue.open().await?;
         let (state, mut rules_by_tenant) =
@@ -79,23 +112,31 @@ pub fn expired_rows<'a>(
                 blocks.insert(block.meta.name.clone(), block);
             }
         }
-        let is_estimate =
-            run_passes(bucket, &mut blocks, &mut rules_by_tenant, super::size_max(config, signal), now_ns)
-                .await?;
-        let mut by_tenant = BTreeMap::new();
-        for block in blocks.values().filter(|block| block.removed.0.rows > 0) {
-            by_tenant.entry(block.meta.tenant.clone()).or_insert(Tally::NONE).add(block.removed.0);
-        }
-        let of_tenant = |(tenant, Tally(RunStats { min_ns, max_ns, rows, bytes }))| ExpiredRows {
-            tenant,
-            rows,
-            bytes,
-            min_ns,
-            max_ns,
-            is_estimate,
-        };
-        Ok(by_tenant.into_iter().map(of_tenant).collect())
+        let is_estimate = run_passes(bucket, &mut blocks, &mut rules_by_tenant, size_max, now_ns).await?;
+        let times = (now_ns, config.ingester.max_chunk_age.ns());
+        Ok(RetentionPreview {
+            stored_bytes: blocks.values().map(|block| block.meta.size_bytes).sum(),
+            oldest_ns: blocks.values().map(|block| block.meta.min_ns).min(),
+            bytes_in_a_year: bytes_in_a_year(&state, |tenant| rules_by_tenant.get(tenant), size_max, times),
+            expired: removed_by_tenant(&blocks, is_estimate),
+        })
     })
+}
+
+fn removed_by_tenant(blocks: &HashMap<String, BlockPreview>, is_estimate: bool) -> Vec<ExpiredRows> {
+    let mut by_tenant = BTreeMap::new();
+    for block in blocks.values().filter(|block| block.removed.0.rows > 0) {
+        by_tenant.entry(block.meta.tenant.clone()).or_insert(Tally::NONE).add(block.removed.0);
+    }
+    let of_tenant = |(tenant, Tally(RunStats { min_ns, max_ns, rows, bytes }))| ExpiredRows {
+        tenant,
+        rows,
+        bytes,
+        min_ns,
+        max_ns,
+        is_estimate,
+    };
+    by_tenant.into_iter().map(of_tenant).collect()
 }
 
 /// A step of a pass. Each sees the sizes that the one before has left, so their order decides what a size limit removes.

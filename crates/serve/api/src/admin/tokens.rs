@@ -72,7 +72,7 @@ pub async fn create(
         expires_ns,
     };
     context.access().tenancy.add_only_tenant(&mut request)?;
-    let warning = context.access().tenancy.check_new_token(context.config(), &request)?;
+    let warning = context.access().tenancy.check_new_token(&context.reloaded_config(), &request)?;
     let now_ns = context.clock().now_ns();
     let choice =
         context.unanswered().tokens.choose(&delivery, &body, Token::create(request, now_ns)?, now_ns).await;

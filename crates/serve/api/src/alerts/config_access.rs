@@ -93,7 +93,7 @@ impl ConfigAccess {
         let alertmanager = alertmanager(context, tenants).await?;
         // Only the stored configuration tells whether the operator's is in force.
         alertmanager.config_files()?;
-        match self.refusal(context.config(), &alertmanager) {
+        match self.refusal(&context.reloaded_config(), &alertmanager) {
             Some(reason) => forbidden(&reason),
             None => Ok(alertmanager),
         }

@@ -57,7 +57,7 @@ pub async fn get(
     let config = alertmanager.editable_config(access).await?;
     let answer = move || {
         let (ruler, alerting) = (&context.config().ruler, &context.config().alerting);
-        let refusal = changes.refusal(context.config(), &alertmanager);
+        let refusal = changes.refusal(&context.reloaded_config(), &alertmanager);
         let service = context.services().alertmanager.as_ref().filter(|_| !config.is_own);
         let mut problems = config.setup.problems();
         problems.extend(service.and_then(|service| service.fallback_problem()));
@@ -68,8 +68,8 @@ pub async fn get(
             "isOwn": config.is_own,
             "canChange": refusal.is_none(),
             "refusal": refusal.unwrap_or_default(),
-            "serverSource": operator_source(context.config()),
-            "file": context.config().alertmanager.fallback_config_file,
+            "serverSource": operator_source(&context.reloaded_config()),
+            "file": context.reloaded_config().alertmanager.fallback_config_file,
             "problems": problems,
             "onCallProblems": alertmanager.on_call_problems(),
             "hasExternal": !ruler.alertmanager_url.is_empty() || !alerting.alertmanagers.is_empty(),

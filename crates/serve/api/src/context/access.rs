@@ -1,14 +1,14 @@
 //! The tokens that may call a server, and the audit log of their changes.
 
 use auth::audit::AuditLog;
-use auth::token::{SharedTokens, TokenRegistry};
+use auth::token::{PasswordUsers, SharedTokens, TokenRegistry};
 use auth::{Principal, Roles, Tenancy};
 use base::metrics::Registry;
 use base::{Clock, Result};
 use config::Config;
 use model::Tenant;
 use quota::Quotas;
-use sessions::{SignIn, SignInParts};
+use sessions::{People, SignIn, SignInParts};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tenant_state::Documents;
@@ -62,6 +62,37 @@ impl Access {
             SignInParts { documents, roles: self.roles.clone(), audit: self.audit.clone(), clock, registry };
         let sign_in = config.trefoil.sign_in.is_enabled().then(|| SignIn::open(config, parts)).transpose()?;
         Ok(Self { sign_in, ..self })
+    }
+
+    /// Checks the users and role bindings of a reloaded `config`, and returns the function that puts them in force instead of those of
+    /// `running`.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Invalid`] for a wrong user or binding, and for a second tenant beside a setting that needs a single one.
+    pub fn prepare_reload<'a>(
+        &'a self,
+        running: &Config,
+        config: &'a Config,
+        clock: &Clock,
+    ) -> Result<impl FnOnce() + use<'a>> {
+        // A token may have added a second tenant since the start, which must not keep other changes from being applied.
+        if config.remote_write != running.remote_write || !self.tenancy.has_tenants_of(config) {
+            self.tenancy.check_settings(config)?;
+        }
+        let (roles, people) = (Roles::new(config)?, People::new(config, clock)?);
+        let hashes = &config.trefoil.basic_auth_users;
+        let has_other_users = *hashes != running.trefoil.basic_auth_users;
+        let users = has_other_users.then(|| PasswordUsers::new(hashes, clock.now_ns())).transpose()?;
+        Ok(move || {
+            if let Some(sign_in) = &self.sign_in {
+                sign_in.set_people(people);
+            }
+            if let Some(users) = users {
+                self.tokens.set_users(users);
+            }
+            self.tenancy.set_config(config);
+            self.roles.replace(roles);
+        })
     }
 
     /// Ends the access of tokens and personal tokens to `tenant`. The audit log names `by` and its address `client`. Returns the names

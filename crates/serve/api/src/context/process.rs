@@ -45,7 +45,7 @@ pub trait Lifecycle: Send + Sync {
     /// Whether the last reload has succeeded, and its time in Unix nanoseconds.
     fn last_reload(&self) -> (bool, i64);
 
-    /// The configuration that was last loaded, if it can differ from that of the start.
+    /// The configuration in force, if it can differ from that of the start.
     fn config(&self) -> Option<Arc<Config>> {
         None
     }

@@ -69,6 +69,8 @@ pub struct Services {
     pub deletes: Option<Arc<DeleteRequests>>,
     /// Pins, which keep data beyond retention.
     pub pins: Option<Arc<pins::PinService>>,
+    /// Previews of retention.
+    pub retention: Option<Arc<dyn crate::retention::ReportRetention>>,
     /// Requests for the data that agents keep on their disks.
     pub detail: Option<Arc<DetailRequests>>,
     /// Reloads the configuration and ends the process.

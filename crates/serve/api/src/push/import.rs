@@ -26,7 +26,8 @@ type DerivedLimits = (Arc<Limits>, bool, Arc<Limits>);
 pub async fn describe(State(context): State<Context>, tenants: Tenants, uri: Uri) -> HttpResult {
     let (tenant, signal) = (tenants.single()?, signal_of(&uri));
     let push = begin(&context, signal, tenant).await?;
-    let (limits, compactor) = (&*push.limits, &context.config().compactor);
+    let config = context.reloaded_config();
+    let (limits, compactor) = (&*push.limits, &config.compactor);
     let mut notes = Vec::new();
     if push.intake.rules().is_some() {
         notes.push(format!("The ingest rules of the tenant {tenant} also apply to imported data."));
@@ -88,7 +89,7 @@ async fn pinned_beyond_retention(
     let periods = signal.stream_retention(&push.limits).into_iter().map(|rule| rule.period);
     let periods = periods.chain([signal.retention_period(&push.limits)]);
     let shortest_ns = periods.map(|period| period.ns()).filter(|ns| *ns > 0).min();
-    let shortest_ns = shortest_ns.filter(|_| context.config().compactor.retention_enabled);
+    let shortest_ns = shortest_ns.filter(|_| context.reloaded_config().compactor.retention_enabled);
     let (Some(shortest_ns), Some(service)) = (shortest_ns, &context.services().pins) else {
         return Ok(Vec::new());
     };

@@ -74,7 +74,7 @@ pub async fn get(State(context): State<Context>, mut request: Parts) -> HttpResu
         "form": config.has_sign_in_form(),
         "methods": {
             "oidc": (!settings.oidc.issuer.is_empty()).then_some(&settings.oidc.display_name),
-            "password": !settings.users.is_empty() || !settings.ldap.url.is_empty(),
+            "password": !context.reloaded_config().trefoil.sign_in.users.is_empty() || !settings.ldap.url.is_empty(),
             "proxy": !settings.proxy.trusted_networks.is_empty(),
         },
         "open_to_network": authentication::is_open_to_network(config),

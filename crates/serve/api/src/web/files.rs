@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-792b9afd8a27";
+pub const VERSION: &str = "v-a4564914b296";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
@@ -14,6 +14,7 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("AlertWhen.js", include_bytes!("files/AlertWhen.js")),
     ("Alerts2.js", include_bytes!("files/Alerts2.js")),
     ("Chart2.js", include_bytes!("files/Chart2.js")),
+    ("ConfigText.js", include_bytes!("files/ConfigText.js")),
     ("ContextView.js", include_bytes!("files/ContextView.js")),
     ("CutNote.js", include_bytes!("files/CutNote.js")),
     ("DashboardButtons.js", include_bytes!("files/DashboardButtons.js")),

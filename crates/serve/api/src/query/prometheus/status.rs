@@ -33,12 +33,13 @@ pub async fn runtime_info(
     let start_ns = context.process().start_ns;
     let reload = context.services().lifecycle.as_ref().map(|lifecycle| lifecycle.last_reload());
     let (is_successful, reload_ns) = reload.unwrap_or((true, start_ns));
-    let retention = context.config().limits_config.compactor_blocks_retention_period;
-    let size = context.config().compactor.blocks_retention_size;
+    let config = context.reloaded_config();
+    let retention = config.limits_config.compactor_blocks_retention_period;
+    let size = config.compactor.blocks_retention_size;
     let limits =
         [(!retention.is_zero()).then(|| retention.prometheus_text()), (size.0 > 0).then(|| size.to_string())];
     let limits: Vec<String> = limits.into_iter().flatten().collect();
-    let is_limited = context.config().compactor.retention_enabled;
+    let is_limited = config.compactor.retention_enabled;
     let mut info = json!({
         "startTime": rfc3339(start_ns),
         "CWD": directory.to_string_lossy(),

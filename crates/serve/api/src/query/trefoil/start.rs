@@ -82,7 +82,7 @@ pub async fn start(
         version: &context.process().build.version,
         // A token says to which tenant it belongs.
         tenant_required: context.config().tenant_source() == config::TenantSource::Header,
-        lines_max: context.config().limits_config.max_entries_limit_per_query as u64,
+        lines_max: context.reloaded_config().limits_config.max_entries_limit_per_query as u64,
         features,
         newest_ns,
         // The findings are large, and have their own endpoint.

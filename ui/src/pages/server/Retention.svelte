@@ -1,0 +1,124 @@
+<!-- The retention of each signal, the space that it takes, and the data that the next run deletes, also for a proposed value. -->
+<script lang="ts">
+  import { query as ask } from '../../api/query.svelte'
+  import { fetchRetention } from '../../api/retention'
+  import ConfigText from '../../components/ConfigText.svelte'
+  import { route } from '../../state/route.svelte'
+  import { dateTimeText } from '../../state/time'
+  import { bytesText, countText, fullCount, secondsText } from '../../state/units'
+
+  let typed = $state('')
+  let proposed = $state('')
+
+  // The answer keeps its question, because it stays while the next one is awaited.
+  const report = ask((signal) => {
+    const value = proposed
+    return fetchRetention(value, signal).then((answer) => ({ ...answer, value }))
+  })
+  const expired = $derived(
+    report.data?.signals.flatMap(({ signal, expired }) => expired.map((one) => ({ ...one, signal }))) ?? [],
+  )
+  const timeText = (ms: number | null) => (ms === null ? '–' : dateTimeText(ms, route.zone))
+
+  function preview(event: SubmitEvent): void {
+    event.preventDefault()
+    if (proposed === typed.trim()) report.again()
+    proposed = typed.trim()
+  }
+</script>
+
+<form class="row" onsubmit={preview}>
+  <label class="row">
+    Try a retention
+    <input class="input mono" placeholder={'30d, 200GB or {logs: 30d, traces: 7d}'} bind:value={typed} />
+  </label>
+  <button class="button small">Preview</button>
+  <span class="dim" role="status">{report.loading ? 'Reading the blocks…' : 'A preview changes nothing.'}</span>
+</form>
+
+{#if report.error}
+  <p class="level-error" role="alert">{report.error.message}</p>
+{:else if report.data}
+  {@const { value, signals, free_space_bytes, tenants_with_overrides, interval_seconds, notes } = report.data}
+  <h2>{value ? 'Would be kept' : 'Kept'}</h2>
+  <table class="data">
+    <thead>
+      <tr>
+        <th>Signal</th><th>Retention</th><th>Oldest now</th>
+        <th class="number">Stored now</th><th class="number">In a year</th>
+      </tr>
+    </thead>
+    <tbody>
+      {#each signals as one (one.signal)}
+        <tr>
+          <td>{one.signal}</td>
+          <td>
+            {one.retention}{one.selector_rules > 0 ? `, with ${countText(one.selector_rules, 'rule')} by selector` : ''}
+          </td>
+          <td>{timeText(one.oldest_ms)}</td>
+          <td class="number">{bytesText(one.stored_bytes)}</td>
+          <td class="number">
+            {one.bytes_in_a_year === null ? 'no estimate' : `about ${bytesText(one.bytes_in_a_year)}`}
+          </td>
+        </tr>
+      {/each}
+    </tbody>
+  </table>
+  <p class="dim">
+    The sizes count the flushed data of all tenants. An estimate needs at least five hours of ingestion.
+    {#if tenants_with_overrides > 0}
+      The runtime file has other settings for {countText(tenants_with_overrides, 'tenant')}.
+    {/if}
+  </p>
+  {#each notes as note, at (at)}<p class="level-warn">{note}</p>{/each}
+
+  <h2>{value ? 'The first run would delete' : 'The next run deletes'}</h2>
+  {#if expired.length > 0}
+    <table class="data">
+      <thead>
+        <tr>
+          <th>Tenant</th><th>Signal</th><th class="number">Entries</th><th class="number">Uncompressed</th>
+          <th>Oldest</th><th>Newest</th>
+        </tr>
+      </thead>
+      <tbody>
+        {#each expired as one, at (at)}
+          <tr>
+            <td>{one.tenant}</td>
+            <td>{one.signal}</td>
+            <td class="number">{one.is_estimate ? 'about ' : ''}{fullCount(one.entries)}</td>
+            <td class="number">{bytesText(one.bytes)}</td>
+            <td>{timeText(one.oldest_ms)}</td>
+            <td>{timeText(one.newest_ms)}</td>
+          </tr>
+        {/each}
+      </tbody>
+    </table>
+  {:else}<p>No data is beyond its retention.</p>{/if}
+  <p class="dim">
+    Retention runs every {secondsText(interval_seconds)}.
+    {#if free_space_bytes > 0}
+      It also deletes the oldest data whenever less than {bytesText(free_space_bytes)} of the disk is free.
+    {/if}
+  </p>
+
+  {#if value}
+    <p>To apply it, set this key in the configuration file. The server follows the file without a restart.</p>
+    <ConfigText text="retention: {value}" />
+  {/if}
+{/if}
+
+<style>
+  form {
+    flex-wrap: wrap;
+  }
+  input {
+    width: min(320px, 55vw);
+  }
+  h2 {
+    margin: 16px 0 4px;
+  }
+  p {
+    margin: 8px 0;
+  }
+</style>

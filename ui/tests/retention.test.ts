@@ -1,0 +1,33 @@
+import { expect, test } from 'vitest'
+import { violations } from './axe.ts'
+import { expectNoErrors, openPage, startServer } from './harness.ts'
+
+const DAY_MS = 86_400_000
+
+test('the retention is shown, and a preview counts the lines that another value would delete', async () => {
+  const { url } = await startServer(['retention.logs=90d'])
+  for (const days of [40, 35, 2]) {
+    const values = [[`${Date.now() - days * DAY_MS}000000`, 'an order']]
+    const body = JSON.stringify({ streams: [{ stream: { app: 'shop' }, values }] })
+    const headers = { 'content-type': 'application/json' }
+    expect((await fetch(`${url}/loki/api/v1/push`, { method: 'POST', headers, body })).status).toBe(204)
+    expect((await fetch(`${url}/flush`, { method: 'POST' })).status).toBe(204)
+  }
+  // The policy of the page lets no other program run, so the checker of accessibility needs a page without it.
+  const page = await openPage(`${url}/ui/server`, { bypassCSP: true })
+  await page.getByRole('button', { name: 'Retention' }).click()
+  await page.getByRole('row', { name: 'logs 90d' }).waitFor()
+  await page.getByRole('row', { name: 'metrics forever' }).waitFor()
+  await page.getByText('No data is beyond its retention.').waitFor()
+
+  await page.getByLabel('Try a retention').fill('30d')
+  await page.getByRole('button', { name: 'Preview' }).click()
+  await page.getByRole('row', { name: 'fake logs 2 ' }).waitFor()
+  await page.getByText('retention: 30d').waitFor()
+  expect(await violations(page)).toEqual([])
+  expectNoErrors(page)
+
+  await page.getByLabel('Try a retention').fill('6m')
+  await page.getByRole('button', { name: 'Preview' }).click()
+  await page.getByRole('alert').getByText('means minutes').waitFor()
+})
