@@ -39,6 +39,17 @@ bucket:
   # copy that bucket while they run, and then switch to this one. A text such as "s3 logs" confirms that the objects are already here.
   copiedFrom: null
 
+# Scheduled backups to another bucket, which the pods reach with the endpoint and the credentials of `bucket`.
+backup:
+  # `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX` or `azure://CONTAINER/PREFIX`. Empty: no backups.
+  destination: ""
+  # Time between two backups.
+  interval: 24h
+  # Time of the day (UTC) at which a backup begins.
+  at: "02:00"
+  # Number of complete backups to keep. 0 keeps all.
+  keep: 7
+
 # Replicas of data that is not in the object store yet; at most the number of ingesters.
 replicationFactor: 3
 # Secret with the key `cluster-secret`, which encrypts connections between pods. Empty: the chart creates one and keeps it.

@@ -483,3 +483,16 @@ def check_configuration(objects: list[Object], program: str, tmp_path: Path) -> 
     command = [program, f"-config.file={file}", "-config.expand-env=true", "-verify-config"]
     done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
+
+
+def test_a_backup_goes_to_a_bucket() -> None:
+    def settings(backup: Object) -> Object:
+        maps = of_kind(render({"bucket": S3, "backup": backup}), "ConfigMap")
+        text = next(one["data"]["trefoil.yaml"] for one in maps if "trefoil.yaml" in one["data"])
+        return dict(yaml.safe_load(text).get("trefoil", {}).get("backup", {}))
+
+    assert settings({}) == {}
+    destination = {"destination": "s3://backups/trefoil", "at": "23:30", "keep": 0}
+    assert settings(destination) == destination | {"interval": "24h"}
+    with pytest.raises(helm.HelmError, match="name a bucket"):
+        settings({"destination": "/data/backup"})

@@ -1,5 +1,6 @@
 //! Command line: every command with its options and help texts.
 
+pub mod admin;
 mod backup;
 mod check;
 mod cluster;
@@ -107,10 +108,13 @@ pub enum Command {
     Inspect(InspectOptions),
     /// Show which data retention would delete: `trefoil retention --dry-run`
     Retention(RetentionOptions),
-    /// Back up all stored data to a folder; later runs are incremental: `trefoil backup /mnt/backup`
+    /// Flush the server, and back up all data to a folder or bucket; later runs are incremental: `trefoil backup /mnt/backup`
     Backup(BackupOptions),
     /// Restore a backup to the configured storage: `trefoil restore /mnt/backup --tenant acme`
     Restore(RestoreOptions),
+    #[command(flatten)]
+    #[allow(missing_docs)]
+    Admin(admin::AdminCommand),
     /// Save all log lines, samples or spans of a query as a Parquet file: `trefoil export '{app="shop"}' --since 24h`
     Export(ExportOptions),
     /// Save the logs, metrics, traces, alerts and dashboards of services as one file: `trefoil incident checkout --since 30m`

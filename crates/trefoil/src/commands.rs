@@ -1,5 +1,6 @@
 //! Commands that send requests to a server or read files.
 
+pub mod admin;
 pub mod agent;
 pub mod backup;
 pub mod canary;

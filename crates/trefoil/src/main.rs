@@ -90,6 +90,7 @@ async fn run(args: Args) -> Result<()> {
         Command::Retention(options) => commands::retention::run(options).await,
         Command::Backup(options) => commands::backup::backup(options).await,
         Command::Restore(options) => commands::restore::restore(options).await,
+        Command::Admin(command) => commands::admin::run(command).await,
         Command::Export(options) => commands::export::run(options).await,
         Command::Incident(options) => commands::incident::run(options).await,
         Command::Open(options) => commands::open::run(options).await,

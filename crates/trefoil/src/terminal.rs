@@ -8,7 +8,7 @@ mod table;
 
 pub use colors::Colors;
 pub use format::{bytes_text, count_text, duration_text, grouped, local_time_text, ratio_bar, time_text};
-pub use progress_bar::{CLEAR_LINE, ProgressBar, clear_progress};
+pub use progress_bar::{CLEAR_LINE, ProgressBar, clear_progress, while_waiting};
 pub use table::print_table;
 
 /// Width in characters where it is unknown, because the output is no terminal.

@@ -105,6 +105,12 @@ external_labels: {{ mustMergeOverwrite $labels (dig "global" "external_labels" d
 {{- $trefoil := include "trefoil.accessConfig" . | fromYaml }}
 {{- with include "trefoil.storage" .Values.bucket | fromYaml }}{{ $_ := set $common "storage" . }}{{ end }}
 {{- with include "trefoil.previousStorage" . | fromYaml }}{{ $_ := set $trefoil "previous_storage" . }}{{ end }}
+{{- with (.Values.backup).destination }}
+{{- if not (contains "://" (toString .)) }}
+{{- fail (printf "backup.destination is %q, but a directory of a pod would be lost with it: name a bucket, such as s3://BUCKET/PREFIX, or set config.trefoil.backup.destination to a volume that all pods share" (toString .)) }}
+{{- end }}
+{{- $_ := set $trefoil "backup" (deepCopy $.Values.backup) }}
+{{- end }}
 {{- if $cluster }}
 {{- $_ := set $common "replication_factor" (int .Values.replicationFactor) }}
 {{- /* Copies of a row are in different zones, where Kubernetes tells pods their zone. */}}

@@ -3,7 +3,7 @@
 use crate::{Options, Product};
 use base::{Error, Result};
 use bucket::ReadOnlyBucket;
-use config::storage::{Secret, StorageConfig};
+use config::storage::StorageConfig;
 use migrate::source_stores;
 use serde_json::Value;
 use std::path::Path;
@@ -82,32 +82,10 @@ pub fn parse(text: &str) -> Result<StorageConfig> {
         return Ok(store);
     }
     // The URL may hold a secret, so the error does not repeat it.
-    let invalid = || {
+    store.at_url(text).ok_or_else(|| {
         Error::invalid(
             "the source must be a folder, a configuration file, s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or \
              azure://CONTAINER/PREFIX; credentials and endpoints of URLs come from the environment, such as AWS_ENDPOINT_URL",
         )
-    };
-    let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
-    if bucket.is_empty() || bucket.contains([':', '@']) || rest.contains('?') {
-        return Err(invalid());
-    }
-    prefix.clone_into(&mut store.object_store.storage_prefix);
-    match scheme {
-        "s3" => {
-            bucket.clone_into(&mut store.s3.bucketnames);
-            // Few services besides Amazon's have a host name for each bucket.
-            store.s3.s3forcepathstyle = ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_ENDPOINT"]
-                .iter()
-                .any(|name| std::env::var_os(name).is_some());
-        }
-        "gs" | "gcs" => bucket.clone_into(&mut store.gcs.bucket_name),
-        "azure" | "az" => {
-            bucket.clone_into(&mut store.azure.container_name);
-            store.azure.connection_string =
-                Secret::new(std::env::var("AZURE_STORAGE_CONNECTION_STRING").unwrap_or_default());
-        }
-        _ => return Err(invalid()),
-    }
-    Ok(store)
+    })
 }

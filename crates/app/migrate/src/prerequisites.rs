@@ -7,7 +7,7 @@ use serde_json::Value;
 use std::sync::LazyLock;
 
 /// Settings, written as in a [`walk::Table`], and the setting that they need, which is off by default.
-const NEEDS: [(&str, &str); 9] = [
+const NEEDS: [(&str, &str); 10] = [
     (
         "limits_config.retention_period|retention_stream|compactor_blocks_retention_period|block_retention",
         "compactor.retention_enabled",
@@ -19,6 +19,7 @@ const NEEDS: [(&str, &str); 9] = [
     ("memberlist.tls_cert_path|tls_key_path|tls_ca_path", "memberlist.tls_enabled"),
     ("ruler.remote_write.clients", "ruler.remote_write.enabled"),
     ("ruler.enable_alertmanager_discovery", "ruler.alertmanager_url"),
+    ("trefoil.backup.interval|at|keep", "trefoil.backup.destination"),
     ("trefoil.daily_export.directory|s3|azure|gcs", "trefoil.daily_export.enabled"),
 ];
 

@@ -6,7 +6,7 @@
 
 use crate::noted_disk::NotedDisk;
 use anyhow::{Context as _, Result};
-use backup::restored_copy::{StorageMark, read_storage_mark, remove_storage_mark};
+use backup::restored_copy::{StorageMark, read_replacement_mark, read_storage_mark, remove_storage_mark};
 use bucket::{Bucket, ChangeCursor};
 use config::Config;
 use parking_lot::Mutex;
@@ -21,7 +21,7 @@ const WATCH_INTERVAL: Duration = Duration::from_millis(500);
 /// Time after which a mark that could not be read is requested again.
 const RETRY_PAUSE: Duration = Duration::from_secs(2);
 
-/// Whether alerting is on. A restore can switch it off while the server runs.
+/// Whether alerting is on. A restore can switch it off or on while the server runs.
 #[derive(Clone, Default)]
 pub struct AlertingSwitch(Arc<Mutex<Position>>);
 
@@ -50,6 +50,12 @@ impl MarkWatch {
     /// Returns false if the bucket does not answer. `is_first` says that it has not answered before.
     async fn look(&self, is_first: bool) -> Result<bool> {
         let Ok(mark) = read_storage_mark(&self.bucket).await else { return Ok(false) };
+        if mark.is_some() || self.switch.is_restored_copy() {
+            let Ok(replacement) = read_replacement_mark(&self.bucket).await else { return Ok(false) };
+            if let Some(StorageMark { origin }) = replacement {
+                return self.replace(origin.as_deref(), mark.is_some()).map(|()| true);
+            }
+        }
         let Some(StorageMark { origin }) = mark else { return Ok(true) };
         // The disk of the original has only lost its bucket.
         let is_original = match &origin {
@@ -73,14 +79,32 @@ impl MarkWatch {
         Ok(true)
     }
 
-    /// Looks again after each change of the bucket, for as long as alerting is on.
+    /// Takes the place of the installation `origin`. `has_mark` says that the storage still has the mark of a copy.
+    fn replace(&self, origin: Option<&str>, has_mark: bool) -> Result<()> {
+        if self.disk_mark.exists() {
+            std::fs::remove_file(&self.disk_mark).with_context(|| cannot_change(&self.disk_mark))?;
+        }
+        if self.switch.is_restored_copy() {
+            *self.switch.0.lock() = Position::On;
+        }
+        if let Some(id) = origin {
+            self.disk.change(|note| note.add(id));
+        }
+        if has_mark {
+            task::spawn_job("restored_copy", remove_storage_mark(self.bucket.clone()));
+        }
+        Ok(())
+    }
+
+    /// Looks again after each change of the bucket, for as long as a restore can change the switch.
     async fn run(self, mut has_looked: bool) {
         let mut cursor = ChangeCursor::default();
         // The changes of other folders are no restores.
         let folder = self.bucket.with_prefix("cluster").unwrap_or_else(|_| self.bucket.clone());
-        while self.switch.is_on() {
+        while self.switch.is_on() || self.switch.is_restored_copy() {
             tokio::time::sleep(WATCH_INTERVAL).await;
             if folder.may_have_changed(&mut cursor).await {
+                let was_on = self.switch.is_on();
                 let has_answered = self.look(!has_looked).await.unwrap_or_else(|error| {
                     tracing::warn!("{error:#}");
                     true
@@ -90,7 +114,7 @@ impl MarkWatch {
                     cursor = ChangeCursor::default();
                     tokio::time::sleep(RETRY_PAUSE).await;
                 }
-                if let Some(problem) = self.switch.problem() {
+                if let Some(problem) = self.switch.problem().filter(|_| was_on) {
                     tracing::warn!("{problem}");
                 }
             }
@@ -128,6 +152,10 @@ impl AlertingSwitch {
         *self.0.lock() == Position::On
     }
 
+    fn is_restored_copy(&self) -> bool {
+        *self.0.lock() == Position::OffOnRestoredCopy
+    }
+
     /// The sentence among the notes of the status.
     pub fn note(&self) -> Option<&'static str> {
         (*self.0.lock() == Position::OffBySetting).then_some(
@@ -145,7 +173,7 @@ impl AlertingSwitch {
             ),
             Position::OffOnRestoredCopy => Some(
                 "no rules are evaluated and nobody is notified, because the storage is a restored copy; set trefoil.alerting_enabled \
-                 to false for as long as this server is a test, or start once with true if this server replaces the one whose data it has",
+                 to false for as long as this server is a test, or run `trefoil restore --replace` if this server replaces the one whose data it has",
             ),
         }
     }

@@ -402,7 +402,12 @@ impl ClusterNode {
 
     /// Id of the disk of this process; `None` without a cluster.
     pub fn disk_in_cluster(&self) -> Option<Arc<str>> {
-        self.network.as_ref().map(|_| self.members.own().disk_id())
+        self.network.as_ref().map(|_| self.disk_id())
+    }
+
+    /// Id of this node's disk, which only one process can use at a time.
+    pub fn disk_id(&self) -> Arc<str> {
+        self.members.own().disk_id()
     }
 
     /// Lets `metrics` pair spans that arrive at different nodes.

@@ -161,6 +161,7 @@ pub(crate) fn check(config: &Config) -> Result<()> {
             .with_context(|| format!("invalid configuration: kafka_consumers[{at}]"))?;
     }
     api::reports::check(config).context("invalid configuration")?;
+    backup::schedule::Schedule::new(config).context("invalid configuration")?;
     export::daily::Settings::new(config).context("invalid configuration")?;
     Ok(())
 }

@@ -9,6 +9,7 @@ mod alert_distributor;
 mod alert_holders;
 mod alerting_switch;
 mod alertmanager;
+mod backups;
 mod cluster;
 mod config_source;
 mod daily_export;

@@ -122,21 +122,23 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
         time,
         import,
     };
-    let (context, services, handoff) = services::start(&foundation, pins, process, installation).await?;
-    let http = bind(&foundation, context).await?;
+    let (context, services, handoff) =
+        services::start(&foundation, pins, process, installation.clone()).await?;
+    let http = bind(&foundation, context, installation).await?;
     let Foundation { bucket, node, stores, .. } = foundation;
     Ok(RunningServer { http, data, bucket, node, stores, services, handoff, flush_on_shutdown })
 }
 
 /// Binds the ports, and starts the work that needs the whole `context`.
-async fn bind(foundation: &Foundation, context: Context) -> Result<api::Server> {
-    let Foundation { limits, node, stores, import, .. } = foundation;
+async fn bind(foundation: &Foundation, context: Context, installation: Installation) -> Result<api::Server> {
+    let Foundation { config, bucket, limits, node, stores, import, .. } = foundation;
     if let Some(audit) = context.access().audit.clone() {
         limits.note_changes(audit);
     }
     let http = api::Server::bind(context.clone()).await?;
     api::reports::start(&context, http.local_url())?;
     node.serve_http(&http);
+    crate::backups::start(&context, config, bucket, node, installation)?;
     if let Some(import) = import.clone() {
         import.start(context, stores.clone());
     }

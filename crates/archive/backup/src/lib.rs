@@ -5,11 +5,12 @@ mod document_copies;
 pub mod older_blocks;
 pub mod restore;
 pub mod restored_copy;
+pub mod schedule;
 mod states;
 mod warning_store;
 
 pub use states::{
-    BackupOutcome, PruneOutcome, RestoredBlocks, State, StateSummary, back_up, decode_untrusted, has_states,
-    is_busy, list_states, prune, states_directory,
+    BackupOutcome, Destination, HostFiles, Keep, NOT_IN_STORAGE, PruneOutcome, RestoredBlocks, RunOptions,
+    State, StateSummary, back_up, decode_untrusted, has_states, list_states, open_storage, prune,
 };
 pub use warning_store::report_missing_in;

@@ -8,6 +8,7 @@ use anyhow::{Result, bail};
 use bucket::Bucket;
 use config::Config;
 pub use missing_rows::MissingRows;
+pub(crate) use missing_rows::has_missing_rows;
 use missing_rows::{Ranges, publish};
 use model::{Operate, Select, Signal};
 use serde::{Deserialize, Serialize};

@@ -11,18 +11,21 @@ mod forms;
 mod merge;
 mod records;
 mod report;
+mod token_file;
 
 pub use report::{Change, Outcome, ReopenedRequest, Report};
 
-use crate::restored_copy::{makes_copy, mark_restored_copy};
+use crate::restored_copy::{makes_copy, mark_replacement, mark_restored_copy};
 use crate::states::State;
 use anyhow::Result;
 use bucket::Bucket;
 use cluster::format_version::{copy_version, prepare_restore};
+use config::Config;
 use deletes::RequestRestore;
 use documents::DocumentRestore;
 use forms::Step;
 use model::{Signal, Tenant, TenantLimits};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// Times within which running servers apply a document that a command has written, with a margin (`docs/internals/design/tenant-state.md#changes-by-others`).
@@ -40,6 +43,10 @@ pub struct Options {
     pub dry_run: bool,
     /// Whether the caller knows that no server runs on the storage, so that the restore need not wait for any.
     pub is_offline: bool,
+    /// Whether the storage takes the place of the backup's installation, so that its servers alert and continue the backups.
+    pub replaces: bool,
+    /// The configuration of the storage's server on this host, whose token file is restored.
+    pub config: Option<Arc<Config>>,
     /// The limits of the storage's servers. They reject nothing; the report names those that the result exceeds.
     pub limits: Option<TenantLimits>,
 }
@@ -70,6 +77,11 @@ pub async fn restore(
     let is_empty = storage.folders().await?.is_empty();
     let may_have_servers = !options.is_offline && !is_empty;
     let is_copy = makes_copy(state, storage, options.tenant.is_none()).await?;
+    // The token file comes first, because the storage of an interrupted restore does not count as new.
+    let tokens = match &options.config {
+        Some(config) => token_file::restore(state, storage, config, options, is_copy).await,
+        None => Ok(Vec::new()),
+    };
     prepare_format(state, storage, options.dry_run).await?;
     if is_copy && !options.dry_run {
         mark_restored_copy(storage, state.installation()).await?;
@@ -102,10 +114,18 @@ pub async fn restore(
         documents.restore(step, &requests.erasures).await?;
     }
 
+    if options.replaces && !options.dry_run {
+        mark_replacement(storage, state.installation()).await?;
+    }
+
     let mut report = documents.finish().await;
+    match tokens {
+        Ok(changes) => report.changes.extend(changes),
+        Err(error) => report.omissions.push(format!("the token file is left out: {error:#}")),
+    }
     (report.blocks, report.reopened) = (blocks.stats, requests.into_reopened());
     report.notes.extend(blocks.notes);
-    report.notes.extend(report.alerting_note(is_copy));
+    report.notes.extend(report.alerting_note(is_copy, options.replaces));
     report.omissions.extend(blocks.omissions);
     if let Err(error) = storage.finish_announcements().await {
         report.notes.push(format!(

@@ -1,10 +1,14 @@
-//! The mark by which a server knows that its storage is the copy of another installation, whose receivers it must not notify.
+//! The mark by which a server knows that its storage is the copy of another installation, whose receivers it must not notify,
+//! and the mark that says that it has replaced that installation.
 
 use crate::states::State;
 use base::{ErrorKind, Result};
 use bucket::Bucket;
 use cluster::identity::{RESTORED_COPY, stored_id};
 use tenant_state::{Documents, StateKind};
+
+/// Object with the id of the installation that this one replaces. It is never removed by a server, so that each node finds it.
+const REPLACEMENT: &str = "cluster/replaces";
 
 /// Content of the mark.
 pub struct StorageMark {
@@ -14,7 +18,13 @@ pub struct StorageMark {
 
 /// Whether a restore of `state` makes `storage` the copy of another installation, and does not merely add to one that has its own
 /// alerts or data. `is_whole` says that all tenants are restored.
-pub(crate) async fn makes_copy(state: &State, storage: &Bucket, is_whole: bool) -> Result<bool> {
+///
+/// # Errors
+/// Errors of both buckets.
+pub async fn makes_copy(state: &State, storage: &Bucket, is_whole: bool) -> Result<bool> {
+    if replaces(storage, state.installation()).await? {
+        return Ok(false);
+    }
     let folders = storage.folders().await?;
     if folders.is_empty() || read_storage_mark(storage).await?.is_some() {
         return Ok(true);
@@ -36,17 +46,43 @@ async fn has_rules_or_receivers(bucket: &Bucket) -> Result<bool> {
 
 /// Marks `storage` as the copy of the installation `origin`, and tells its running servers.
 pub(crate) async fn mark_restored_copy(storage: &Bucket, origin: Option<&str>) -> Result<()> {
+    storage.delete(REPLACEMENT).await?;
     storage.create(RESTORED_COPY, origin.unwrap_or_default().to_owned().into()).await?;
     storage.announce_change().await;
     Ok(())
 }
 
-/// The mark of `bucket`, if it has one.
+/// Marks `storage` as the replacement of the installation `origin`, and tells its running servers.
+pub(crate) async fn mark_replacement(storage: &Bucket, origin: Option<&str>) -> Result<()> {
+    storage.delete(REPLACEMENT).await?;
+    storage.create(REPLACEMENT, origin.unwrap_or_default().to_owned().into()).await?;
+    storage.announce_change().await;
+    Ok(())
+}
+
+/// Whether `storage` has replaced the installation `origin`.
+pub(crate) async fn replaces(storage: &Bucket, origin: Option<&str>) -> Result<bool> {
+    Ok(read_replacement_mark(storage).await?.is_some_and(|mark| mark.origin.as_deref() == origin))
+}
+
+/// The mark of a copy, if `bucket` has one.
 ///
 /// # Errors
 /// Errors of the bucket, without a wait during an outage.
 pub async fn read_storage_mark(bucket: &Bucket) -> Result<Option<StorageMark>> {
-    match bucket.unless_away(bucket.get(RESTORED_COPY)).await {
+    read_mark(bucket, RESTORED_COPY).await
+}
+
+/// The mark of a replacement, if `bucket` has one. It overrides the mark of a copy.
+///
+/// # Errors
+/// Errors of the bucket, without a wait during an outage.
+pub async fn read_replacement_mark(bucket: &Bucket) -> Result<Option<StorageMark>> {
+    read_mark(bucket, REPLACEMENT).await
+}
+
+async fn read_mark(bucket: &Bucket, name: &str) -> Result<Option<StorageMark>> {
+    match bucket.unless_away(bucket.get(name)).await {
         Ok(bytes) => {
             Ok(Some(StorageMark { origin: String::from_utf8(bytes.into()).ok().filter(|id| !id.is_empty()) }))
         }

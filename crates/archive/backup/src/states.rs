@@ -1,4 +1,4 @@
-//! A backup is a folder with a list of states: the blocks and documents that a storage had at one moment (`docs/internals/design/backup.md`).
+//! A backup is a folder or a bucket with a list of states: the blocks and documents that a storage had at one moment (`docs/internals/design/backup.md`).
 //!
 //! ```text
 //! @states/blocks/…          the blocks of all states
@@ -8,20 +8,25 @@
 //! ```
 //!
 //! Servers read nothing in `@states`, because no tenant has that name. Whatever they do to the bucket beside it, the states stay as they are.
+//! A backup in an object store has only `@states`, and each state has its own copy of the documents.
 
+mod destination;
 mod documents;
+mod draft;
 mod files;
 mod folder;
+mod lease;
 mod messages;
 mod prune;
 mod record;
 mod run;
 mod state;
 
-pub use folder::{has_states, is_busy, states_directory};
-pub use prune::{PruneOutcome, prune};
-pub use record::decode_untrusted;
-pub use run::{BackupOutcome, back_up};
+pub use destination::{Destination, open_storage};
+pub use folder::has_states;
+pub use prune::{Keep, PruneOutcome, prune};
+pub use record::{HostFiles, decode_untrusted};
+pub use run::{BackupOutcome, NOT_IN_STORAGE, RunOptions, back_up};
 pub use state::{RestoredBlocks, State, StateSummary, list_states};
 
 #[cfg(test)]

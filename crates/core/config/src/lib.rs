@@ -14,6 +14,7 @@
 //! | `alerting.rs` | receivers of alerts outside of this server |
 //! | `reports.rs` | dashboards that are sent by mail |
 //! | `integrations.rs` | dashboards and alerts that appear with known metrics |
+//! | `backup.rs` | scheduled backups |
 //! | `export.rs` | the daily export of Parquet files |
 //! | `kafka.rs` | consumers and producers of Kafka |
 //! | `operator.rs` | scrape jobs from the objects of the Prometheus operator |
@@ -42,6 +43,7 @@
 
 pub mod access;
 pub mod alerting;
+pub mod backup;
 pub mod client;
 pub mod cloud;
 pub mod cluster;

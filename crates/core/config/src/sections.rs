@@ -2,6 +2,7 @@
 
 use crate::access::{HiddenFieldsConfig, LbacConfig, RoleBindingConfig};
 use crate::alerting::{AlertingConfig, AlertmanagerConfig};
+use crate::backup::BackupConfig;
 use crate::cluster::{MemberlistConfig, RingConfig};
 use crate::export::DailyExportConfig;
 use crate::integrations::IntegrationsConfig;
@@ -370,6 +371,8 @@ settings! {
         /// Interval at which recorded reads and monthly usage are saved to the bucket, at least `1s`. Other nodes see a read after the next
         /// save, and a crash loses the reads since the last save.
         usage_save_interval: Period = Period(10 * MINUTE_NS),
+        /// Scheduled backups.
+        backup: BackupConfig,
         /// Daily export of all data as Parquet files.
         daily_export: DailyExportConfig,
         /// Sign-in of people.

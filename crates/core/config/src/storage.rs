@@ -21,6 +21,39 @@ settings! {
     }
 }
 
+impl StorageConfig {
+    /// The bucket at `url`, such as `s3://BUCKET/PREFIX`, with the endpoint and the credentials that `self` has for its kind of store.
+    /// `None` if that is no such URL.
+    pub fn at_url(&self, url: &str) -> Option<Self> {
+        let (scheme, rest) = url.split_once("://")?;
+        let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
+        if bucket.is_empty() || bucket.contains([':', '@']) || rest.contains('?') {
+            return None;
+        }
+        let (mut store, bucket) = (Self::default(), bucket.to_owned());
+        prefix.clone_into(&mut store.object_store.storage_prefix);
+        match scheme {
+            "s3" => {
+                store.s3 = S3Config { bucketnames: bucket, ..self.s3.clone() };
+                // Few services besides Amazon's have a host name for each bucket.
+                store.s3.s3forcepathstyle |= ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_ENDPOINT"]
+                    .iter()
+                    .any(|name| std::env::var_os(name).is_some());
+            }
+            "gs" | "gcs" => store.gcs = GcsConfig { bucket_name: bucket, ..self.gcs.clone() },
+            "azure" | "az" => {
+                store.azure = AzureConfig { container_name: bucket, ..self.azure.clone() };
+                if self.azure == AzureConfig::default() {
+                    store.azure.connection_string =
+                        Secret::new(std::env::var("AZURE_STORAGE_CONNECTION_STRING").unwrap_or_default());
+                }
+            }
+            _ => return None,
+        }
+        Some(store)
+    }
+}
+
 settings! {
     /// The bucket from which an installation moves.
     pub struct PreviousStorageConfig {

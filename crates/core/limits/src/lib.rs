@@ -127,8 +127,8 @@ limits! {
         /// Maximum age of a log line. Lines can arrive in any order.
         reject_old_samples_max_age: Period = Period(7 * DAY_NS) => first,
         /// Accept pushes with the header `X-Trefoil-Backfill: true` at any age and rate, as `trefoil load` and `trefoil import`
-        /// send them: `always`, `never`, or `single-tenant`, only while the server has one tenant. Only the server's memory limits these
-        /// pushes.
+        /// send them: `always`, `never`, or `single-tenant`, while the server has one tenant and from tokens with the permission `admin`.
+        /// Only the server's memory limits these pushes.
         backfill: String = "single-tenant".to_owned() => first,
         /// Maximum time that a log line or sample can be in the future.
         creation_grace_period: Period = Period(10 * MINUTE_NS) => first,

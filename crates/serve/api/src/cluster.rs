@@ -47,6 +47,11 @@ pub trait Cluster: Send + Sync {
     /// Passes `request` on to a member with `role`.
     fn forward(&self, role: Role, request: Request) -> BoxFuture<'_, Response>;
 
+    /// Id of the installation, as its storage has it.
+    fn installation(&self) -> BoxFuture<'_, base::Result<Option<String>>> {
+        Box::pin(std::future::ready(Ok(None)))
+    }
+
     /// Whether there are no other nodes, now and later.
     fn is_alone(&self) -> bool {
         false

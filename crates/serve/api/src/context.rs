@@ -243,6 +243,15 @@ impl Context {
         &self.0.stores
     }
 
+    /// Moves the rows that all ingesters have of `tenant`, or of all tenants, into blocks.
+    ///
+    /// # Errors
+    /// The first error of a store, which does not end the flush of the others.
+    pub async fn flush(&self, tenant: Option<&Tenant>) -> base::Result<()> {
+        let flushes = model::Signal::ALL.map(|signal| self.stores()[signal].operate.flush(tenant.cloned()));
+        futures_util::future::join_all(flushes).await.into_iter().collect()
+    }
+
     /// See [`Core::limits`].
     pub fn limits(&self) -> &TenantLimits {
         &self.0.parts.core.limits

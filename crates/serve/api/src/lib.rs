@@ -46,6 +46,7 @@ mod token_watch;
 mod unanswered;
 mod web;
 
+pub use admin::delete::failed_lines::failed_lines_warning;
 pub use admin::usage::update as update_process_metrics;
 pub use authentication::is_open_to_network;
 pub use context::Context;

@@ -70,7 +70,7 @@ async fn receive(
     anonymous::check(context.config(), Permission::Push, Feature::of_push(protocol))?;
     let tenant = tenants.single()?;
     let (parts, body) = request.into_parts();
-    let is_backfill = backfill::is_backfill(context, tenant, &parts.headers);
+    let is_backfill = backfill::is_backfill(context, tenant, &parts).await;
     let mut body = body::read(context, body).await?;
     if protocol.signal() == model::Signal::Line {
         options::reject_unsupported(&parts)?;

@@ -1,6 +1,6 @@
 //! Options of `trefoil backup`.
 
-use super::RunOptions;
+use super::{ConnectionOptions, RunOptions};
 use clap::Args as ClapArgs;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
@@ -8,8 +8,8 @@ use std::path::PathBuf;
 /// `trefoil backup`
 #[derive(Clone, Debug, ClapArgs)]
 pub struct BackupOptions {
-    /// Folder of the backup
-    pub folder: PathBuf,
+    /// Folder of the backup, or a bucket such as s3://BUCKET/PREFIX [default: trefoil.backup.destination]
+    pub destination: Option<PathBuf>,
     /// Copy or list only the data of this tenant
     #[arg(long)]
     pub tenant: Option<String>,
@@ -19,10 +19,13 @@ pub struct BackupOptions {
     /// Remove old states with the data that only they have, and copy nothing
     #[arg(long, requires = "keep", conflicts_with_all = ["list", "tenant"])]
     pub prune: bool,
-    /// Number of the newest states that --prune keeps
-    #[arg(long, value_name = "COUNT", requires = "prune")]
+    /// After the backup, remove all but this many complete states; with --prune, all but this many states
+    #[arg(long, value_name = "COUNT", conflicts_with_all = ["list", "tenant"])]
     pub keep: Option<NonZeroUsize>,
     #[command(flatten)]
     #[allow(missing_docs)]
     pub run: RunOptions,
+    #[command(flatten)]
+    #[allow(missing_docs)]
+    pub connection: ConnectionOptions,
 }

@@ -7,8 +7,11 @@ use std::path::PathBuf;
 /// `trefoil restore`
 #[derive(Clone, Debug, ClapArgs)]
 pub struct RestoreOptions {
-    /// Folder of the backup
-    pub folder: PathBuf,
+    /// Folder of the backup, or a bucket such as s3://BUCKET/PREFIX [default: trefoil.backup.destination]
+    pub backup: Option<PathBuf>,
+    /// This server replaces the original: it evaluates the rules, notifies the receivers and continues the scheduled backups
+    #[arg(long)]
+    pub replace: bool,
     /// Copy only the data of this tenant
     #[arg(long)]
     pub tenant: Option<String>,

@@ -1,114 +1,158 @@
-//! `trefoil backup`: adds the state of the configured storage to a folder, and lists or prunes the states there.
+//! `trefoil backup`: flushes the server, adds the state of the configured storage to a backup, and lists or prunes the states there.
 
+use super::admin::flush_installation;
 use crate::args::BackupOptions;
-use crate::terminal::{ProgressBar, bytes_text, count_text, grouped, print_table, time_text};
-use anyhow::{Context as _, Result, bail};
-use backup::{BackupOutcome, PruneOutcome, StateSummary};
-use base::Clock;
-use base::metrics::Registry;
-use bucket::Bucket;
-use cluster::disk_list::DiskList;
-use cluster::disks::Disk;
+use crate::output::visible;
+use crate::terminal::{Colors, ProgressBar, bytes_text, count_text, grouped, print_table, time_text};
+use anyhow::{Result, bail};
+use backup::{BackupOutcome, Destination, HostFiles, Keep, PruneOutcome, RunOptions, StateSummary};
+use config::Config;
 use model::{Signal, Tenant};
-use std::collections::BTreeSet;
-use std::num::NonZeroUsize;
+use server::Installation;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use store::CopyStats;
 
 /// Runs `trefoil backup`.
 pub async fn backup(options: BackupOptions) -> Result<()> {
-    let (folder, tenant) = (&options.folder, options.tenant.as_deref().map(Tenant::new).transpose()?);
+    let tenant = options.tenant.as_deref().map(Tenant::new).transpose()?;
+    let destination = find_destination(options.destination.as_deref(), || {
+        Installation::find_existing(options.run.source())
+    })?;
     if options.list {
-        return list(folder, tenant.as_ref()).await;
+        return list(&destination, tenant.as_ref()).await;
     }
-    if backup::is_busy(folder) {
-        eprintln!("Waiting for another `trefoil backup` that writes to {}.", folder.display());
+    if destination.is_busy().await {
+        eprintln!("Waiting for another backup that writes to {destination}.");
     }
-    match options.keep.filter(|_| options.prune) {
-        Some(keep) => prune(folder, keep).await,
-        None => add_state(&options, tenant.as_ref()).await,
+    if let Some(keep) = options.keep.filter(|_| options.prune) {
+        return prune(&destination, Keep::States(keep)).await;
+    }
+    let is_complete = add_state(&options, &destination, tenant).await?;
+    match options.keep {
+        Some(keep) if is_complete => prune(&destination, Keep::Complete(keep)).await,
+        Some(_) => bail!("nothing was pruned, because the backup may lack the newest data"),
+        None => Ok(()),
     }
 }
 
-async fn add_state(options: &BackupOptions, tenant: Option<&Tenant>) -> Result<()> {
-    let installation = server::Installation::find(options.run.source())?;
+/// The backup that the command line has `named`, or else that of the configuration. A folder needs no configuration.
+pub(super) fn find_destination(
+    named: Option<&Path>,
+    installation: impl FnOnce() -> Result<Installation>,
+) -> Result<Destination> {
+    let url = named.and_then(Path::to_str).filter(|text| Destination::is_url(text));
+    if let (Some(folder), None) = (named, url) {
+        return Ok(Destination::folder(folder));
+    }
+    let config = installation()?.load()?.config;
+    match url.unwrap_or(&config.trefoil.backup.destination) {
+        "" => bail!(
+            "name the folder or bucket of the backup, or pass a configuration with trefoil.backup.destination in -config.file"
+        ),
+        text => Destination::open(text, &config),
+    }
+}
+
+/// Returns whether the state is complete.
+async fn add_state(
+    options: &BackupOptions,
+    destination: &Destination,
+    tenant: Option<Tenant>,
+) -> Result<bool> {
+    let installation = Installation::find_existing(options.run.source())?;
     let config = installation.load()?.config;
-    let storage = Bucket::open(&config, &Registry::default())?;
-    storage.guard_mount(&config);
-    storage.check_mount().await.context("nothing was copied")?;
-    let outcome = backup::back_up(&storage, &options.folder, tenant, &mut progress_bars()).await?;
-    print_outcome(&outcome, &options.folder);
+    refuse_folder_of_server(destination, &config)?;
+    let storage = backup::open_storage(&config).await?;
+    let flushed = flush_installation(&storage, &options.connection, &config).await;
+    let host_files = host_files(&installation, &config);
+    let run = RunOptions {
+        tenant,
+        flushed_ns: flushed.as_ref().ok().copied(),
+        host_files,
+        must_be_complete: false,
+    };
+    let outcome = backup::back_up(&storage, destination, &run, &mut progress_bars()).await?;
+    print_outcome(&outcome, destination);
     if outcome.blocks.blocks + outcome.blocks.present == 0 && outcome.lost.is_empty() {
-        eprintln!(
-            "The backup has no logs, metrics or traces, because {} has no blocks. If the server has data, run `POST /flush`, and give \
-             this command the same configuration and --data as the server.",
+        warn(&format!(
+            "The backup has no logs, metrics or traces, because {} has no blocks. If the server has data, give this command the same \
+             configuration and --data as the server.",
             storage.address()
-        );
-    }
-    let token_file = config.token_file();
-    if token_file.exists() {
-        eprintln!("The token file {} is not in the backup; copy it yourself.", token_file.display());
-    }
-    if tenant.is_none() {
-        installation.save_product(&config, &backup::states_directory(&options.folder))?;
-    }
-    let disks = DiskList::new(storage, Clock::System);
-    let (lost, others): (Vec<_>, Vec<_>) =
-        disks.read().await?.into_iter().partition(|disk| disks.is_reported_lost(disk));
-    if !others.is_empty() {
-        eprintln!(
-            "The newest data of {} is in the backup only if `POST /flush` succeeded before, and `trefoil cluster status` reports no lost data.",
-            nodes_text(&others)
-        );
-    }
-    let mut problems = Vec::new();
-    if !outcome.lost.is_empty() {
-        problems.push(format!(
-            "the storage lists blocks whose objects are missing or damaged: {}. Keep older backups. Move the objects that still \
-             exist out of the storage, and restore the blocks with `trefoil restore`",
-            store::block_names_text(&outcome.lost)
         ));
     }
-    if !lost.is_empty() {
-        problems.push(format!(
-            "unflushed data is missing with the disk of {}. Start a server with that disk",
-            nodes_text(&lost)
+    if !outcome.is_private {
+        warn(&format!(
+            "Other users can read files in {destination}, because their permissions cannot be changed."
         ));
     }
-    if !problems.is_empty() {
-        bail!(
-            "the backup is incomplete: {}, or accept the loss with `trefoil cluster confirm-loss --all`",
-            problems.join("; ")
-        );
+    outcome.check_nothing_lost()?;
+    match (outcome.complete_until_ns, flushed) {
+        (Some(_), _) => return Ok(true),
+        (None, Ok(_)) => warn(&format!("The backup lacks older data, because {}.", backup::NOT_IN_STORAGE)),
+        (None, Err(error)) => {
+            warn(&format!(
+                "The backup may lack the data of the last hours, because the server was not flushed: {error:#}"
+            ));
+        }
     }
-    Ok(())
+    Ok(false)
 }
 
-/// Names of the nodes that have or had `disks`.
-fn nodes_text(disks: &[Disk]) -> String {
-    let nodes: BTreeSet<&str> = disks.iter().map(|disk| &*disk.node).collect();
-    Vec::from_iter(nodes).join(", ")
+fn warn(text: &str) {
+    eprintln!("{}", Colors::stderr().warning(&visible(text)));
 }
 
-fn print_outcome(outcome: &BackupOutcome, folder: &Path) {
-    let (folder, state) = (folder.display(), outcome.state);
+/// The files of the server, unless it runs on another host.
+fn host_files(installation: &Installation, config: &Config) -> Option<HostFiles> {
+    match installation.host_files(config) {
+        Ok(files) if installation.has_run() || files != HostFiles::default() => return Some(files),
+        Ok(_) if config.trefoil.require_token && !config.is_cluster_node() => warn(&format!(
+            "The token file {} is not on this host, so the backup lacks its latest changes.",
+            config.token_file().display()
+        )),
+        Ok(_) => {}
+        Err(error) => warn(&format!("The backup lacks the latest changes of the token file: {error:#}")),
+    }
+    None
+}
+
+/// The private files of another user would stop the server's own backups.
+fn refuse_folder_of_server(destination: &Destination, config: &Config) -> Result<()> {
+    let states = |destination: &Destination| destination.states_directory()?.canonicalize().ok();
+    let scheduled = Some(&config.trefoil.backup.destination).filter(|path| !path.is_empty());
+    let scheduled = scheduled.and_then(|path| states(&Destination::folder(path.as_ref())));
+    let owner =
+        states(destination).filter(|own| Some(own) == scheduled.as_ref()).and_then(|own| own.metadata().ok());
+    match owner.map(|owner| owner.uid()).filter(|owner| *owner != rustix::process::geteuid().as_raw()) {
+        Some(owner) => bail!(
+            "the server makes its backups in {destination} as user {owner}, and could not use the files of another user; run the command \
+             as that user, or name another folder"
+        ),
+        None => Ok(()),
+    }
+}
+
+fn print_outcome(outcome: &BackupOutcome, destination: &Destination) {
+    let state = outcome.state;
     if let Some(found) = outcome.found_state {
-        println!("kept what an earlier release or a server had written into {folder} as state {found}");
+        println!("kept what an earlier release or a server had written into {destination} as state {found}");
     }
-    println!("{} to {folder}", summary(outcome.blocks, outcome.documents));
-    if outcome.is_new {
-        println!("recorded state {state}");
-    } else {
-        println!("nothing has changed since state {state}");
+    println!("{} to {destination}", summary(outcome.blocks, outcome.documents));
+    match outcome.complete_until_ns {
+        Some(until_ns) => println!("recorded state {state}, which is complete up to {}", time_text(until_ns)),
+        None if outcome.is_new => println!("recorded state {state}"),
+        None => println!("nothing has changed since state {state}"),
     }
 }
 
-async fn list(folder: &Path, tenant: Option<&Tenant>) -> Result<()> {
+async fn list(destination: &Destination, tenant: Option<&Tenant>) -> Result<()> {
     let row = |state: StateSummary| {
-        let mut status = match state.lost_blocks {
-            0 if state.blocks == 0 => "empty: no logs, metrics or traces".to_owned(),
-            0 => "complete".to_owned(),
-            lost => format!("incomplete: lacks {}", count_text(lost, "block")),
+        let mut status = match (state.lost_blocks, state.complete_until_ns) {
+            (0, _) if state.blocks == 0 => "empty: no logs, metrics or traces".to_owned(),
+            (0, Some(until_ns)) => format!("complete up to {}", time_text(until_ns)),
+            (0, None) => "may lack unflushed data".to_owned(),
+            (lost, _) => format!("incomplete: lacks {}", count_text(lost, "block")),
         };
         if state.may_count_twice {
             status.push_str(", may count aggregated or sampled data twice");
@@ -117,16 +161,16 @@ async fn list(folder: &Path, tenant: Option<&Tenant>) -> Result<()> {
         let (blocks, size) = (grouped(state.blocks), bytes_text(state.bytes));
         vec![state.id.to_string(), time_text(state.created_ns), tenant, blocks, size, status]
     };
-    let rows = backup::list_states(folder, tenant).await?.into_iter().map(row).collect();
+    let rows = backup::list_states(destination, tenant).await?.into_iter().map(row).collect();
     print_table(&["state", "time", "tenant", "blocks", "size", "status"], rows);
     Ok(())
 }
 
-async fn prune(folder: &Path, keep: NonZeroUsize) -> Result<()> {
+async fn prune(destination: &Destination, keep: Keep) -> Result<()> {
     let PruneOutcome { states, kept_complete, kept_in_use, blocks, bytes } =
-        backup::prune(folder, keep).await?;
+        backup::prune(destination, keep).await?;
     let (states, blocks) = (count_text(states.len() as u64, "state"), count_text(blocks, "block"));
-    println!("removed {states} and {blocks} ({}) from {}", bytes_text(bytes), folder.display());
+    println!("removed {states} and {blocks} ({}) from {destination}", bytes_text(bytes));
     if let Some(id) = kept_complete {
         println!("kept state {id}, because the newer ones are incomplete");
     }

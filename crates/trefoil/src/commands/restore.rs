@@ -3,10 +3,11 @@
 mod owner;
 
 use crate::args::RestoreOptions;
+use crate::terminal::prompt::{can_ask, confirm};
 use crate::terminal::{Colors, ProgressBar, bytes_text, count_text};
 use anyhow::{Result, bail};
 use backup::State;
-use backup::restore::{Options, Outcome, Progress, ReopenedRequest, Report};
+use backup::restore::{Change, Options, Outcome, Progress, ReopenedRequest, Report};
 use base::Clock;
 use base::metrics::Registry;
 use bucket::Bucket;
@@ -16,27 +17,30 @@ use owner::Handover;
 use server::{Installation, RuntimeLimits};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
+use std::sync::Arc;
 use store::CopyStats;
 
-/// Restores blocks and records from a folder to the configured storage.
+/// Restores blocks and records from a backup to the configured storage.
 pub async fn restore(arguments: RestoreOptions) -> Result<()> {
     // A command cannot check the clock of its host, so it lets nothing expire.
     Clock::System.set_confirmed(None);
     let tenant = arguments.tenant.as_deref().map(Tenant::new).transpose()?;
-    let state = State::open(&arguments.folder, arguments.state.as_deref(), tenant.as_ref()).await?;
+    let backup = super::backup::find_destination(arguments.backup.as_deref(), || {
+        Installation::find(arguments.run.source())
+    })?;
+    let state = State::open(&backup, arguments.state.as_deref(), tenant.as_ref()).await?;
     let mut installation = Installation::find(arguments.run.source())?;
-    let has_saved_product =
-        tenant.is_none() && installation.adopt_product(&backup::states_directory(&arguments.folder))?;
-    let config = installation.load()?.config;
+    let has_saved_product = tenant.is_none() && installation.adopt_product(state.host_files())?;
+    let config = Arc::new(installation.load()?.config);
     let data_directory = Path::new(&config.common.path_prefix);
-    let mut written = vec![config.block_directory(), config.cache_directory()];
+    let mut written = vec![config.block_directory(), config.cache_directory(), config.token_file()];
     written.extend(has_saved_product.then(|| Installation::record_path(data_directory)));
     // A dry run only creates missing directories.
     written.retain(|path| !arguments.dry_run || !path.exists());
     let handovers: Vec<_> = written.iter().filter_map(|path| Handover::prepare(path)).collect();
     if has_saved_product {
         if !arguments.dry_run {
-            installation.save_product(&config, data_directory)?;
+            installation.save_product(&config)?;
         }
         println!(
             "the configuration file is read as in the backup; servers with another data directory than {} need -config.from={}",
@@ -53,7 +57,17 @@ pub async fn restore(arguments: RestoreOptions) -> Result<()> {
     // The limits only add notes, and a new host may still lack the file with the overrides.
     let limits = RuntimeLimits::open(&config).ok().map(|limits| limits.by_tenant());
     let (overwrite, dry_run) = (arguments.overwrite, arguments.dry_run);
-    let options = Options { tenant, overwrite, dry_run, is_offline: false, limits };
+    let replaces =
+        arguments.replace || !dry_run && ask_if_replacement(&state, &storage, tenant.is_none()).await?;
+    let options = Options {
+        tenant,
+        overwrite,
+        dry_run,
+        is_offline: false,
+        replaces,
+        config: Some(config.clone()),
+        limits,
+    };
     let report = backup::restore::restore(&state, &storage, &options, &mut show_progress()).await;
     // A restore that fails may have written files, too.
     let handed_over = handovers.iter().try_for_each(Handover::apply);
@@ -67,8 +81,24 @@ pub async fn restore(arguments: RestoreOptions) -> Result<()> {
     for note in &report.notes {
         println!("{note}");
     }
+    let is_added_token = |change: &Change| change.noun == "token" && change.outcome == Outcome::Added;
+    if !config.trefoil.require_token && report.changes.iter().any(is_added_token) {
+        let warning =
+            "The backup has tokens, but this server does not require any: set trefoil.require_token to true.";
+        eprintln!("{}", Colors::stderr().warning(warning));
+    }
     print_requests(&report.reopened, dry_run, &config.compactor.delete_request_cancel_period.to_string());
     check_complete(&report, dry_run).and(handed_over)
+}
+
+/// Asks the person at the terminal, if there is one, what a restore is for that makes the copy of another installation.
+async fn ask_if_replacement(state: &State, storage: &Bucket, is_whole: bool) -> Result<bool> {
+    if !can_ask() || !backup::restored_copy::makes_copy(state, storage, is_whole).await? {
+        return Ok(false);
+    }
+    confirm(
+        "Does this server replace the original, so that it notifies the receivers of alerts? Answer no for a test.",
+    )
 }
 
 /// Takes the place of the server in a storage to which only one process may write.
@@ -155,7 +185,7 @@ fn print_requests(requests: &[ReopenedRequest], dry_run: bool, cancel_period: &s
     let (Some(ReopenedRequest { tenant, id, .. }), false) = (requests.first(), dry_run) else { return };
     println!(
         "The data of such a request is hidden, and is deleted in {cancel_period}. To keep it, cancel the request:\n  \
-         curl -X DELETE -H 'X-Scope-OrgID: {tenant}' 'http://localhost:3100/trefoil/api/v1/deletes?request_id={id}'"
+         trefoil delete cancel {id} --org-id {tenant}"
     );
 }
 

@@ -17,6 +17,17 @@ pub fn clear_progress() {
     }
 }
 
+/// Shows `title` with the elapsed time until `work` ends, for a request whose progress only the server knows.
+pub async fn while_waiting<T>(title: &str, work: impl Future<Output = T>) -> T {
+    let (mut bar, mut work) = (ProgressBar::new(title, 0, false), std::pin::pin!(work));
+    loop {
+        match tokio::time::timeout(Duration::from_secs(1), &mut work).await {
+            Ok(result) => return result,
+            Err(_) => bar.set(0, &format!("{} s", bar.started.elapsed().as_secs())),
+        }
+    }
+}
+
 /// Progress towards a known total, in any unit.
 #[derive(Debug)]
 pub struct ProgressBar {

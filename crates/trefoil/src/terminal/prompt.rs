@@ -19,6 +19,11 @@ pub fn ask(question: &str, default: &str) -> Result<String> {
     Ok(Some(read_line()?).filter(|answer| !answer.is_empty()).unwrap_or_else(|| default.to_owned()))
 }
 
+/// Asks a question whose answer is no unless the person types yes.
+pub fn confirm(question: &str) -> Result<bool> {
+    Ok(["y", "yes"].contains(&ask(&format!("{question} (yes or no)"), "no")?.to_lowercase().as_str()))
+}
+
 /// Asks for a secret, which the terminal does not show. Without a terminal, reads one line of standard input.
 pub fn ask_secret(question: &str) -> Result<String> {
     let Ok(shown) = tcgetattr(stdin()) else { return read_line() };

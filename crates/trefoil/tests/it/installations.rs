@@ -178,7 +178,7 @@ async fn a_restored_server_and_the_command_that_check_prints_keep_the_defaults()
         server.start().await;
         server.flush().await;
         server.terminate().await;
-        command(&["backup", "copy", &file]);
+        command(&["backup", "copy", &file, "--addr", &server.url()]);
         fs::remove_dir_all(server.data()).unwrap();
         command(&["restore", "copy", &file]);
         assert_eq!((run_once(&mut server).await, defaults(&server)), (1, before), "{name}");

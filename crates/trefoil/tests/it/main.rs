@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod access_guards;
+mod admin_commands;
 mod agent_data_directory;
 mod agent_group;
 mod agent_guards;
@@ -20,6 +21,7 @@ mod alertmanager_objects;
 mod alerts;
 mod aliases;
 mod amazon;
+mod backups;
 mod bucket_moves;
 mod chaos;
 mod clients;

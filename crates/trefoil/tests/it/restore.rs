@@ -131,7 +131,7 @@ async fn a_removed_tenant_returns_beside_its_newer_objects() {
     let id = removal["request_id"].as_str().unwrap();
     assert!(command(node, folder, &["backup"]).await.0);
     let (is_complete, text) = command(&Server::with_defaults(), folder, &["restore"]).await;
-    assert!(is_complete && text.contains(&format!("deletes?request_id={id}")), "{text}");
+    assert!(is_complete && text.contains(&format!("trefoil delete cancel {id}")), "{text}");
     assert!(text.contains("a new server on this copy notifies nobody"), "{text}");
 
     caller.text(&Call::new(Method::DELETE, "/trefoil/api/v1/deletes").with("request_id", id)).await;

@@ -232,6 +232,10 @@ impl Cluster for HttpCluster {
         }
     }
 
+    fn installation(&self) -> BoxFuture<'_, base::Result<Option<String>>> {
+        Box::pin(self.bucket.unless_away(cluster::identity::stored_id(&self.bucket)))
+    }
+
     fn is_alone(&self) -> bool {
         self.network.is_none()
     }

@@ -1,10 +1,12 @@
-//! Carries the product of a configuration file through a backup, if the file alone would suggest another one.
+//! The files of a host that a backup carries: the token file, and the product of the configuration file if the file alone would suggest
+//! another one.
 
 use super::directory::Directory;
-use super::last_run::{self, DirectoryUse};
+use super::last_run::{self, DirectoryUse, LastRun};
 use super::retention::DefaultRetention;
 use super::{Basis, Installation, choose_product};
 use anyhow::{Context as _, Result, bail};
+use backup::HostFiles;
 use config::Config;
 use migrate::Product;
 use std::path::{Path, PathBuf};
@@ -20,7 +22,7 @@ impl Installation {
             .source
             .read_file()
             .and_then(|keys| choose_product(&self.source, Product::of(&keys), &keys, None));
-        self.basis == Basis::LastRun && anew.is_ok_and(|(product, _)| product != self.product)
+        self.basis != Basis::CommandLine && anew.is_ok_and(|(product, _)| product != self.product)
     }
 
     /// The file of the record in `directory`.
@@ -28,49 +30,60 @@ impl Installation {
         directory.join(last_run::FILE)
     }
 
-    /// Records the product in `directory` if a new data directory would get another one, and removes an outdated record.
+    /// Whether a server has run in the data directory. If not, a command may be on another host than the server.
+    pub fn has_run(&self) -> bool {
+        !has_never_run(&self.directory)
+    }
+
+    /// Reads the files that a server on a new host needs. Blocks on the disk.
+    ///
+    /// # Errors
+    /// The token file cannot be read.
+    pub fn host_files(&self, config: &Config) -> Result<HostFiles> {
+        let path = config.token_file();
+        let tokens = match base::text_file::read(&path) {
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => None,
+            text => Some(text.with_context(|| format!("cannot read the token file {}", path.display()))?),
+        };
+        let needs_record = self.needs_record_for_product() || self.replaces_prometheus;
+        Ok(HostFiles { tokens, last_run: needs_record.then(|| self.last_run(config).to_text()).transpose()? })
+    }
+
+    /// Records the product that [`Installation::adopt_product`] has taken in the data directory.
     ///
     /// # Errors
     /// The directory cannot be written.
-    pub fn save_product(&self, config: &Config, directory: &Path) -> Result<()> {
-        let path = Self::record_path(directory);
-        let failure = || format!("cannot change {}", path.display());
-        if self.needs_record_for_product() || self.replaces_prometheus {
-            base::file::create_directory(directory).with_context(failure)?;
-            self.last_run(config).write(directory)?;
-        } else if !has_never_run(&self.directory) && path.exists() {
-            std::fs::remove_file(&path).with_context(failure)?;
-        }
-        Ok(())
+    pub fn save_product(&self, config: &Config) -> Result<()> {
+        let directory = Path::new(&config.common.path_prefix);
+        base::file::create_directory(directory)
+            .with_context(|| format!("cannot create {}", directory.display()))?;
+        Ok(self.last_run(config).write(directory)?)
     }
 
-    /// Takes the product that [`Installation::save_product`] has recorded in `saved`, unless the command line or an earlier run
-    /// decides it. Returns whether the new data directory needs a record.
+    /// Takes the product that the `saved` files of a backup record, unless the command line or an earlier run decides it. Returns whether
+    /// the new data directory needs a record.
     ///
     /// # Errors
     /// A damaged record, and one for a file of another name, which may or may not be the same file.
-    pub fn adopt_product(&mut self, saved: &Path) -> Result<bool> {
-        let is_new = has_never_run(&self.directory);
-        let has_changed = self.adopt_other_product(saved)?;
-        if is_new {
-            let has_replaced =
-                DirectoryUse::of(saved).last_run().is_some_and(|last| last.replaces_prometheus);
-            self.replaces_prometheus = has_replaced && self.product == Product::Prometheus;
+    pub fn adopt_product(&mut self, saved: &HostFiles) -> Result<bool> {
+        if self.has_run() {
+            return Ok(false);
         }
-        Ok(has_changed || (is_new && self.replaces_prometheus))
+        let last = match saved.last_run.as_deref().map(LastRun::from_text).transpose() {
+            Ok(last) => last,
+            Err(_) if self.basis == Basis::CommandLine => None,
+            Err(damage) => bail!("{damage}; name the product of the configuration file with -config.from"),
+        };
+        let has_replaced = last.as_ref().is_some_and(|last| last.replaces_prometheus);
+        let other = last.filter(|last| self.basis != Basis::CommandLine && last.product != self.product);
+        if let Some(last) = &other {
+            self.adopt_other_product(last)?;
+        }
+        self.replaces_prometheus = has_replaced && self.product == Product::Prometheus;
+        Ok(other.is_some() || self.replaces_prometheus)
     }
 
-    fn adopt_other_product(&mut self, saved: &Path) -> Result<bool> {
-        if self.basis == Basis::CommandLine || !has_never_run(&self.directory) {
-            return Ok(false);
-        }
-        let usage = DirectoryUse::of(saved);
-        if let DirectoryUse::Unrecorded { damage: Some(damage), .. } = &usage {
-            bail!("{damage}; name the product of the configuration file with -config.from");
-        }
-        let Some(last) = usage.last_run().filter(|last| last.product != self.product) else {
-            return Ok(false);
-        };
+    fn adopt_other_product(&mut self, last: &LastRun) -> Result<()> {
         let (product, file) = (last.product, Path::new(last.config_file.as_deref().unwrap_or_default()));
         let directory = Directory::at(self.source.data_directory(product, &self.source.read_file()?));
         if file.file_name() != self.source.config_file.as_deref().and_then(Path::file_name)
@@ -85,9 +98,10 @@ impl Installation {
                 self.product.name()
             );
         }
+        let usage = DirectoryUse::Recorded { last_run: last.clone(), started: None };
         self.default_retention = DefaultRetention::of(&self.source, product, &usage);
         (self.product, self.basis, self.directory) = (product, Basis::LastRun, directory);
-        Ok(true)
+        Ok(())
     }
 }
 

@@ -50,6 +50,16 @@ impl LastRun {
         self.config_file == absolute_file(source)
     }
 
+    /// The content of the file.
+    pub fn to_text(&self) -> Result<String> {
+        Ok(String::from_utf8_lossy(&checked_json::encode(MAGIC, self)?).into_owned())
+    }
+
+    /// Reads the content of the file that a backup has.
+    pub fn from_text(text: &str) -> Result<Self> {
+        checked_json::decode(MAGIC, "the record of the last run in the backup", text.as_bytes())
+    }
+
     pub fn write(&self, directory: &Path) -> Result<()> {
         base::replace_file(&directory.join(FILE), &checked_json::encode(MAGIC, self)?)
     }

@@ -52,6 +52,23 @@ pub async fn publish(bucket: &Bucket, node: &str, ranges: &Ranges) -> Result<()>
     documents.update(&name, |_| Ok(Edit::Replace(content.clone(), ()))).await
 }
 
+/// Whether a node has rows on its disk that it has yet to copy to `bucket`.
+///
+/// # Errors
+/// Errors of the bucket.
+pub async fn has_missing_rows(bucket: &Bucket) -> Result<bool> {
+    let documents = Documents::open(bucket, StateKind::OlderBlocks);
+    for name in documents.versions("").await?.into_keys() {
+        let is_done = |content: &[u8]| {
+            serde_json::from_slice::<Ranges>(content).is_ok_and(|ranges| ranges.0.is_empty())
+        };
+        if documents.read(&name).await?.is_some_and(|document| !is_done(&document.content)) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 /// Without a cluster, a node may have a name that cannot be the name of an object.
 fn document_name(node: &str) -> String {
     node.replace(['/', '#'], "-")

@@ -31,10 +31,14 @@ impl Report {
     }
 
     /// The warning for a restore that makes a copy, or adds receivers or rules. Rules also notify the receivers of the configuration file.
-    pub(super) fn alerting_note(&self, is_copy: bool) -> Option<String> {
+    pub(super) fn alerting_note(&self, is_copy: bool, replaces: bool) -> Option<String> {
+        if replaces {
+            let note = "servers on this storage replace the original: they evaluate its rules and notify its receivers";
+            return Some(note.to_owned());
+        }
         if is_copy {
-            let note = "a new server on this copy notifies nobody; start it once with -trefoil.alerting_enabled=true if it replaces the \
-                        original, or with -trefoil.alerting_enabled=false for a test";
+            let note = "a new server on this copy notifies nobody; repeat the restore with --replace if it replaces the original, or \
+                        start it with -trefoil.alerting_enabled=false for a test";
             return Some(note.to_owned());
         }
         let nouns = [ALERTMANAGER_CONFIG, LOKI_RULE_GROUP, PROMETHEUS_RULE_GROUP];

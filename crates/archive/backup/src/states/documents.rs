@@ -5,6 +5,7 @@ use crate::document_copies;
 use anyhow::Result;
 use bucket::Bucket;
 use cluster::format_version::copy_version;
+use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use model::Tenant;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -14,6 +15,9 @@ use tenant_state::{Documents, StateKind};
 
 /// The folder of the format version. A state has it beside its documents.
 const FORMAT_FOLDER: &str = "cluster/format";
+
+/// Objects that are copied or deleted at a time. Each is in memory as a whole.
+const OBJECTS_AT_ONCE: usize = 4;
 
 /// The kinds with documents that a backup has, one for each folder.
 fn kinds() -> BTreeMap<&'static str, StateKind> {
@@ -44,13 +48,9 @@ pub async fn objects(bucket: &Bucket) -> Result<Vec<String>> {
     Ok(names)
 }
 
-/// Gives the bucket `state` in the folder `path` the documents that `storage` has of `tenant`, or of all tenants. Returns the number of
+/// Gives the bucket `state` the documents that `storage` has of `tenant`, or of all tenants. Returns the number of
 /// those that have changed.
-pub async fn update(
-    storage: &Bucket,
-    (state, path): (&Bucket, &Path),
-    tenant: Option<&Tenant>,
-) -> Result<u64> {
+pub async fn update(storage: &Bucket, state: &Bucket, tenant: Option<&Tenant>) -> Result<u64> {
     let copied = document_copies::backup(storage, state, tenant).await?.copied;
     copy_version(storage, state, false).await?;
     let mut outdated = Vec::new();
@@ -73,9 +73,27 @@ pub async fn update(
             }
         }
     }
-    let path = path.to_owned();
-    task::run_blocking(move || files::remove(&path, &outdated)).await?;
-    Ok(copied)
+    remove(state, outdated).await.map(|()| copied)
+}
+
+/// Deletes the objects `names`. In a directory, it also removes the folders that become empty.
+pub async fn remove(bucket: &Bucket, names: Vec<String>) -> Result<()> {
+    if let Some(path) = bucket.local_directory().map(Path::to_owned) {
+        return task::run_blocking(move || files::remove(&path, &names)).await;
+    }
+    for_each(names, |name| async move { bucket.delete(&name).await }).await
+}
+
+/// Copies the objects `names`.
+pub async fn copy(from: &Bucket, to: &Bucket, names: Vec<String>) -> Result<()> {
+    for_each(names, |name| async move { to.put(&name, from.get(&name).await?).await }).await
+}
+
+async fn for_each<F: Future<Output = base::Result<()>>>(
+    names: Vec<String>,
+    work: impl FnMut(String) -> F,
+) -> Result<()> {
+    Ok(stream::iter(names).map(work).buffer_unordered(OBJECTS_AT_ONCE).try_collect::<()>().await?)
 }
 
 /// Gives the bucket `to` exactly the documents of the bucket `from`. Both are in the folders beside them.

@@ -1,18 +1,19 @@
-//! The places in the folder of a backup, its locks, and the choice of a state.
+//! The places in the folder of a backup, and its locks.
 
-use super::files::unless_absent;
+use super::files::{self, unless_absent};
 use super::record::Record;
 use anyhow::{Context as _, Result};
 use base::Clock;
 use bucket::Bucket;
-use model::{Signal, Tenant};
+use model::Signal;
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use store::block::BlockMeta;
 
-const STATES: &str = "@states";
+pub const STATES: &str = "@states";
 const LOCK: &str = "lock";
+pub const BLOCKS: &str = "blocks";
 pub const RECORD: &str = "record";
 pub const DOCUMENTS: &str = "documents";
 
@@ -32,18 +33,7 @@ pub struct Folder {
 
 /// Whether `folder` is a backup with states.
 pub fn has_states(folder: &Path) -> bool {
-    states_directory(folder).is_dir()
-}
-
-/// The part of the backup in `folder` that servers do not read.
-pub fn states_directory(folder: &Path) -> PathBuf {
-    folder.join(STATES)
-}
-
-/// Whether another process is writing to the backup in `folder`, so that a run has to wait.
-pub fn is_busy(folder: &Path) -> bool {
-    let lock = File::open(folder.join(STATES).join(LOCK));
-    lock.is_ok_and(|lock| matches!(lock.try_lock_shared(), Err(TryLockError::WouldBlock)))
+    folder.join(STATES).is_dir()
 }
 
 impl Folder {
@@ -55,9 +45,25 @@ impl Folder {
         Self { clock: Some(clock.clone()), ..self }
     }
 
+    /// The part of the backup that servers do not read.
+    pub fn states(&self) -> PathBuf {
+        self.path.join(STATES)
+    }
+
+    /// The file in which earlier releases record the last run of the server.
+    pub fn last_run_file(&self) -> PathBuf {
+        self.states().join("last-run")
+    }
+
+    /// Whether another process is writing to the backup, so that a run has to wait.
+    pub fn is_busy(&self) -> bool {
+        let lock = File::open(self.states().join(LOCK));
+        lock.is_ok_and(|lock| matches!(lock.try_lock_shared(), Err(TryLockError::WouldBlock)))
+    }
+
     /// The folder of the blocks of all states.
     pub fn blocks(&self) -> PathBuf {
-        self.path.join(STATES).join("blocks")
+        self.path.join(STATES).join(BLOCKS)
     }
 
     pub fn state(&self, id: StateId) -> PathBuf {
@@ -86,7 +92,13 @@ impl Folder {
     pub async fn lock(&self) -> Result<File> {
         let path = self.path.join(STATES).join(LOCK);
         let failure = || format!("cannot lock {}", path.display());
-        base::file::create_directory(&self.path.join(STATES)).with_context(failure)?;
+        let is_new = fs::read_dir(&self.path).map_or(true, |mut entries| entries.next().is_none());
+        base::file::create_directory(&self.states()).with_context(failure)?;
+        // Nobody else can reach the files of a run before they get their own permissions.
+        files::make_private(&self.states());
+        if is_new {
+            files::make_private(&self.path);
+        }
         let file = File::options().create(true).append(true).open(&path).with_context(failure)?;
         loop {
             match file.try_lock() {
@@ -123,34 +135,6 @@ impl Folder {
             Ok(Record::decode(&format!("the state {}", state.display()), &bytes)?)
         })
         .await
-    }
-
-    /// The newest state that passes `test`.
-    async fn find(&self, test: impl Fn(&Record) -> bool) -> Result<Option<(StateId, Record)>> {
-        for id in self.ids()?.into_iter().rev() {
-            let record = self.read(id).await?;
-            if test(&record) {
-                return Ok(Some((id, record)));
-            }
-        }
-        Ok(None)
-    }
-
-    /// Returns the newest state that is a copy of a storage or, without one, the newest state that was made from content found in
-    /// the folder.
-    pub async fn newest(&self) -> Result<Option<(StateId, Record)>> {
-        match self.find(|record| !record.is_found).await? {
-            Some(copy) => Ok(Some(copy)),
-            None => self.find(|_| true).await,
-        }
-    }
-
-    /// The state that a restore takes unless it is told another: the newest that has all blocks of `tenant`, if any has.
-    pub async fn default_state(&self, tenant: Option<&Tenant>) -> Result<Option<(StateId, Record)>> {
-        match self.find(|record| !record.is_found && record.is_complete(tenant)).await? {
-            Some(complete) => Ok(Some(complete)),
-            None => self.newest().await,
-        }
     }
 
     /// The blocks that the catalogues in the folder itself list.

@@ -1,13 +1,14 @@
 //! The messages of backups and restores.
 
+use super::Destination;
 use super::folder::StateId;
 use model::{Signal, Tenant};
 use std::path::Path;
 use store::block::BlockMeta;
 use store::{Conflict, StoredForm, block_names_text};
 
-pub fn no_states(folder: &Path) -> String {
-    format!("{} has no states; the next `trefoil backup` into it records one", folder.display())
+pub fn no_states(destination: &Destination) -> String {
+    format!("{destination} has no states; the next `trefoil backup` into it records one")
 }
 
 pub fn no_blocks(place: &str, tenant: &Tenant) -> String {

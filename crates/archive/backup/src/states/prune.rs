@@ -1,14 +1,24 @@
 //! Removes old states, and the blocks that only they have.
 
-use super::files;
+use super::destination::{Destination, Place};
 use super::folder::{Folder, RECORD, StateId};
-use super::messages;
+use super::{documents, files, messages};
 use anyhow::{Context as _, Result, bail};
+use model::BoxFuture;
 use std::collections::HashSet;
 use std::fs::{File, TryLockError};
 use std::num::NonZeroUsize;
-use std::path::Path;
 use std::time::Duration;
+
+/// The states that a prune keeps.
+#[derive(Clone, Copy, Debug)]
+pub enum Keep {
+    /// This many of the newest.
+    States(NonZeroUsize),
+    /// This many of the newest that are complete for all tenants, and those after the oldest of them. So failing runs do not push the
+    /// good states out.
+    Complete(NonZeroUsize),
+}
 
 /// Result of [`prune`].
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -24,32 +34,60 @@ pub struct PruneOutcome {
     pub bytes: u64,
 }
 
-/// Removes all states of the backup in `folder` but the newest `keep`. Waits for runs into this folder.
+/// Removes the old states of the backup at `destination`. Waits for runs into it.
 ///
 /// # Errors
-/// A folder without states, a damaged record, and errors of the disk. The next call deletes the remaining blocks.
-pub async fn prune(folder: &Path, keep: NonZeroUsize) -> Result<PruneOutcome> {
-    let folder = Folder::new(folder);
-    if folder.ids()?.is_empty() {
-        bail!(messages::no_states(&folder.path));
-    }
-    let _lock = folder.lock().await?;
+/// A destination without states, a damaged record, and errors of the disk or bucket. The next call deletes the remaining blocks.
+pub fn prune(destination: &Destination, keep: Keep) -> BoxFuture<'_, Result<PruneOutcome>> {
+    Box::pin(async move {
+        if destination.ids().await?.is_empty() {
+            bail!(messages::no_states(destination));
+        }
+        destination.locked(Box::pin(remove_old_states(destination, keep))).await
+    })
+}
+
+async fn remove_old_states(destination: &Destination, keep: Keep) -> Result<PruneOutcome> {
     // The next run continues the newest state, which also knows all delete requests.
-    let newest = folder.newest().await?.map(|(id, _)| id);
-    let default = folder.default_state(None).await?.map(|(id, _)| id);
-    let (ids, mut pruned) = (folder.ids()?, PruneOutcome::default());
-    for id in ids[..ids.len().saturating_sub(keep.get())].iter().copied().filter(|id| Some(*id) != newest) {
-        let owned = folder.clone();
+    let newest = destination.newest().await?.map(|(id, _)| id);
+    let default = destination.default_state(None).await?.map(|(id, _)| id);
+    let mut pruned = PruneOutcome::default();
+    for id in old_states(destination, keep).await? {
+        if Some(id) == newest {
+            continue;
+        }
         if Some(id) == default {
             pruned.kept_complete = default;
-        } else if task::run_blocking(move || remove_unless_held(&owned, id)).await? {
+        } else if remove_state(destination, id).await? {
             pruned.states.push(id);
         } else {
             pruned.kept_in_use.push(id);
         }
     }
-    (pruned.blocks, pruned.bytes) = delete_unused_blocks(&folder).await?;
+    (pruned.blocks, pruned.bytes) = delete_unused_blocks(destination).await?;
     Ok(pruned)
+}
+
+async fn old_states(destination: &Destination, keep: Keep) -> Result<Vec<StateId>> {
+    let (mut ids, Keep::States(count) | Keep::Complete(count)) = (destination.ids().await?, keep);
+    let mut kept = 0;
+    while kept < count.get()
+        && let Some(id) = ids.pop()
+    {
+        kept += match keep {
+            Keep::States(_) => 1,
+            Keep::Complete(_) => usize::from(destination.read(id).await?.complete_until_ns(None).is_some()),
+        };
+    }
+    Ok(ids)
+}
+
+/// Returns false if the state is in use.
+async fn remove_state(destination: &Destination, id: StateId) -> Result<bool> {
+    match destination.place.clone() {
+        Place::Folder(folder) => task::run_blocking(move || remove_unless_held(&folder, id)).await,
+        Place::Bucket(bucket) => bucket.remove(id).await.map(|()| true),
+    }
 }
 
 /// Returns false if a restore [holds](Folder::hold) the state.
@@ -70,20 +108,21 @@ fn remove_unless_held(folder: &Folder, id: StateId) -> Result<bool> {
 }
 
 /// Deletes the blocks that no state has, and what interrupted runs have left. Returns the number of the blocks, and their bytes.
-async fn delete_unused_blocks(folder: &Folder) -> Result<(u64, u64)> {
+async fn delete_unused_blocks(destination: &Destination) -> Result<(u64, u64)> {
     let mut used = HashSet::new();
-    for id in folder.ids()? {
-        used.extend(folder.read(id).await?.blocks.into_iter().map(|meta| meta.name));
+    for id in destination.ids().await? {
+        used.extend(destination.read(id).await?.blocks.into_iter().map(|meta| meta.name));
     }
-    let bucket = folder.bucket(&folder.blocks())?;
+    match destination.place.clone() {
+        Place::Folder(folder) => {
+            task::run_blocking(move || files::remove_folder(&folder.unfinished())).await?
+        }
+        Place::Bucket(bucket) => bucket.clean().await.map(drop)?,
+    }
+    let bucket = destination.blocks()?;
     bucket.remove_temporary_files(Duration::ZERO).await?;
     let mut unused = bucket.list("").await?;
     unused.retain(|object| !used.contains(&object.name));
     let freed = (unused.len() as u64, unused.iter().map(|object| object.bytes).sum());
-    let (folder, names) = (folder.clone(), Vec::from_iter(unused.into_iter().map(|object| object.name)));
-    task::run_blocking(move || {
-        files::remove_folder(&folder.unfinished())?;
-        files::remove(&folder.blocks(), &names).map(|()| freed)
-    })
-    .await
+    documents::remove(&bucket, unused.into_iter().map(|object| object.name).collect()).await.map(|()| freed)
 }

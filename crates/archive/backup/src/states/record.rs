@@ -17,6 +17,12 @@ pub struct Record {
     /// Id of the installation that the run has copied. Earlier releases do not record it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub installation: Option<String>,
+    /// Time before which all acknowledged rows of the copied tenants were in the blocks that the storage listed. `None` if the run
+    /// could not show that, and in the states of earlier releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub flushed_ns: Option<i64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub host_files: Option<HostFiles>,
     /// The only tenant that the run has copied.
     pub tenant: Option<Tenant>,
     /// Whether the state was made from content that a run found in the folder, rather than copied from the storage.
@@ -30,6 +36,15 @@ pub struct Record {
     pub blocks: Vec<BlockMeta>,
     /// Blocks that the storage listed, but whose objects were missing or damaged.
     pub lost: Vec<BlockMeta>,
+}
+
+/// The texts of the files outside the storage that a server on a new host needs.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HostFiles {
+    /// The token file, which has only hashes.
+    pub tokens: Option<String>,
+    /// The record of the server's last run, if its configuration file alone suggests another product.
+    pub last_run: Option<String>,
 }
 
 /// Whether `meta` belongs to `tenant`; `None` stands for all tenants.
@@ -72,6 +87,12 @@ impl Record {
         !self.lost.iter().any(|meta| is_of(meta, tenant))
     }
 
+    /// The time before which the state has every acknowledged row of `tenant`, or of all tenants.
+    pub fn complete_until_ns(&self, tenant: Option<&Tenant>) -> Option<i64> {
+        let was_copied = self.tenant.is_none() || self.tenant.as_ref() == tenant;
+        self.flushed_ns.filter(|_| was_copied && self.is_complete(tenant))
+    }
+
     /// The time before the blocks of `tenant` were listed; `None` if they were found in the folder.
     pub fn listed_ns(&self, tenant: &Tenant) -> Option<i64> {
         self.earlier.get(tenant).copied().unwrap_or((!self.is_found).then_some(self.created_ns))
@@ -83,7 +104,7 @@ impl Record {
             self.listed_ns(&meta.tenant).is_some() == other.listed_ns(&meta.tenant).is_some()
         };
         (self.is_found, &self.blocks, &self.lost) == (other.is_found, &other.blocks, &other.lost)
-            && self.installation == other.installation
+            && (&self.installation, &self.host_files) == (&other.installation, &other.host_files)
             && self.blocks.iter().all(has_origin)
     }
 }

@@ -4,23 +4,44 @@
 //! lock ─▶ keep what others have written ─▶ copy blocks ─▶ documents, then the newest blocks ─▶ add the state ─▶ publish it
 //! ```
 
-use super::files::{self, UnsyncedFolders};
-use super::folder::{DOCUMENTS, Folder, RECORD, StateId};
-use super::record::{Record, is_of};
+use super::destination::Destination;
+use super::draft::Draft;
+use super::files;
+use super::folder::{Folder, StateId};
+use super::record::{HostFiles, Record, is_of};
 use super::{documents, messages};
+use crate::older_blocks::has_missing_rows;
 use anyhow::{Result, bail};
 use bucket::Bucket;
+use cluster::disk_list::DiskList;
+use cluster::disks::Disk;
 use cluster::format_version::copy_version;
 use cluster::identity::stored_id;
-use model::{Signal, Tenant};
+use model::{BoxFuture, Signal, Tenant};
 use std::collections::{BTreeSet, HashMap, HashSet};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use store::block::BlockMeta;
 use store::{BlockBackup, CopyStats, LiveBlocks};
 use tenant_state::{Documents, StateKind};
 
 /// Maximum number of rounds in which documents and blocks are copied, if traces are sampled during each.
 const ROUNDS_MAX: usize = 3;
+
+/// The reason why a state can be incomplete after a flush, although nothing is lost.
+pub const NOT_IN_STORAGE: &str = "a server has not finished copying the blocks of its disk to the bucket";
+
+/// The choices of a run.
+#[derive(Clone, Debug, Default)]
+pub struct RunOptions {
+    /// The only tenant that is copied.
+    pub tenant: Option<Tenant>,
+    /// The time at which a flush of all ingesters began that has since succeeded.
+    pub flushed_ns: Option<i64>,
+    /// `None` if this host does not have them, so that those of the state before stay.
+    pub host_files: Option<HostFiles>,
+    /// Whether the run fails instead of adding a state that is not complete.
+    pub must_be_complete: bool,
+}
 
 /// Result of a run.
 #[derive(Debug)]
@@ -36,6 +57,43 @@ pub struct BackupOutcome {
     pub documents: u64,
     /// Blocks that the state lacks, because their objects are missing or damaged in the storage.
     pub lost: Vec<BlockMeta>,
+    /// Nodes whose disks are lost with unflushed rows.
+    pub lost_disks: BTreeSet<String>,
+    /// The time before which the state has every acknowledged row; `None` if it may lack some.
+    pub complete_until_ns: Option<i64>,
+    /// False if other users of the host can read files of the backup.
+    pub is_private: bool,
+}
+
+/// Describes the data that a state lacks because the storage has lost it.
+fn loss_text(blocks: &[BlockMeta], disks: &BTreeSet<String>) -> Option<String> {
+    let mut problems = Vec::new();
+    if !blocks.is_empty() {
+        problems.push(format!(
+            "the storage lists blocks whose objects are missing or damaged: {}. Keep older backups. Move the objects that still \
+             exist out of the storage, and restore the blocks with `trefoil restore`",
+            store::block_names_text(blocks)
+        ));
+    }
+    if !disks.is_empty() {
+        let nodes = Vec::from_iter(disks.iter().map(String::as_str)).join(", ");
+        problems.push(format!(
+            "unflushed data is missing with the disk of {nodes}. Start a server with that disk"
+        ));
+    }
+    (!problems.is_empty()).then(|| {
+        format!(
+            "the backup is incomplete: {}, or accept the loss with `trefoil cluster confirm-loss --all`",
+            problems.join("; ")
+        )
+    })
+}
+
+impl BackupOutcome {
+    /// Fails if the state lacks data that the storage has lost.
+    pub fn check_nothing_lost(&self) -> Result<()> {
+        loss_text(&self.lost, &self.lost_disks).map_or(Ok(()), |text| Err(anyhow::Error::msg(text)))
+    }
 }
 
 /// The blocks and documents that a run has copied.
@@ -47,39 +105,47 @@ struct CopiedData {
     documents: u64,
 }
 
-/// A state that is being made.
-struct Draft {
-    folder: Folder,
-    documents_path: PathBuf,
-    documents: Bucket,
-    /// The objects of documents with which it has begun.
-    first_objects: Vec<String>,
-    unsynced: UnsyncedFolders,
-}
-
-/// Adds the present state of `storage`, or of its `tenant`, to the backup in `folder`. Waits for other runs into this folder.
-/// `on_progress` receives the copied and the total bytes of each signal.
+/// Adds the present state of `storage` to the backup at `destination`. Waits for other runs into it. `on_progress` receives the copied
+/// and the total bytes of each signal.
 ///
 /// # Errors
-/// Errors of the storage and the folder, after which the states are as before or have the whole new one. A tenant without blocks,
+/// Errors of the storage and the destination, after which the states are as before or have the whole new one. A tenant without blocks,
 /// and an empty storage if the backup has blocks.
-pub async fn back_up(
+pub fn back_up<'a>(
+    storage: &'a Bucket,
+    destination: &'a Destination,
+    options: &'a RunOptions,
+    on_progress: &'a mut (dyn FnMut(Signal, u64, u64) + Send),
+) -> BoxFuture<'a, Result<BackupOutcome>> {
+    Box::pin(async move {
+        destination.check_apart_from(storage)?;
+        let destination = destination.with_clock(storage.clock());
+        destination.locked(Box::pin(add_state(storage, &destination, options, on_progress))).await
+    })
+}
+
+async fn add_state(
     storage: &Bucket,
-    folder: &Path,
-    tenant: Option<&Tenant>,
+    destination: &Destination,
+    options: &RunOptions,
     on_progress: &mut (dyn FnMut(Signal, u64, u64) + Send),
 ) -> Result<BackupOutcome> {
-    refuse_own_folder(storage, folder)?;
-    let folder = Folder::new(folder).with_clock(storage.clock());
-    let _lock = folder.lock().await?;
-    let found_state = keep_found_content(&folder, storage).await?;
-    let before = folder.newest().await?;
-    let draft = Draft::begin(&folder, before.as_ref().map(|(id, _)| folder.documents(*id))).await?;
+    let (folder, tenant) = (destination.as_folder(), options.tenant.as_ref());
+    let found_state = match folder {
+        Some(folder) => keep_found_content(folder, storage).await?,
+        None => None,
+    };
+    let (before, installation) = (destination.newest().await?, stored_id(storage).await?);
+    let (flushed_ns, lost_disks) = judge_disks(storage, options.flushed_ns, installation.is_some()).await?;
+    let draft = Draft::begin(destination, before.as_ref().map(|(id, _)| *id)).await?;
     copy_version(storage, &draft.documents, false).await?;
-    let CopiedData { live, listed_ns, documents } = copy(storage, &draft, tenant, on_progress).await?;
+    let CopiedData { live, listed_ns, documents } =
+        copy(storage, &destination.blocks()?, &draft.documents, tenant, on_progress).await?;
     let (blocks, lost) = (live.stats, live.lost.clone());
     let record = next_record(before.as_ref().map(|(_, record)| record), live, tenant, listed_ns);
-    let record = Record { installation: stored_id(storage).await?, ..record };
+    let host_files = options.host_files.clone().filter(|_| tenant.is_none());
+    let host_files = host_files.or_else(|| before.as_ref()?.1.host_files.clone());
+    let record = Record { installation, flushed_ns, host_files, ..record };
     // Such a state would be restored by default, and pruning would then remove all data.
     let is_empty = |record: &Record| record.blocks.is_empty() && record.lost.is_empty();
     if is_empty(&record) && before.as_ref().is_some_and(|(_, before)| !is_empty(before)) {
@@ -89,22 +155,52 @@ pub async fn back_up(
             storage.address()
         );
     }
-    let has_same_documents = documents::objects(&draft.documents).await? == draft.first_objects;
-    let unchanged = before.filter(|(_, before)| has_same_documents && before.has_content_of(&record));
+    let complete_until_ns = record.complete_until_ns(tenant);
+    if options.must_be_complete && complete_until_ns.is_none() {
+        draft.discard().await?;
+        bail!(loss_text(&lost, &lost_disks).unwrap_or_else(|| NOT_IN_STORAGE.to_owned()));
+    }
+    // A later time of completeness is worth a state of its own.
+    let may_be_same =
+        flushed_ns.is_none() && documents::objects(&draft.documents).await? == draft.first_objects;
+    let unchanged = before.filter(|(_, before)| may_be_same && before.has_content_of(&record));
     let state = match &unchanged {
         Some((id, _)) => draft.discard().await.map(|()| *id)?,
         None => draft.finish(&record).await?,
     };
-    publish(&folder, state, &record).await?;
-    Ok(BackupOutcome { state, is_new: unchanged.is_none(), found_state, blocks, documents, lost })
+    let is_private = match folder {
+        Some(folder) => publish(folder, state, &record).await?,
+        None => true,
+    };
+    let is_new = unchanged.is_none();
+    Ok(BackupOutcome {
+        state,
+        is_new,
+        found_state,
+        blocks,
+        documents,
+        lost,
+        lost_disks,
+        complete_until_ns,
+        is_private,
+    })
 }
 
-fn refuse_own_folder(storage: &Bucket, folder: &Path) -> Result<()> {
-    let own = storage.local_directory().and_then(|own| own.join(storage.prefix()).canonicalize().ok());
-    if own.is_some() && own == folder.canonicalize().ok() {
-        bail!("{} is the storage itself; back up to another folder", folder.display());
-    }
-    Ok(())
+/// Returns the time before which all acknowledged rows are in blocks, if there is a known one, and the nodes whose disks are lost.
+/// `lists_disks` is false for the storage of an earlier release, whose empty list of disks proves nothing.
+async fn judge_disks(
+    storage: &Bucket,
+    flushed_ns: Option<i64>,
+    lists_disks: bool,
+) -> Result<(Option<i64>, BTreeSet<String>)> {
+    let (list, read_ns) = (DiskList::new(storage.clone(), storage.clock().clone()), storage.clock().now_ns());
+    let disks: Vec<Disk> = list.read().await?;
+    let lost: BTreeSet<String> =
+        disks.iter().filter(|disk| list.is_reported_lost(disk)).map(|disk| disk.node.to_string()).collect();
+    // Servers that have stopped after a flush leave no disk in the list.
+    let flushed_ns = flushed_ns.or((lists_disks && disks.is_empty()).then_some(read_ns));
+    let is_whole = lost.is_empty() && !has_missing_rows(storage).await?;
+    Ok((flushed_ns.filter(|_| is_whole), lost))
 }
 
 /// Saves the bucket in the folder as a state, unless the existing states have all its content, because the run replaces that
@@ -131,7 +227,7 @@ async fn keep_found_content(folder: &Folder, storage: &Bucket) -> Result<Option<
     let record = Record { created_ns, is_found: true, blocks, lost, ..Record::default() };
     record.check_names(&format!("the catalogue in {}", folder.path.display()))?;
     link_blocks(folder.path.clone(), folder.blocks(), &record.blocks).await?;
-    Draft::begin(folder, Some(folder.path.clone())).await?.finish(&record).await.map(Some)
+    Draft::in_folder(folder, Some(folder.path.clone())).await?.finish(&record).await.map(Some)
 }
 
 async fn link_blocks(from: PathBuf, to: PathBuf, blocks: &[BlockMeta]) -> Result<()> {
@@ -145,18 +241,19 @@ async fn link_blocks(from: PathBuf, to: PathBuf, blocks: &[BlockMeta]) -> Result
 /// ahead of the blocks, as a finished delete request or the progress of sampling could be.
 async fn copy(
     storage: &Bucket,
-    draft: &Draft,
+    target: &Bucket,
+    documents: &Bucket,
     tenant: Option<&Tenant>,
     on_progress: &mut (dyn FnMut(Signal, u64, u64) + Send),
 ) -> Result<CopiedData> {
-    let (target, mut copies) = (draft.folder.bucket(&draft.folder.blocks())?, Vec::new());
+    let mut copies = Vec::new();
     for signal in Signal::ALL {
-        copies.push((signal, BlockBackup::open(storage, &target, signal, tenant).await?));
+        copies.push((signal, BlockBackup::open(storage, target, signal, tenant).await?));
     }
     let live = copy_blocks(&mut copies, on_progress).await?;
     if let Some(tenant) = tenant.filter(|_| live.blocks.is_empty() && live.lost.is_empty()) {
         bail!(
-            "{}; POST /flush writes the data in memory to blocks",
+            "{}; check its name, and that the flush has succeeded",
             messages::no_blocks(storage.address(), tenant)
         );
     }
@@ -165,8 +262,7 @@ async fn copy(
     for _ in 0..ROUNDS_MAX {
         copied.listed_ns = storage.clock().now_ns();
         let progress = sampling.versions("").await?;
-        copied.documents +=
-            documents::update(storage, (&draft.documents, &draft.documents_path), tenant).await?;
+        copied.documents += documents::update(storage, documents, tenant).await?;
         copied.live = copy_blocks(&mut copies, on_progress).await?;
         // Repeat the copy if sampling has advanced meanwhile. If the copied progress still lags behind the blocks, it looks like
         // an interrupted window, which a restored server samples again.
@@ -175,7 +271,7 @@ async fn copy(
         }
     }
     // The version may have risen during the copy.
-    copy_version(storage, &draft.documents, false).await?;
+    copy_version(storage, documents, false).await?;
     Ok(copied)
 }
 
@@ -217,8 +313,12 @@ fn next_record(
     record
 }
 
-/// Makes the folder itself a bucket with the state `id`. The next run completes this if it is interrupted.
-async fn publish(folder: &Folder, id: StateId, record: &Record) -> Result<()> {
+/// Makes the folder itself a bucket with the state `id`. The next run completes this if it is interrupted. Returns whether only
+/// the owner can read the files.
+async fn publish(folder: &Folder, id: StateId, record: &Record) -> Result<bool> {
+    let (states, catalogue) = (folder.states(), folder.path.join("catalogue"));
+    // The files beside the states are links to theirs, and so have the same permissions.
+    let is_private = task::run_blocking(move || files::make_tree_private(&states)).await;
     let (root, path) = (folder.bucket(&folder.path)?, folder.documents(id));
     // The format version and the delete requests must be there before the blocks.
     documents::mirror((&folder.bucket(&path)?, &path), (&root, &folder.path)).await?;
@@ -226,39 +326,5 @@ async fn publish(folder: &Folder, id: StateId, record: &Record) -> Result<()> {
     for signal in Signal::ALL {
         store::write_block_list(&root, signal, &record.blocks).await?;
     }
-    Ok(())
-}
-
-impl Draft {
-    /// Begins with the documents of the bucket in the folder `base`.
-    async fn begin(folder: &Folder, base: Option<PathBuf>) -> Result<Self> {
-        let first_objects = match &base {
-            Some(base) => documents::objects(&folder.bucket(base)?).await?,
-            None => Vec::new(),
-        };
-        let (unfinished, names) = (folder.unfinished(), first_objects.clone());
-        let unsynced = task::run_blocking(move || {
-            files::remove_folder(&unfinished)?;
-            files::link(&base.unwrap_or_default(), &unfinished.join(DOCUMENTS), &names)
-        });
-        let (unsynced, documents_path) = (unsynced.await?, folder.unfinished().join(DOCUMENTS));
-        let documents = folder.bucket(&documents_path)?;
-        Ok(Self { folder: folder.clone(), documents_path, documents, first_objects, unsynced })
-    }
-
-    async fn finish(self, record: &Record) -> Result<StateId> {
-        let Self { folder, unsynced, .. } = self;
-        let (id, bytes) = (folder.ids()?.last().map_or(1, |last| last.saturating_add(1)), record.encode()?);
-        task::run_blocking(move || {
-            unsynced.sync()?;
-            base::file::replace_file(&folder.unfinished().join(RECORD), &bytes)?;
-            files::rename(&folder.unfinished(), &folder.state(id)).map(|()| id)
-        })
-        .await
-    }
-
-    async fn discard(self) -> Result<()> {
-        let unfinished = self.folder.unfinished();
-        task::run_blocking(move || files::remove_folder(&unfinished)).await
-    }
+    Ok(task::run_blocking(move || files::make_tree_private(&catalogue)).await && is_private)
 }

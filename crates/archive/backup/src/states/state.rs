@@ -1,8 +1,9 @@
 //! The states of a backup as a restore sees them.
 
+use super::destination::Destination;
 use super::folder::{Folder, StateId};
 use super::messages;
-use super::record::{Record, is_of};
+use super::record::{HostFiles, Record, is_of};
 use crate::older_blocks;
 use anyhow::{Context as _, Result, bail};
 use bucket::Bucket;
@@ -15,7 +16,6 @@ use model::span::sampling::{SamplingState, has_entry};
 use model::{Deletion, Signal, Tenant, TimeRange};
 use std::collections::BTreeSet;
 use std::fs::File;
-use std::path::Path;
 use std::sync::Arc;
 use store::block::BlockMeta;
 use store::{BlockRestore, CopyStats, ErasableRows, SamplingMarks, TracedRow};
@@ -45,6 +45,10 @@ pub struct StateSummary {
     pub id: u64,
     /// Time of the run, in Unix nanoseconds.
     pub created_ns: i64,
+    /// The time before which the state has every acknowledged row; `None` if it may lack some.
+    pub complete_until_ns: Option<i64>,
+    /// Id of the installation that the run has copied, unless that was an earlier release.
+    pub installation: Option<String>,
     /// The only tenant that the run has copied. The state has the others as the one before it had them.
     pub tenant: Option<Tenant>,
     /// Number of its blocks, and their size. States share blocks.
@@ -56,26 +60,40 @@ pub struct StateSummary {
     pub may_count_twice: bool,
 }
 
-/// Lists the states of the backup in `folder`, oldest first. With a `tenant`, only its blocks count.
-///
-/// # Errors
-/// A folder without states, and a damaged record.
-pub async fn list_states(folder: &Path, tenant: Option<&Tenant>) -> Result<Vec<StateSummary>> {
-    let (folder, mut states) = (Folder::new(folder), Vec::new());
-    for id in folder.ids()? {
-        let record = of_tenant(folder.read(id).await?, tenant);
-        states.push(StateSummary {
+impl StateSummary {
+    fn new(id: StateId, record: Record, tenant: Option<&Tenant>) -> Self {
+        let record = of_tenant(record, tenant);
+        Self {
             id,
             created_ns: record.created_ns,
+            complete_until_ns: record.complete_until_ns(tenant.or(record.tenant.as_ref())),
             blocks: record.blocks.len() as u64,
             bytes: record.blocks.iter().map(|meta| meta.size_bytes).fold(0, u64::saturating_add),
             lost_blocks: record.lost.len() as u64,
             may_count_twice: may_count_twice(&record),
+            installation: record.installation,
             tenant: record.tenant,
-        });
+        }
+    }
+
+    /// The newest state at `destination` for which a run has copied all tenants.
+    pub(crate) async fn newest_whole(destination: &Destination) -> Result<Option<Self>> {
+        let found = destination.find(|record| !record.is_found && record.tenant.is_none()).await?;
+        Ok(found.map(|(id, record)| Self::new(id, record, None)))
+    }
+}
+
+/// Lists the states of the backup at `destination`, oldest first. With a `tenant`, only its blocks count.
+///
+/// # Errors
+/// A destination without states, and a damaged record.
+pub async fn list_states(destination: &Destination, tenant: Option<&Tenant>) -> Result<Vec<StateSummary>> {
+    let mut states = Vec::new();
+    for id in destination.ids().await? {
+        states.push(StateSummary::new(id, destination.read(id).await?, tenant));
     }
     if states.is_empty() {
-        bail!(messages::no_states(&folder.path));
+        bail!(messages::no_states(destination));
     }
     Ok(states)
 }
@@ -104,6 +122,8 @@ pub struct State {
     blocks: Bucket,
     documents: Bucket,
     newest_documents: Bucket,
+    /// The files as the newest state has them.
+    host_files: HostFiles,
     notes: Vec<String>,
     /// Newer data in the folder that the default choice of the state leaves out.
     omissions: Vec<String>,
@@ -123,56 +143,70 @@ pub struct RestoredBlocks {
 }
 
 impl State {
-    /// Opens the state `id` of the backup in `folder`, or the newest one that has all blocks of `tenant`. A folder without states, such
-    /// as a backup of an earlier release or a snapshot, is one state.
+    /// Opens the state `id` of the backup at `destination`, or the newest one that has all blocks of `tenant`. A folder without states,
+    /// such as a backup of an earlier release or a snapshot, is one state.
     ///
     /// # Errors
-    /// A folder that is no backup, an unknown state, and a damaged record.
-    pub async fn open(folder: &Path, id: Option<&str>, tenant: Option<&Tenant>) -> Result<Self> {
-        let folder = Folder::new(folder);
-        let (ids, path) = (folder.ids()?, folder.path.display());
-        if ids.is_empty() && !folder.path.join("catalogue").is_dir() {
-            bail!("{path} is no backup: it has no catalogue. `trefoil backup` makes one");
+    /// A destination that is no backup, an unknown state, and a damaged record.
+    pub async fn open(destination: &Destination, id: Option<&str>, tenant: Option<&Tenant>) -> Result<Self> {
+        let (ids, folder) = (destination.ids().await?, destination.as_folder());
+        if ids.is_empty() && folder.is_some_and(|folder| !folder.path.join("catalogue").is_dir()) {
+            bail!("{destination} is no backup: it has no catalogue. `trefoil backup` makes one");
         }
         let chosen = match id {
-            None => folder.default_state(tenant).await?.map(|(id, _)| id),
-            Some(UNRECORDED) => None,
+            None => destination.default_state(tenant).await?.map(|(id, _)| id),
+            Some(UNRECORDED) if folder.is_some() => None,
             Some(id) => Some(id.parse().ok().filter(|id| ids.contains(id)).with_context(|| {
-                format!("{path} has no state {id:?}; `trefoil backup {path} --list` shows its states")
+                format!("{destination} has no state {id:?}; `trefoil backup {destination} --list` shows its states")
             })?),
         };
-        let newest = folder.newest().await?;
+        let newest = destination.newest().await?;
         let needed = chosen.into_iter().chain(newest.as_ref().map(|(id, _)| *id));
-        let held = needed.filter_map(|id| folder.hold(id)).collect();
-        let mut state = match chosen {
-            Some(id) => Self::recorded(&folder, id, tenant).await?,
-            None => Self::unrecorded(&folder, tenant).await?,
+        let held = needed.filter_map(|id| folder?.hold(id)).collect();
+        let mut state = match (chosen, folder) {
+            (Some(id), _) => Self::recorded(destination, id, tenant).await?,
+            (None, Some(folder)) => Self::unrecorded(folder, tenant).await?,
+            (None, None) => bail!(messages::no_states(destination)),
         };
+        let host_files = newest.as_ref().and_then(|(_, record)| record.host_files.clone());
+        state.host_files = host_files.unwrap_or_else(|| HostFiles {
+            last_run: folder
+                .and_then(|folder| std::fs::read(folder.last_run_file()).ok())
+                .map(|bytes| String::from_utf8_lossy(&bytes).into_owned()),
+            tokens: None,
+        });
         if let Some((newest, record)) = newest {
-            state.newest_documents = folder.bucket(&folder.documents(newest))?;
+            state.newest_documents = destination.documents(newest)?;
             if id.is_none() {
                 state
                     .omissions
                     .extend((chosen != Some(newest)).then(|| messages::newer_is_incomplete(newest)));
-                state.omissions.extend(unrecorded_blocks_text(&folder, &record, tenant).await);
+                if let Some(folder) = folder {
+                    state.omissions.extend(unrecorded_blocks_text(folder, &record, tenant).await);
+                }
             }
         }
         state.notes.extend(may_count_twice(&state.record).then(|| messages::may_count_twice(&state.place)));
         Ok(Self { _held: held, ..state })
     }
 
-    async fn recorded(folder: &Folder, id: StateId, tenant: Option<&Tenant>) -> Result<Self> {
-        let record = of_tenant(folder.read(id).await?, tenant);
-        let documents = folder.bucket(&folder.documents(id))?;
+    async fn recorded(destination: &Destination, id: StateId, tenant: Option<&Tenant>) -> Result<Self> {
+        let record = of_tenant(destination.read(id).await?, tenant);
+        let documents = destination.documents(id)?;
+        let extent = match record.complete_until_ns(tenant.or(record.tenant.as_ref())) {
+            Some(until_ns) => format!("is complete up to {}", messages::time(until_ns)),
+            None => "may lack data that was not flushed by then".to_owned(),
+        };
         Ok(Self {
-            place: format!("the state {id} of {}", folder.path.display()),
+            place: format!("the state {id} of {destination}"),
             tenant: tenant.cloned(),
-            notes: vec![format!("the state is {id}, of {}", messages::time(record.created_ns))],
+            notes: vec![format!("the state is {id}, of {}, and {extent}", messages::time(record.created_ns))],
             record,
             is_unrecorded: false,
-            blocks: folder.bucket(&folder.blocks())?,
+            blocks: destination.blocks()?,
             newest_documents: documents.clone(),
             documents,
+            host_files: HostFiles::default(),
             omissions: Vec::new(),
             _held: Vec::new(),
         })
@@ -190,6 +224,7 @@ impl State {
             blocks: root.clone(),
             newest_documents: root.clone(),
             documents: root,
+            host_files: HostFiles::default(),
             omissions: Vec::new(),
             _held: Vec::new(),
         })
@@ -209,6 +244,11 @@ impl State {
     /// revocations.
     pub fn newest_documents(&self) -> &Bucket {
         &self.newest_documents
+    }
+
+    /// The files of the server's host, as the newest state has them.
+    pub fn host_files(&self) -> &HostFiles {
+        &self.host_files
     }
 
     /// A time before the blocks of this state were listed, so that they reflect each delete request that had finished by then. `None`

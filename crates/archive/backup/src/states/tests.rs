@@ -3,11 +3,14 @@ use super::record::Record;
 use super::*;
 use base::Clock;
 use bucket::Bucket;
+use config::storage::FaultInjectionConfig;
 use futures_util::FutureExt as _;
 use model::{Labels, LabelsRef, RowColumns, RowRef, Signal, Stream, Tenant};
 use std::num::NonZeroUsize;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 use store::block::{self, BlockMeta};
 use store::catalogue::{Catalogue, Change, Tombstone};
 use tempfile::{TempDir, tempdir};
@@ -65,11 +68,28 @@ async fn rules(bucket: &Bucket, owner: &str) -> Option<String> {
 struct Setup {
     storage: Bucket,
     folder: TempDir,
+    destination: Destination,
 }
 
 impl Setup {
     fn new() -> Self {
-        Self { storage: Bucket::memory(), folder: tempdir().unwrap() }
+        let folder = tempdir().unwrap();
+        Self { storage: Bucket::memory(), destination: Destination::folder(folder.path()), folder }
+    }
+
+    fn in_bucket(bucket: &Bucket) -> Self {
+        // All buckets in memory have one address, so the prefix tells them apart.
+        let storage = Bucket::memory().with_prefix("data").unwrap();
+        Self {
+            storage,
+            destination: Destination::bucket("s3://backups", bucket.clone()).unwrap(),
+            ..Self::new()
+        }
+    }
+
+    async fn back_up_flushed(&self, flushed_ns: Option<i64>) -> BackupOutcome {
+        let options = RunOptions { flushed_ns, ..RunOptions::default() };
+        back_up(&self.storage, &self.destination, &options, &mut |_, _, _| {}).await.unwrap()
     }
 
     fn path(&self) -> &Path {
@@ -82,11 +102,11 @@ impl Setup {
     }
 
     async fn back_up(&self, only: Option<&str>) -> BackupOutcome {
-        back_up(&self.storage, self.path(), only.map(tenant).as_ref(), &mut |_, _, _| {}).await.unwrap()
+        back_up(&self.storage, &self.destination, &only_of(only), &mut |_, _, _| {}).await.unwrap()
     }
 
     async fn open(&self, id: Option<&str>) -> State {
-        State::open(self.path(), id, None).await.unwrap()
+        State::open(&self.destination, id, None).await.unwrap()
     }
 
     /// Restores into an empty storage.
@@ -97,11 +117,11 @@ impl Setup {
     }
 
     async fn ids(&self) -> Vec<u64> {
-        list_states(self.path(), None).await.unwrap().iter().map(|state| state.id).collect()
+        list_states(&self.destination, None).await.unwrap().iter().map(|state| state.id).collect()
     }
 
     async fn prune_to_one(&self) -> PruneOutcome {
-        prune(self.path(), NonZeroUsize::MIN).await.unwrap()
+        prune(&self.destination, Keep::States(NonZeroUsize::MIN)).await.unwrap()
     }
 
     /// Whether a file of the backup has `text` in its name or content.
@@ -114,6 +134,10 @@ impl Setup {
         }
         has
     }
+}
+
+fn only_of(only: Option<&str>) -> RunOptions {
+    RunOptions { tenant: only.map(tenant), ..RunOptions::default() }
 }
 
 fn says(texts: &[String], part: &str) -> bool {
@@ -152,7 +176,7 @@ async fn each_state_is_restored_as_it_was_until_it_is_pruned() {
     assert_eq!(setup.prune_to_one().await, freed);
     assert!(!setup.has(&raw.name).await && !setup.has("secret").await);
     assert_eq!(setup.restore(None).await.0, [2, 3]);
-    let error = State::open(setup.path(), Some("1"), None).await.err().unwrap().to_string();
+    let error = State::open(&setup.destination, Some("1"), None).await.err().unwrap().to_string();
     assert!(error.contains("has no state \"1\""), "{error}");
 }
 
@@ -173,13 +197,14 @@ async fn runs_for_tenants_share_a_folder_and_wait_for_each_other() {
     assert_eq!(rules(setup.open(None).await.documents(), "red").await.unwrap(), "first");
 
     let (target, state) =
-        (Bucket::memory(), State::open(setup.path(), None, Some(&tenant("red"))).await.unwrap());
+        (Bucket::memory(), State::open(&setup.destination, None, Some(&tenant("red"))).await.unwrap());
     let restored = state.restore_blocks(&target, false, &mut |_, _, _| {}).await.unwrap();
     assert_eq!(restored.tenants, [tenant("red")]);
-    let last_run_ns = list_states(setup.path(), None).await.unwrap()[0].created_ns;
+    let last_run_ns = list_states(&setup.destination, None).await.unwrap()[0].created_ns;
     assert!(state.recorded_ns().unwrap() < last_run_ns, "the blocks of this tenant are from an earlier run");
     assert_eq!(numbers(&target).await, [2]);
-    let unknown = back_up(&setup.storage, setup.path(), Some(&tenant("green")), &mut |_, _, _| {}).await;
+    let unknown =
+        back_up(&setup.storage, &setup.destination, &only_of(Some("green")), &mut |_, _, _| {}).await;
     assert!(unknown.unwrap_err().to_string().contains("no blocks of the tenant green"));
     assert_eq!(setup.ids().await, [3]);
 }
@@ -191,7 +216,9 @@ async fn an_interrupted_run_adds_no_state_and_is_resumed() {
     setup.back_up(None).await;
     add(&setup.storage, "acme", 2, &[&raw]).await;
     let mut panics = |_, _, _| std::panic::resume_unwind(Box::new("interrupted"));
-    let run = std::panic::AssertUnwindSafe(back_up(&setup.storage, setup.path(), None, &mut panics));
+    let options = only_of(None);
+    let run =
+        std::panic::AssertUnwindSafe(back_up(&setup.storage, &setup.destination, &options, &mut panics));
     assert!(run.catch_unwind().await.is_err());
     assert_eq!((setup.ids().await, numbers(&setup.root()).await), (vec![1], vec![1]));
     let resumed = setup.back_up(None).await;
@@ -213,7 +240,7 @@ async fn a_state_has_the_blocks_and_the_progress_of_one_moment() {
         };
         tokio::task::block_in_place(|| tokio::runtime::Handle::current().block_on(step));
     };
-    back_up(&setup.storage, setup.path(), None, &mut rewrite).await.unwrap();
+    back_up(&setup.storage, &setup.destination, &only_of(None), &mut rewrite).await.unwrap();
     let stored = progress(setup.open(None).await.documents()).read("acme").await.unwrap().unwrap();
     assert_eq!((setup.restore(None).await.0, stored.content.to_vec()), (vec![3], vec![3]));
 }
@@ -247,7 +274,8 @@ async fn an_empty_storage_does_not_become_the_newest_state() {
     let setup = Setup::new();
     add(&setup.storage, "acme", 1, &[]).await;
     setup.back_up(None).await;
-    let error = back_up(&Bucket::memory(), setup.path(), None, &mut |_, _, _| {}).await.unwrap_err();
+    let error =
+        back_up(&Bucket::memory(), &setup.destination, &only_of(None), &mut |_, _, _| {}).await.unwrap_err();
     assert!(error.to_string().contains("has no blocks"), "{error}");
     assert_eq!(setup.restore(None).await.0, [1]);
 }
@@ -266,7 +294,7 @@ async fn what_others_write_into_the_folder_becomes_a_state_and_harms_none() {
     let live = add(&setup.storage, "acme", 2, &[]).await;
     let first = setup.back_up(None).await;
     assert_eq!((first.found_state, first.state, first.blocks.blocks), (Some(1), 2, 0));
-    let states = list_states(setup.path(), None).await.unwrap();
+    let states = list_states(&setup.destination, None).await.unwrap();
     assert_eq!(Vec::from_iter(states.iter().map(|state| state.may_count_twice)), [true, false]);
     assert_eq!(rules(setup.open(Some("1")).await.documents(), "acme").await.unwrap(), "old");
 
@@ -282,7 +310,8 @@ async fn what_others_write_into_the_folder_becomes_a_state_and_harms_none() {
     assert_eq!(setup.back_up(None).await.found_state, Some(3));
     assert_eq!((numbers(&setup.root()).await, setup.restore(None).await.0), (vec![2], vec![2]));
 
-    let error = back_up(&setup.root(), setup.path(), None, &mut |_, _, _| {}).await.unwrap_err();
+    let error =
+        back_up(&setup.root(), &setup.destination, &only_of(None), &mut |_, _, _| {}).await.unwrap_err();
     assert!(error.to_string().contains("is the storage itself"), "{error}");
 }
 
@@ -322,5 +351,94 @@ async fn spans_stay_out_of_a_window_that_the_sampler_has_weighted() {
         let restored = state.restore_blocks(&target, false, &mut |_, _, _| {}).await.unwrap();
         assert_eq!((restored.stats.blocks, says(&restored.notes, "left out spans")), (copied, copied == 0));
         assert!(restored.omissions.is_empty(), "{restored:?}");
+    }
+}
+
+#[tokio::test]
+async fn states_in_a_bucket_are_restored_as_they_were_until_they_are_pruned() {
+    let bucket = Bucket::memory();
+    let setup = Setup::in_bucket(&bucket);
+    let (raw, _) = (add(&setup.storage, "acme", 1, &[]).await, add(&setup.storage, "red", 2, &[]).await);
+    write_rules(&setup.storage, "acme", "secret").await;
+    write_rules(&setup.storage, "red", "first").await;
+    assert_eq!((setup.back_up(None).await.state, setup.back_up(None).await.is_new), (1, false));
+    add(&setup.storage, "acme", 3, &[&raw]).await;
+    write_rules(&setup.storage, "acme", "clean").await;
+    write_rules(&setup.storage, "red", "second").await;
+    // An interrupted run has left a document behind.
+    bucket.put("@states/2/documents/rules/left/loki/1", "secret".into()).await.unwrap();
+    let id = setup.back_up(Some("acme")).await.state;
+    assert_eq!(setup.ids().await, [1, id]);
+    assert_eq!((setup.restore(None).await.0, setup.restore(Some("1")).await.0), (vec![2, 3], vec![1, 2]));
+    assert_eq!(rules(setup.open(Some("1")).await.documents(), "acme").await.unwrap(), "secret");
+    assert_eq!(rules(setup.open(None).await.documents(), "red").await.unwrap(), "first");
+
+    let freed = PruneOutcome { states: vec![1], blocks: 1, bytes: raw.size_bytes, ..PruneOutcome::default() };
+    assert_eq!((setup.prune_to_one().await, setup.restore(None).await.0), (freed, vec![2, 3]));
+    for object in bucket.list("").await.unwrap() {
+        assert!(!bucket.get(&object.name).await.unwrap().ends_with(b"secret"), "{object:?}");
+    }
+    let error = back_up(&bucket, &setup.destination, &only_of(None), &mut |_, _, _| {}).await.unwrap_err();
+    assert!(error.to_string().contains("lies within the storage"), "{error}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn failures_of_the_bucket_leave_only_whole_states() {
+    let (bucket, mut failures) = (Bucket::memory(), 0);
+    let setup = Setup::in_bucket(&bucket);
+    let mut last = add(&setup.storage, "acme", 0, &[]).await;
+    setup.back_up_flushed(Some(0)).await;
+    for number in 1..40 {
+        last = add(&setup.storage, "acme", number, &[&last]).await;
+        write_rules(&setup.storage, "acme", &number.to_string()).await;
+        // A process dies at the first request that hangs, in each round after another number of requests.
+        let faults = FaultInjectionConfig { hang_percent: 1, seed: number as u64, ..Default::default() };
+        let destination = Destination::bucket("s3://backups", bucket.reconnect_with(&faults)).unwrap();
+        let destination = destination.with_owner("node".to_owned());
+        let options = RunOptions { flushed_ns: Some(number), ..RunOptions::default() };
+        let run = async {
+            back_up(&setup.storage, &destination, &options, &mut |_, _, _| {}).await.unwrap();
+            prune(&destination, Keep::Complete(NonZeroUsize::new(2).unwrap())).await.unwrap();
+        };
+        failures += u32::from(tokio::time::timeout(Duration::from_secs(3), run).await.is_err());
+        for state in list_states(&setup.destination, None).await.unwrap() {
+            let (id, number) = (state.id.to_string(), state.complete_until_ns.unwrap());
+            assert_eq!(setup.restore(Some(&id)).await.0, [number]);
+            let saved = rules(setup.open(Some(&id)).await.documents(), "acme").await;
+            assert_eq!(saved, (number > 0).then(|| number.to_string()));
+        }
+    }
+    let newest = *setup.ids().await.last().unwrap();
+    assert!(failures >= 10 && newest > 3, "{failures} failures, and the state {newest}");
+}
+
+#[tokio::test]
+async fn states_without_a_flush_push_no_complete_one_out() {
+    for setup in [Setup::new(), Setup::in_bucket(&Bucket::memory())] {
+        for (number, is_flushed) in [(1, true), (2, true), (3, false), (4, true), (5, false), (6, false)] {
+            add(&setup.storage, "acme", number, &[]).await;
+            let flushed_ns = is_flushed.then_some(number);
+            assert_eq!(setup.back_up_flushed(flushed_ns).await.complete_until_ns, flushed_ns);
+        }
+        prune(&setup.destination, Keep::Complete(NonZeroUsize::new(2).unwrap())).await.unwrap();
+        assert_eq!(setup.ids().await, [2, 3, 4, 5, 6]);
+        assert_eq!(
+            setup.back_up_flushed(Some(7)).await.state,
+            7,
+            "equal content is complete up to a later time"
+        );
+    }
+}
+
+#[tokio::test]
+async fn only_the_owner_can_read_a_backup() {
+    let setup = Setup::new();
+    add(&setup.storage, "acme", 1, &[]).await;
+    write_rules(&setup.storage, "acme", "secret").await;
+    assert!(setup.back_up(None).await.is_private);
+    let mut paths = vec![setup.path().to_owned()];
+    while let Some(path) = paths.pop() {
+        assert_eq!(path.metadata().unwrap().mode() & 0o077, 0, "{path:?}");
+        paths.extend(std::fs::read_dir(path).into_iter().flatten().map(|entry| entry.unwrap().path()));
     }
 }

@@ -1,5 +1,6 @@
 //! Loki's API to delete log lines.
 
+pub mod failed_lines;
 pub mod rows;
 
 use crate::context::Context;

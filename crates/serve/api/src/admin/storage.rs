@@ -1,28 +1,29 @@
 //! Flush and compaction on demand. Both wait until the work is done.
 
 use crate::context::Context;
-use crate::error::HttpResult;
+use crate::error::{HttpError, HttpResult};
+use crate::params::Params;
 use crate::tenant::{Administrator, Tenants};
 use axum::extract::State;
 use axum::response::{IntoResponse as _, Response};
 use http::StatusCode;
-use model::{Signal, Tenant};
+use model::Signal;
 
-/// `/flush`: moves all data in memory into blocks.
-pub async fn flush(_: Administrator, State(context): State<Context>) -> HttpResult {
-    flush_stores(&context, None).await
+/// `/flush`: moves all data in memory into blocks. A backup names the `installation` whose storage it copies, because the flush of
+/// another server at that address proves nothing. Earlier releases ignore the parameter, so the confirmation has another status.
+pub async fn flush(_: Administrator, State(context): State<Context>, params: Params) -> HttpResult {
+    let expected = params.get("installation");
+    if !expected.is_empty() && context.cluster().installation().await?.as_deref() != Some(expected) {
+        let text = "this server belongs to another installation, so nothing was flushed";
+        return Err(HttpError::new(StatusCode::CONFLICT, text.to_owned()));
+    }
+    context.flush(None).await?;
+    Ok(if expected.is_empty() { no_content() } else { "flushed\n".into_response() })
 }
 
 /// `POST /flush/tenant`: moves the data of one tenant into blocks.
 pub async fn flush_tenant(State(context): State<Context>, tenants: Tenants) -> HttpResult {
-    flush_stores(&context, Some(tenants.single()?)).await
-}
-
-async fn flush_stores(context: &Context, tenant: Option<&Tenant>) -> HttpResult {
-    let flushes = Signal::ALL.map(|signal| context.stores()[signal].operate.flush(tenant.cloned()));
-    // An error in one store does not end the flush of the others.
-    let results = futures_util::future::join_all(flushes).await;
-    results.into_iter().collect::<base::Result<()>>()?;
+    context.flush(Some(tenants.single()?)).await?;
     Ok(no_content())
 }
 

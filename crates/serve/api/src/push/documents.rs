@@ -37,7 +37,7 @@ impl DocumentPush {
         decode: impl FnOnce(&[u8], &Params, &mut DocumentsBuilder<'_>) -> Result<T, WireError> + Send + 'static,
     ) -> Result<(Self, T), PushError> {
         let (tenant, (parts, body)) = (tenants?.single()?.clone(), request.into_parts());
-        let mut upload = Upload::read(context, &tenant, &parts.headers, body).await?;
+        let mut upload = Upload::read(context, &tenant, &parts, body).await?;
         let params = Params::parse(parts.uri.query().unwrap_or_default())?;
         let mapping = FieldMapping::new(&upload.limits, &|name| options::get(&params, &parts.headers, name))?
             .received_at(upload.received_ns, &upload.limits);

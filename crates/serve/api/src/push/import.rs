@@ -9,6 +9,7 @@ use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse as _, Response};
 use base::unit::{ByteSize, MS_NS};
+use http::request::Parts;
 use http::{StatusCode, Uri, header};
 use model::{BoxFuture, Deletions, Limits, Signal, Tenant};
 use push_pipeline::{DeletedRows, Push, store_push};
@@ -23,9 +24,9 @@ const DERIVED_LIMITS_MAX: usize = 64;
 type DerivedLimits = (Arc<Limits>, bool, Arc<Limits>);
 
 /// Describes what the server does with imports of the tenant.
-pub async fn describe(State(context): State<Context>, tenants: Tenants, uri: Uri) -> HttpResult {
-    let (tenant, signal) = (tenants.single()?, signal_of(&uri));
-    let push = begin(&context, signal, tenant).await?;
+pub async fn describe(State(context): State<Context>, tenants: Tenants, request: Parts) -> HttpResult {
+    let (tenant, signal) = (tenants.single()?, signal_of(&request.uri));
+    let push = begin(&context, signal, tenant, Some(&request)).await?;
     let config = context.reloaded_config();
     let (limits, compactor) = (&*push.limits, &config.compactor);
     let mut notes = Vec::new();
@@ -40,7 +41,7 @@ pub async fn describe(State(context): State<Context>, tenants: Tenants, uri: Uri
         let size = limits.ingestion_max_attribute_bytes;
         notes.push(format!("The server truncates attributes above {size} (ingestion_max_attribute_bytes)."));
     }
-    if let Some(deletions) = deletions(&context, signal, tenant, &uri).await? {
+    if let Some(deletions) = deletions(&context, signal, tenant, &request.uri).await? {
         notes.push(format!(
             "Delete requests of the tenant {tenant} for {} on the server: {}. The data that they match is left out, unless you add \
              --restore-deleted. The server forgets a request 30 days after it was processed, so repeat older ones after the import.",
@@ -104,7 +105,7 @@ async fn pinned_beyond_retention(
 pub async fn receive(State(context): State<Context>, tenants: Tenants, request: Request) -> HttpResult {
     let (parts, content) = request.into_parts();
     let UnstoredRows { rejected, deleted, error } =
-        store(&context, tenants.single()?, &parts.uri, content).await?;
+        store(&context, tenants.single()?, &parts.uri, Some(&parts), content).await?;
     Ok(json_response(&json!({"rejected": rejected, "deleted": deleted, "error": error})))
 }
 
@@ -128,14 +129,21 @@ pub fn store_samples<'a>(
     body: Vec<u8>,
 ) -> BoxFuture<'a, base::Result<UnstoredRows>> {
     Box::pin(async move {
-        let stored = store(context, tenant, &Uri::from_static("/metrics"), body.into()).await;
+        let stored = store(context, tenant, &Uri::from_static("/metrics"), None, body.into()).await;
         stored.map_err(|error| base::Error::unavailable(error.text().to_owned()))
     })
 }
 
-async fn store(context: &Context, tenant: &Tenant, uri: &Uri, content: Body) -> HttpResult<UnstoredRows> {
+/// `request` is `None` for the server's own import.
+async fn store(
+    context: &Context,
+    tenant: &Tenant,
+    uri: &Uri,
+    request: Option<&Parts>,
+    content: Body,
+) -> HttpResult<UnstoredRows> {
     let signal = signal_of(uri);
-    let mut push = begin(context, signal, tenant).await?;
+    let mut push = begin(context, signal, tenant, request).await?;
     let content = body::read(context, content).await.map_err(http_error)?;
     push.limits = import_limits(&push.limits, !has_parameter(uri, "detection=off"));
     let deletions = deletions(context, signal, &push.tenant, uri).await?;
@@ -179,7 +187,12 @@ fn signal_of(uri: &Uri) -> Signal {
     }
 }
 
-async fn begin(context: &Context, signal: Signal, tenant: &Tenant) -> HttpResult<Push> {
+async fn begin(
+    context: &Context,
+    signal: Signal,
+    tenant: &Tenant,
+    request: Option<&Parts>,
+) -> HttpResult<Push> {
     let format = match signal {
         Signal::Span => BodyFormat { compression: Some(Encoding::Snappy), message: MessageFormat::OtlpProto },
         Signal::Sample => {
@@ -188,7 +201,7 @@ async fn begin(context: &Context, signal: Signal, tenant: &Tenant) -> HttpResult
         Signal::Line => BodyFormat { compression: None, message: MessageFormat::LokiProto },
     };
     let push = Push::new(context.pushes(), signal, tenant, format, None).await.map_err(http_error)?;
-    let is_backfill = context.pushes().allows_backfill(tenant);
+    let is_backfill = super::backfill::is_allowed(context, tenant, request).await;
     // Live pushes accept old samples by default, so metrics can also be imported within the limits of those.
     if !is_backfill && signal != Signal::Sample {
         return Err(HttpError::new(StatusCode::CONFLICT, backfill_advice(&push)));
@@ -197,8 +210,10 @@ async fn begin(context: &Context, signal: Signal, tenant: &Tenant) -> HttpResult
 }
 
 fn backfill_advice(push: &Push) -> String {
+    let with_token =
+        if push.limits.backfill == "never" { "" } else { "pass a token with the permission --admin, or " };
     format!(
-        "the limit backfill is {:?}; set it to \"always\" in limits_config or in the overrides of the tenant {} \
+        "the limit backfill is {:?}; {with_token}set it to \"always\" in limits_config or in the overrides of the tenant {} \
          for the time of the import",
         push.limits.backfill, push.tenant
     )

@@ -55,7 +55,7 @@ pub async fn on_owner(State(context): State<Context>, request: Request, next: Ne
 pub async fn push(State(context): State<Context>, tenants: Tenants, request: Request) -> HttpResult {
     let (tenant, (parts, body)) = (tenants.single()?, request.into_parts());
     let (service, key) = (service(&context)?, grouping_key(&parts.uri)?);
-    let mut upload = Upload::read(&context, tenant, &parts.headers, body).await.map_err(http_error)?;
+    let mut upload = Upload::read(&context, tenant, &parts, body).await.map_err(http_error)?;
     let (kind, bytes) = (ObjectKind::PushGroup, upload.message.len() as u64);
     context
         .quotas()

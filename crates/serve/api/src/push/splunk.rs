@@ -53,7 +53,7 @@ pub async fn options() -> Response {
 
 async fn confirm(context: &Context, tenants: TenantsResult, request: Request) -> Result<Response, PushError> {
     let (tenants, (parts, body)) = (tenants?, request.into_parts());
-    let upload = Upload::read(context, tenants.single()?, &parts.headers, body).await?;
+    let upload = Upload::read(context, tenants.single()?, &parts, body).await?;
     Ok(json_response(StatusCode::OK, upload.compute(acknowledgements).await??))
 }
 

@@ -5,7 +5,8 @@ use crate::context::Context;
 use crate::error::HttpError;
 use axum::body::{Body, Bytes};
 use axum::response::Response;
-use http::{HeaderMap, HeaderValue, StatusCode, header};
+use http::request::Parts;
+use http::{HeaderValue, StatusCode, header};
 use model::{Limits, Signal, Tenant};
 use parking_lot::Mutex;
 use push_admission::lines::LineAdmission;
@@ -38,9 +39,10 @@ impl Upload {
     pub async fn read(
         context: &Context,
         tenant: &Tenant,
-        headers: &HeaderMap,
+        request: &Parts,
         body: Body,
     ) -> Result<Self, PushError> {
+        let headers = &request.headers;
         let mut body = body::read(context, body).await?;
         if let Some(encoding) = wire::port::compression(headers)?.filter(|_| !body.bytes.is_empty()) {
             let bytes_max = context.config().distributor.max_decompressed_size.0;
@@ -60,7 +62,7 @@ impl Upload {
             received_ns: context.clock().now_ns(),
             context: context.clone(),
             lease: body.lease,
-            is_backfill: backfill::is_backfill(context, tenant, headers),
+            is_backfill: backfill::is_backfill(context, tenant, request).await,
             policy: named_policy(headers).map(str::to_owned),
         })
     }

@@ -28,7 +28,7 @@ pub fn print(options: &LoadOptions, read: &ReadSummary, sent: &UploadSummary, ti
     }
     if !sent.refusals.is_empty() {
         eprintln!(
-            "If lines are rejected as too old, set limits_config.backfill: always in Trefoil, or \
+            "If lines are rejected as too old, pass Trefoil a token with the permission --admin, or set \
              reject_old_samples: false in Loki."
         );
     }

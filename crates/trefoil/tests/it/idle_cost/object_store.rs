@@ -69,6 +69,17 @@ impl ObjectStore {
         self.content.lock().unwrap().last_put = Some(part);
     }
 
+    /// Ends the outage of [`Self::fail_after_put`], or keeps it from beginning.
+    pub fn end_failures(&self) {
+        let mut content = self.content.lock().unwrap();
+        (content.refusal, content.last_put) = (None, None);
+    }
+
+    /// Deletes the objects with `part` in their names.
+    pub fn delete_objects(&self, part: &str) {
+        self.content.lock().unwrap().objects.retain(|name, _| !name.contains(part));
+    }
+
     /// Rejects puts while the objects have more than `bytes`, as Ceph does.
     pub fn set_quota(&self, bytes: usize) {
         self.content.lock().unwrap().quota_bytes = Some(bytes);

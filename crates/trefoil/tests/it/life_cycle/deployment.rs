@@ -3,14 +3,13 @@
 use super::episode::{AGGREGATED, DOWNSAMPLED};
 use crate::harness::{HOUR, MINUTE, Server, TestClock, free_ports, http_client};
 use backup::restore::{Options, Report, restore};
-use backup::{State, back_up};
+use backup::{Destination, RunOptions, State, back_up};
 use base::metrics::Registry;
 use base::unit::{DAY_NS, MINUTE_NS};
 use bucket::Bucket;
 use reqwest::Method;
 use serde_json::{Value, json};
 use server::ConfigSource;
-use std::path::PathBuf;
 use std::time::Duration;
 
 const TENANT: &str = "fake";
@@ -154,14 +153,16 @@ impl Deployment {
         storage
     }
 
-    fn backup_folder(&self) -> PathBuf {
-        self.folder.path().join("backup")
+    fn backup_folder(&self) -> Destination {
+        Destination::folder(&self.folder.path().join("backup"))
     }
 
     /// Makes a backup, and returns the id of its state.
     pub async fn back_up(&self) -> String {
         let storage = self.storage(&self.nodes[0]);
-        let outcome = back_up(&storage, &self.backup_folder(), None, &mut |_, _, _| {}).await.unwrap();
+        let outcome = back_up(&storage, &self.backup_folder(), &RunOptions::default(), &mut |_, _, _| {})
+            .await
+            .unwrap();
         assert!(outcome.lost.is_empty(), "{outcome:?}");
         outcome.state.to_string()
     }

@@ -5,7 +5,7 @@ use crate::installation::last_run::LastRun;
 #[test]
 fn a_restored_server_reads_its_file_as_the_original_did() {
     let root = tempfile::tempdir().unwrap();
-    let [old, saved, new] = ["old", "saved", "new"].map(|name| root.path().join(name));
+    let [old, new] = ["old", "new"].map(|name| root.path().join(name));
     let find = |name: &str, data: &Path| {
         let file = root.path().join(name);
         std::fs::write(&file, "scrape_configs: []").unwrap();
@@ -16,27 +16,26 @@ fn a_restored_server_reads_its_file_as_the_original_did() {
         std::fs::create_dir_all(&old).unwrap();
         LastRun::new(&find("a.yaml", &old).source, product, base::unit::Period(0)).write(&old).unwrap();
         let original = find("a.yaml", &old);
-        original.save_product(&original.load().unwrap().config, &saved).unwrap();
+        original.host_files(&original.load().unwrap().config).unwrap()
     };
-    back_up_after_run_as(Product::Trefoil);
+    let saved = back_up_after_run_as(Product::Trefoil);
     let error = find("b.yaml", &new).adopt_product(&saved).unwrap_err();
     assert!(error.to_string().contains("-config.from=trefoil or -config.from=prometheus"), "{error}");
 
     let mut restored = find("a.yaml", &new);
     assert!(restored.adopt_product(&saved).unwrap());
-    restored.save_product(&restored.load().unwrap().config, &new).unwrap();
+    restored.save_product(&restored.load().unwrap().config).unwrap();
     assert_eq!(find("a.yaml", &new).product(), Product::Trefoil);
     assert!(!find("a.yaml", &new).adopt_product(&saved).unwrap());
 
-    back_up_after_run_as(Product::Prometheus);
-    assert!(!Installation::record_path(&saved).exists());
+    assert_eq!(back_up_after_run_as(Product::Prometheus).last_run, None);
 }
 
 #[test]
 fn a_restored_server_has_the_anonymous_permissions_of_the_original() {
     for (has_replaced, expected) in [(true, "read"), (false, "all")] {
         let root = tempfile::tempdir().unwrap();
-        let [file, old, saved, new] = ["a.yml", "old", "saved", "new"].map(|name| root.path().join(name));
+        let [file, old, new] = ["a.yml", "old", "new"].map(|name| root.path().join(name));
         std::fs::write(&file, "scrape_configs: []").unwrap();
         let find = |data: &Path| {
             let (config_file, product, data) =
@@ -48,11 +47,11 @@ fn a_restored_server_has_the_anonymous_permissions_of_the_original() {
         std::fs::create_dir_all(&old).unwrap();
         let first = find(&old).last_run(&config(&old));
         LastRun { replaces_prometheus: has_replaced, ..first }.write(&old).unwrap();
-        find(&old).save_product(&config(&old), &saved).unwrap();
+        let saved = find(&old).host_files(&config(&old)).unwrap();
 
         let mut restored = find(&new);
         if restored.adopt_product(&saved).unwrap() {
-            restored.save_product(&config(&new), &new).unwrap();
+            restored.save_product(&config(&new)).unwrap();
         }
         std::fs::create_dir_all(new.join("bucket")).unwrap();
         for data in [&old, &new] {

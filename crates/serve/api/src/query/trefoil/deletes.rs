@@ -51,8 +51,9 @@ pub async fn add(State(context): State<Context>, tenants: Tenants, params: Param
     }
     let id = requests(&context)?.add(tenants.single()?, &queries, range).await?;
     let mut body = json!({ "request_id": id });
-    if let Some(warning) = rows::inexact_range_warning(&context, tenants.single()?, &queries, range) {
-        body["warnings"] = json!([warning]);
+    let warnings = rows::warnings(&context, tenants.single()?, &queries, range);
+    if !warnings.is_empty() {
+        body["warnings"] = json!(warnings);
     }
     let mut response = json_response(body.to_string().into_bytes());
     *response.status_mut() = StatusCode::ACCEPTED;

@@ -1,0 +1,76 @@
+//! Finds delete requests that take more log lines than they seem to. A comparison passes a line whose value is not a number, and a
+//! negation passes a line that the parser cannot read.
+
+use query::logql::parse::ast::{Expr, LabelFilter, Stage};
+
+const ERROR_LABEL: &str = "__error__";
+
+/// Whether `test` holds for any comparison in `filter`.
+fn has_comparison(filter: &LabelFilter, test: &dyn Fn(&LabelFilter) -> bool) -> bool {
+    match filter {
+        LabelFilter::And(left, right) | LabelFilter::Or(left, right) => {
+            has_comparison(left, test) || has_comparison(right, test)
+        }
+        comparison => test(comparison),
+    }
+}
+
+/// Whether only lines with some label pass `filter`.
+fn needs_label(filter: &LabelFilter) -> bool {
+    match filter {
+        LabelFilter::And(left, right) => needs_label(left) || needs_label(right),
+        LabelFilter::Or(left, right) => needs_label(left) && needs_label(right),
+        LabelFilter::Text(matcher) => !matcher.matches_empty(),
+        _ => false,
+    }
+}
+
+fn filters(stages: &[Stage]) -> impl Iterator<Item = &LabelFilter> {
+    stages.iter().filter_map(|stage| match stage {
+        Stage::LabelFilter(filter) => Some(filter),
+        _ => None,
+    })
+}
+
+/// Returns a warning if the LogQL `query` selects the lines on which it fails, and does not say whether that is meant.
+pub fn failed_lines_warning(query: &str) -> Option<String> {
+    let Ok(Expr::Log(log)) = query::logql::parse(query) else { return None };
+    let has =
+        |test: &dyn Fn(&LabelFilter) -> bool| filters(&log.stages).any(|filter| has_comparison(filter, test));
+    if has(&|one| matches!(one, LabelFilter::Text(matcher) if matcher.name == ERROR_LABEL)) {
+        return None;
+    }
+    let may_fail =
+        |stage: &Stage| matches!(stage, Stage::Json(_) | Stage::Unpack | Stage::Logfmt { strict: true, .. });
+    let parsed = log.stages.iter().position(may_fail).map(|at| &log.stages[at..]);
+    let passes_unparsed = parsed.is_some_and(|stages| !filters(stages).any(needs_label));
+    (passes_unparsed || has(&|one| !matches!(one, LabelFilter::Text(_)))).then(|| {
+        format!(
+            "`{query}` also selects the lines that it cannot parse or compare; end it with \
+             `| {ERROR_LABEL}=\"\"` to keep them"
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_query_that_passes_failed_lines_must_say_so() {
+        let warns = |stages: &str| failed_lines_warning(&format!(r#"{{app="shop"}} {stages}"#)).is_some();
+        for stages in [
+            "| json | status >= 500",
+            "| logfmt | took > 1s",
+            r#"| json | level!="error""#,
+            r#"| a="b" | json"#,
+        ] {
+            assert!(warns(stages), "{stages}");
+        }
+        for stages in
+            ["", r#"|= "a""#, r#"| json | user="7" or user="8""#, r#"| json | status >= 500 | __error__="""#]
+        {
+            assert!(!warns(stages), "{stages}");
+        }
+    }
+}
