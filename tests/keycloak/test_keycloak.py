@@ -136,6 +136,18 @@ class SignInTest(unittest.TestCase):
         self.pass_a_minute()
         self.assertEqual(self.statuses(*callers), [401, 401, 401, 401, 403, 403])
 
+    def test_a_sign_in_after_the_end_of_all_sessions_confirms_only_its_own_browser(self) -> None:
+        self.start()
+        owner, user_id = self.member("/shop")
+        other, callers = Browser(self.ports, user=owner.user), []
+        for browser in [owner, other]:
+            self.sign_in(browser)
+            callers += [browser, self.personal_token(browser)]
+        keycloak.admin("POST", f"/users/{user_id}/logout", None)
+        self.sign_in(owner)
+        self.pass_a_minute()
+        self.assertEqual(self.statuses(*callers), [200, 200, 401, 401])
+
     def test_an_offline_token_outlives_keycloaks_session_until_either_side_revokes_it(self) -> None:
         self.start(scopes=["openid", "profile", "email", "offline_access"])
         client_id = keycloak.client_path("trefoil").rpartition("/")[2]

@@ -110,6 +110,14 @@ impl Provider {
         Ok(attempts.pop().unwrap_or_default())
     }
 
+    /// Whether a sign-in leaves the person's earlier refresh tokens valid. Dex keeps only one for each person and client.
+    ///
+    /// # Errors
+    /// The provider is down, or describes another issuer.
+    pub async fn keeps_several_grants(&self) -> Result<bool> {
+        Ok(!self.discovery.metadata().await?.endpoints.is_dex())
+    }
+
     /// Whether the sign-in with `challenge` asks for a refresh token.
     pub async fn asks_for_refresh_token(&self, challenge: &Challenge) -> bool {
         let scopes = self.requested_scopes(challenge).await.unwrap_or_default();

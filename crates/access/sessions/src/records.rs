@@ -17,11 +17,12 @@ const VERSION: u32 = 1;
 pub(crate) const FRAME: Frame =
     Frame::new(r#"{"version":1,"entries":["#, ",", "]}", r#"{"version":1,"entries":[]}"#);
 
-/// The last known facts about a person, which all their sessions and personal tokens share.
+/// The last known facts about a person, which their sessions and personal tokens share. With OpenID Connect, each browser has an
+/// account of its own, so that the owner's sign-in after a stolen password confirms nothing that the thief has.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Account {
-    /// Hash of method, issuer and subject.
+    /// See [`Account::id_of`] and [`Account::id_in_browser`].
     pub id: String,
     pub person: Person,
     /// See [`identity::Profile::fingerprint`]. For a local user it changes with the password.
@@ -41,8 +42,14 @@ pub struct Account {
 }
 
 impl Account {
+    /// The id of the account that all credentials of `person` share.
     pub(crate) fn id_of(person: &Person) -> String {
         sha256(&format!("{}\n{}\n{}", person.method.name(), person.issuer, person.subject))
+    }
+
+    /// The id of the account that `person` has in the browser with the secret `browser`.
+    pub(crate) fn id_in_browser(person: &Person, browser: &str) -> String {
+        sha256(&format!("{}\n{browser}", Self::id_of(person)))
     }
 
     /// Whether both stand for one LDAP entry, which has been renamed or moved.
@@ -277,6 +284,28 @@ impl Entries {
     /// Ids of the credentials and approved device requests of `account`.
     pub(crate) fn owned_by(&self, account: &str) -> impl Iterator<Item = &str> {
         self.0.values().filter(move |entry| entry.owner() == Some(account)).map(Entry::id)
+    }
+
+    /// Ids of the accounts of `person`.
+    pub(crate) fn accounts_of<'a>(&'a self, person: &'a Person) -> impl Iterator<Item = &'a str> {
+        self.0.values().filter_map(move |entry| match entry {
+            Entry::Account(account) if account.person.is_same(person) => Some(&*account.id),
+            _ => None,
+        })
+    }
+
+    /// Prepares a sign-in to the `account` of one browser. Its earlier sessions end, because the browser no longer has their cookies. The
+    /// personal tokens of the person's shared account move to it, because nothing else would confirm them again.
+    pub(crate) fn enter_browser(&self, edits: &mut Edits, account: &Account) {
+        let shared = Account::id_of(&account.person);
+        for credential in self.credentials().filter(|_| account.id != shared) {
+            if credential.token.is_none() && credential.account == account.id {
+                edits.remove(&credential.id);
+            } else if credential.token.is_some() && credential.account == shared {
+                let moved = Credential { account: account.id.clone(), ..Credential::clone(credential) };
+                edits.set(Entry::Credential(Arc::new(moved)));
+            }
+        }
     }
 
     /// Adds `account` to `edits`. It takes over the credentials from the earlier names of its LDAP entry, and those of a predecessor

@@ -179,7 +179,14 @@ impl SignIn {
                 return Ok(self.roles.principal(person));
             }
         };
-        let principal = self.roles.principal(&self.current_person(&account)?);
+        let is_of_browser = credential.token.is_some() && account.id != Account::id_of(&account.person);
+        let person = self.current_person(&account).map_err(|rejection| match rejection {
+            Rejection::Expired(text) if is_of_browser => Rejection::Expired(format!(
+                "{text} in the browser that has created this token, or create a new one"
+            )),
+            other => other,
+        })?;
+        let principal = self.roles.principal(&person);
         let Some(token) = &credential.token else { return Ok(principal) };
         let permissions =
             if token.permissions.is_empty() { Permission::ALL.into() } else { token.permissions };

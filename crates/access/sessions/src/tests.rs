@@ -1,3 +1,4 @@
+mod browsers;
 mod credentials;
 mod ldap;
 mod oidc;

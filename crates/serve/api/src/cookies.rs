@@ -24,6 +24,11 @@ impl<'a> Cookie<'a> {
         Self::new(config, "trefoil_session")
     }
 
+    /// The cookie by which a sign-in finds the personal tokens that this browser has created. It gives no access.
+    pub fn browser(config: &'a Config) -> Self {
+        Self::new(config, "trefoil_browser")
+    }
+
     /// The cookie of the sign-in with `state`. Each has a name of its own, because several tabs may sign in at once.
     pub fn flow(config: &'a Config, state: &str) -> Self {
         let id: String = state.chars().filter(char::is_ascii_alphanumeric).take(8).collect();

@@ -15,6 +15,8 @@ pub enum AdminCommand {
     IngestRules(WithConnection<IngestRulesCommand>),
     /// Keep data beyond its retention: `trefoil pins add --service checkout --since 2h`
     Pins(WithConnection<PinsCommand>),
+    /// List and end the sessions and personal tokens of people: `trefoil sessions end oidc:SUBJECT`
+    Sessions(WithConnection<SessionsCommand>),
 }
 
 /// A command for a server.
@@ -157,6 +159,18 @@ pub enum PinsCommand {
     Remove {
         /// ID of the pin
         id: String,
+    },
+}
+
+/// `trefoil sessions`
+#[derive(Debug, Subcommand)]
+pub enum SessionsCommand {
+    /// List the sessions and personal tokens of all people
+    List,
+    /// End all sessions and personal tokens of a person
+    End {
+        /// ID of the person, as `trefoil sessions list` prints it
+        person: String,
     },
 }
 

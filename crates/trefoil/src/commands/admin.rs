@@ -6,6 +6,7 @@ mod ingest_rules;
 mod person;
 mod pins;
 mod remains;
+mod sessions;
 
 pub use flush::flush_installation;
 
@@ -25,6 +26,9 @@ pub async fn run(command: AdminCommand) -> Result<()> {
         AdminCommand::Delete(options) => delete::run(options.command, &options.connection).await,
         AdminCommand::IngestRules(options) => ingest_rules::run(options.command, &options.connection).await,
         AdminCommand::Pins(options) => pins::run(options.command, &Client::new(&options.connection)?).await,
+        AdminCommand::Sessions(options) => {
+            sessions::run(options.command, &Client::new(&options.connection)?).await
+        }
     }
 }
 

@@ -182,3 +182,24 @@ async fn only_the_token_of_an_administrator_opens_the_limits_for_old_data() {
         }
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_sessions_of_a_person_are_listed_and_ended() {
+    let hash = "$2b$04$vfuiL1I1BggJMJwxGaiy2.0Ugc8VdV0drDSw.KyAvPGUqE8i8DoBW";
+    let mut server = Server::with_defaults();
+    let settings = json!({
+        "sign_in": {"users": {"ann": {"password_hash": hash}, "bob": {"password_hash": hash}}},
+        "role_bindings": [{"role": "viewer", "groups": ["*"]}],
+    });
+    server.add_config(&format!("trefoil: {settings}\n"));
+    let token = run(trefoil(&["token", "create", "--admin", "--config.file"]).arg(server.config())).out;
+    server.start().await;
+    for user in ["ann", "bob"] {
+        post(&server, "/trefoil/api/v1/session", &json!({"user": user, "password": "secret"})).await;
+    }
+    let sessions = |args: &[&str]| run_on(&server, &[&["sessions", "--token", token.trim()], args].concat());
+    assert!(sessions(&["list"]).contains("local:bob"));
+    sessions(&["end", "local:bob"]);
+    let list = sessions(&["list"]);
+    assert!(list.contains("local:ann") && !list.contains("local:bob"), "{list}");
+}

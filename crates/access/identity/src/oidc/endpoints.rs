@@ -43,6 +43,14 @@ impl Endpoints {
         self.authorization_endpoint.ends_with("/protocol/openid-connect/auth")
     }
 
+    /// Whether the provider is Dex, whose paths are fixed too.
+    pub fn is_dex(&self) -> bool {
+        let issuer = self.issuer.trim_end_matches('/');
+        [(&self.authorization_endpoint, "/auth"), (&self.token_endpoint, "/token"), (&self.jwks_uri, "/keys")]
+            .iter()
+            .all(|(url, path)| url.strip_prefix(issuer) == Some(path))
+    }
+
     /// Checks that the provider is `issuer`, and that all its endpoints are protected.
     pub fn check(&self, issuer: &str) -> Result<()> {
         if self.issuer != issuer {

@@ -10,7 +10,7 @@ use base::{Error, Result};
 use model::Tenant;
 use model::time::rfc3339;
 use parking_lot::Mutex;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Sessions of one person. A further one ends the oldest.
@@ -44,7 +44,7 @@ impl NewCredential {
 impl SignIn {
     /// Stores `account` with a new session.
     pub(super) async fn start_session(&self, account: Account, client: &str) -> Result<NewCredential> {
-        self.limits.creations.take(&account.id, self.clock.now_ns())?;
+        self.limits.creations.take(&Account::id_of(&account.person), self.clock.now_ns())?;
         let limit_ns = if self.has_role(&account.person) { i64::MAX } else { ROLELESS_SESSION_NS };
         let session =
             self.new_credential(&account.id, None, client, self.settings.session_lifetime.0.min(limit_ns))?;
@@ -53,8 +53,9 @@ impl SignIn {
             if entries.has(&session.credential.id) {
                 return Ok(());
             }
+            entries.enter_browser(edits, &account);
             entries.set_account(edits, &account);
-            self.add_credential(entries, edits, &session.credential)
+            self.add_credential(entries, edits, &account.person, &session.credential)
         };
         self.store.change(&store).await?;
         self.registry.counter(&SIGN_INS, &["success"]).inc();
@@ -97,12 +98,12 @@ impl SignIn {
                 "a personal token must expire between now and {latest}; trefoil.sign_in.personal_token_lifetime sets the limit"
             )));
         }
-        self.limits.creations.take(&owner.id, now_ns)?;
+        self.limits.creations.take(&Account::id_of(&owner.person), now_ns)?;
         let details = format!("created the personal token {:?}", token.name);
         let new = self.new_credential(&owner.id, Some(token), client, lifetime_ns.min(longest_ns))?;
         let store = |entries: &Entries, edits: &mut Edits| {
             keep_owner(entries, edits, proof, &owner)?;
-            self.add_credential(entries, edits, &new.credential)
+            self.add_credential(entries, edits, &owner.person, &new.credential)
         };
         self.store.change(&store).await?;
         self.audit("tokens", &owner.person, client, details).await;
@@ -162,11 +163,12 @@ impl SignIn {
         Ok(NewCredential { secret, credential: Arc::new(credential) })
     }
 
-    /// Adds `new` within the limits.
+    /// Adds `new` within the limits of its `owner`.
     pub(super) fn add_credential(
         &self,
         entries: &Entries,
         edits: &mut Edits,
+        owner: &Person,
         new: &Arc<Credential>,
     ) -> Result<()> {
         let (mut valid, expired): (Vec<_>, Vec<_>) = entries
@@ -179,7 +181,8 @@ impl SignIn {
                 "there are {CREDENTIALS_MAX} sessions and personal tokens, which is the limit; shorten trefoil.sign_in.session_lifetime"
             )));
         }
-        valid.retain(|old| old.account == new.account && old.token.is_some() == new.token.is_some());
+        let accounts = BTreeSet::from_iter(entries.accounts_of(owner));
+        valid.retain(|old| accounts.contains(&*old.account) && old.token.is_some() == new.token.is_some());
         if new.token.is_some() && valid.len() >= TOKENS_MAX {
             return Err(Error::limit(format!(
                 "you have {TOKENS_MAX} personal tokens, which is the limit; revoke one"
@@ -267,7 +270,8 @@ impl SignIn {
             self.audit_by(kind, by.unwrap_or(&owner), client, details).await;
         }
         let mut removed: Vec<_> = ended.values().map(|(_, account)| account.clone()).collect();
-        removed.retain(|account| !self.store.entries().has(&account.id));
+        // Some providers end all grants of a person with one, so none is revoked while another browser has one.
+        removed.retain(|account| self.store.entries().accounts_of(&account.person).next().is_none());
         removed.sort_by(|one, other| one.id.cmp(&other.id));
         removed.dedup_by(|one, other| one.id == other.id);
         // The caller waits, because a late revocation could also end the grant of the person's next sign-in.

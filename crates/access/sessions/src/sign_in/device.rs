@@ -2,7 +2,7 @@
 
 use super::credentials::keep_owner;
 use super::{NewCredential, Proof, SignIn, printable};
-use crate::records::{Decision, DeviceRequest, Edits, Entries, Entry, PersonalToken};
+use crate::records::{Account, Decision, DeviceRequest, Edits, Entries, Entry, PersonalToken};
 use crate::secrets::{new_secret, random_bytes, sha256};
 use base::secret::SecretKind;
 use base::unit::MINUTE_NS;
@@ -80,13 +80,14 @@ impl SignIn {
     pub async fn device_request(&self, proof: &Proof, user_code: &str) -> Result<Arc<DeviceRequest>> {
         let (owner, now_ns, hash) =
             (self.token_owner(proof)?, self.clock.now_ns(), user_code_hash(user_code));
-        self.limits.user_codes.take(&owner.id, now_ns)?;
+        let person = Account::id_of(&owner.person);
+        self.limits.user_codes.take(&person, now_ns)?;
         self.store.read_again().await?;
         let entries = self.store.entries();
         let request = entries
             .devices(now_ns)
             .find(|request| request.user_code == hash && request.decision == Decision::Pending);
-        request.cloned().inspect(|_| self.limits.user_codes.refund(&owner.id)).ok_or_else(unknown_code)
+        request.cloned().inspect(|_| self.limits.user_codes.refund(&person)).ok_or_else(unknown_code)
     }
 
     /// Approves or denies the request with `user_code`.
@@ -142,11 +143,9 @@ impl SignIn {
             self.settings.personal_token_lifetime.0,
         )?;
         let exchange = |entries: &Entries, edits: &mut Edits| {
-            if !entries.has(&id) {
-                return Ok(());
-            }
+            let Some(owner) = entries.account(account).filter(|_| entries.has(&id)) else { return Ok(()) };
             edits.remove(&id);
-            self.add_credential(entries, edits, &new.credential)
+            self.add_credential(entries, edits, &owner.person, &new.credential)
         };
         self.store.change(&exchange).await?;
         let has_won = self.store.entries().has(&new.credential.id);

@@ -11,7 +11,7 @@ use base::{Clock, Error, ErrorKind, Result};
 use config::Config;
 use futures_util::future::join_all;
 use identity::Failure;
-use identity::oidc::{Attempt, Challenge, Provider};
+use identity::oidc::{Attempt, Challenge, Grant, Provider};
 use model::BoxFuture;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -26,6 +26,9 @@ const FLOW_PURPOSE: &str = "flow";
 
 /// Longest return address. Browsers drop a cookie of more than 4 KiB.
 const RETURN_BYTES_MAX: usize = 2_000;
+
+/// Length of the secret of a browser, which [`random_id`] makes.
+const BROWSER_SECRET_BYTES: usize = 64;
 
 /// Largest encrypted grant.
 const GRANT_BYTES_MAX: usize = 64 << 10;
@@ -71,8 +74,8 @@ pub struct OidcRedirect {
 
 /// The result of a callback.
 pub enum CallbackOutcome {
-    /// The session, and the address at which the browser goes on.
-    SignedIn(NewCredential, String),
+    /// The session, the address at which the browser goes on, and the secret by which its next sign-in is recognised.
+    SignedIn { session: NewCredential, return_to: String, browser: String },
     /// The provider has rejected a scope, or issues a refresh token only after it has asked for consent.
     NextAttempt(OidcRedirect),
 }
@@ -114,7 +117,8 @@ impl SignIn {
         })
     }
 
-    /// Finishes a sign-in with the `parameters` of the callback and the `cookie` of its [`OidcRedirect`].
+    /// Finishes a sign-in with the `parameters` of the callback and the `cookie` of its [`OidcRedirect`]. `browser` is
+    /// the secret from this browser's last [`CallbackOutcome::SignedIn`], if it has one.
     ///
     /// # Errors
     /// Another browser has begun the sign-in, the provider does not confirm the person, or the bucket does not answer.
@@ -122,10 +126,11 @@ impl SignIn {
         &'a self,
         parameters: &'a [(String, String)],
         cookie: &'a str,
+        browser: Option<&'a str>,
         client: &'a str,
     ) -> BoxFuture<'a, Result<CallbackOutcome>> {
         Box::pin(async move {
-            let outcome = self.redeem(parameters, cookie, client).await;
+            let outcome = self.redeem(parameters, cookie, browser, client).await;
             if let Err(error) = &outcome {
                 self.note_failed_sign_in(client, &format!("a sign-in by OpenID Connect has failed: {error}"))
                     .await;
@@ -138,6 +143,7 @@ impl SignIn {
         &self,
         parameters: &[(String, String)],
         cookie: &str,
+        browser: Option<&str>,
         client: &str,
     ) -> Result<CallbackOutcome> {
         let (Oidc { provider, cipher, home }, now_ns) = (self.oidc()?, self.clock.now_ns());
@@ -181,17 +187,28 @@ impl SignIn {
                 "the identity provider has issued no refresh token, so the session ends with its tokens, and a removal may go unnoticed until then; allow the grant type refresh_token and the scope offline_access"
             );
         }
-        let grant = cipher.seal(&account.id, &grant)?;
+        let browser = match browser.filter(|secret| secret.len() == BROWSER_SECRET_BYTES) {
+            Some(secret) => secret.to_owned(),
+            None => random_id()?,
+        };
+        let session = self.start_session(self.with_grant(account, &grant, &browser).await?, client).await?;
+        Ok(CallbackOutcome::SignedIn { session, return_to: flow.return_to, browser })
+    }
+
+    /// The `account` that stores `grant`: that of the browser, unless the provider has just ended the grants of the person's other browsers.
+    async fn with_grant(&self, mut account: Account, grant: &Grant, browser: &str) -> Result<Account> {
+        let Oidc { provider, cipher, .. } = self.oidc()?;
+        if provider.keeps_several_grants().await? {
+            account.id = Account::id_in_browser(&account.person, browser);
+        }
+        let grant = cipher.seal(&account.id, grant)?;
         if grant.len() > GRANT_BYTES_MAX {
             return Err(Error::limit(format!(
                 "the provider's tokens take {} bytes, but the limit is {GRANT_BYTES_MAX}; let it send fewer groups",
                 grant.len()
             )));
         }
-        Ok(CallbackOutcome::SignedIn(
-            self.start_session(Account { grant, ..account }, client).await?,
-            flow.return_to,
-        ))
+        Ok(Account { grant, ..account })
     }
 
     /// Revokes the refresh tokens of `accounts`, which are no longer stored. A failure is only logged, because nobody holds these

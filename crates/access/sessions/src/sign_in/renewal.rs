@@ -218,7 +218,8 @@ impl SignIn {
                 if (new.person.subject == old.person.subject && new.fingerprint == old.fingerprint)
                     || new.is_renamed(old)
                 {
-                    return Arc::new(Account { grant, checked_ns: began_ns, ..new });
+                    let id = if new.is_renamed(old) { new.id.clone() } else { old.id.clone() };
+                    return Arc::new(Account { id, grant, checked_ns: began_ns, ..new });
                 }
                 Status::Rejected("the user name belongs to another entry of the directory now".to_owned())
             }

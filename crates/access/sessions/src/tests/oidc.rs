@@ -39,15 +39,15 @@ async fn a_callback_counts_once_and_only_in_the_browser_that_began_it() {
     let (own, other) = (node.start_oidc("/").await.unwrap(), node.start_oidc("/").await.unwrap());
     let callback = provider.authorize(&own, "1");
     for cookie in ["", &other.cookie, &own.cookie[4..]] {
-        assert_fails(node.finish_oidc(&callback, cookie, CLIENT).await, "another browser");
+        assert_fails(node.finish_oidc(&callback, cookie, None, CLIENT).await, "another browser");
     }
     let foreign_code = [provider.authorize(&other, "2").remove(0), callback[1].clone()];
-    assert_fails(node.finish_oidc(&foreign_code, &own.cookie, CLIENT).await, "invalid_grant");
+    assert_fails(node.finish_oidc(&foreign_code, &own.cookie, None, CLIENT).await, "invalid_grant");
     let foreign_issuer =
         [&callback[..], &[("iss".to_owned(), "https://other.example.org".to_owned())]].concat();
-    assert_fails(node.finish_oidc(&foreign_issuer, &own.cookie, CLIENT).await, "from the issuer");
-    assert!(node.finish_oidc(&callback, &own.cookie, CLIENT).await.is_ok());
-    assert_fails(node.finish_oidc(&callback, &own.cookie, CLIENT).await, "invalid_grant");
+    assert_fails(node.finish_oidc(&foreign_issuer, &own.cookie, None, CLIENT).await, "from the issuer");
+    assert!(node.finish_oidc(&callback, &own.cookie, None, CLIENT).await.is_ok());
+    assert_fails(node.finish_oidc(&callback, &own.cookie, None, CLIENT).await, "invalid_grant");
     cluster.advance(15 * 60);
     assert_fails(provider.follow(&node, other, "2").await, "has expired");
 }

@@ -1,4 +1,4 @@
-//! A strict provider that tests can make misbehave. Like Dex, it has one refresh token for each person, and rotates it.
+//! A strict provider that tests can make misbehave. It rotates refresh tokens, and like Dex has one for each person.
 //! `tests/keycloak` checks the habits that it takes from Keycloak against the real one.
 
 use super::*;
@@ -30,7 +30,7 @@ pub struct Behaviour {
     pub has_userinfo: bool,
     pub needs_consent: bool,
     pub issues_refresh_tokens: bool,
-    /// Whether it has the paths of Keycloak, and issues refresh tokens without the scope `offline_access`.
+    /// Whether it has the paths of Keycloak, and issues a refresh token for each sign-in, also without the scope `offline_access`.
     pub is_keycloak: bool,
     /// Scopes that the configuration lists, and those that this client may not request.
     pub offered_scopes: Vec<&'static str>,
@@ -88,7 +88,7 @@ impl Behaviour {
             (asked["sub"].clone(), Some(asked["nonce"].clone()), has_scope && has_consent)
         };
         let refresh_token = format!("refresh-{}", crate::secrets::random_id().unwrap());
-        self.grants.retain(|_, owner| *owner != subject);
+        self.grants.retain(|_, owner| self.is_keycloak || *owner != subject);
         self.grants.insert(refresh_token.clone(), subject.clone());
         Some(json!({
             "id_token": self.token(&json!({"sub": subject, "nonce": nonce})),
@@ -210,13 +210,26 @@ impl Provider {
     pub async fn follow(
         &self,
         node: &SignIn,
+        redirect: OidcRedirect,
+        subject: &str,
+    ) -> base::Result<(Proof, String)> {
+        self.follow_in(&mut None, node, redirect, subject).await
+    }
+
+    /// Like [`Provider::follow`], in a browser with the secret `cookie`.
+    pub async fn follow_in(
+        &self,
+        cookie: &mut Option<String>,
+        node: &SignIn,
         mut redirect: OidcRedirect,
         subject: &str,
     ) -> base::Result<(Proof, String)> {
         for _ in 0..5 {
-            match node.finish_oidc(&self.authorize(&redirect, subject), &redirect.cookie, CLIENT).await? {
-                CallbackOutcome::SignedIn(session, to) => {
-                    return Ok((Proof::of_session(&session.secret).unwrap(), to));
+            let callback = self.authorize(&redirect, subject);
+            match node.finish_oidc(&callback, &redirect.cookie, cookie.as_deref(), CLIENT).await? {
+                CallbackOutcome::SignedIn { session, return_to, browser } => {
+                    *cookie = Some(browser);
+                    return Ok((Proof::of_session(&session.secret).unwrap(), return_to));
                 }
                 CallbackOutcome::NextAttempt(again) => redirect = again,
             }

@@ -31,14 +31,16 @@ pub async fn callback(request: SignInRequest, uri: Uri, headers: HeaderMap) -> H
         (request.context.config(), uri.query().unwrap_or_default().as_bytes(), Vec::new());
     form::decode(query, &mut parameters)?;
     let flow = Cookie::flow(config, &field(query, "state")?);
-    let outcome = request
-        .sign_in
-        .finish_oidc(&parameters, flow.get(&headers).unwrap_or_default(), &request.client)
-        .await;
+    let (cookie, browser) = (flow.get(&headers).unwrap_or_default(), Cookie::browser(config).get(&headers));
+    let outcome = request.sign_in.finish_oidc(&parameters, cookie, browser, &request.client).await;
     let mut response = match outcome {
-        Ok(CallbackOutcome::SignedIn(session, return_to)) => {
+        Ok(CallbackOutcome::SignedIn { session, return_to, browser }) => {
             let mut response = see_other(return_to);
             Cookie::session(config).set(response.headers_mut(), &session.secret, Some(session.lifetime_ns()));
+            // It must outlast a token that is created at the end of the session.
+            let token_ns = config.trefoil.sign_in.personal_token_lifetime.0;
+            let lifetime_ns = session.lifetime_ns().saturating_add(token_ns);
+            Cookie::browser(config).set(response.headers_mut(), &browser, Some(lifetime_ns));
             response
         }
         Ok(CallbackOutcome::NextAttempt(redirect)) => to_provider(config, redirect),
