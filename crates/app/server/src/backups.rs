@@ -4,14 +4,18 @@ use crate::cluster::ClusterNode;
 use crate::installation::Installation;
 use anyhow::Result;
 use api::context::Context;
+use backup::HostFiles;
 use backup::schedule::{Node, Schedule, ScheduledBackups};
-use backup::{Destination, HostFiles};
 use bucket::Bucket;
 use cluster::installation::DiskNote;
 use config::Config;
 use model::{BoxFuture, Signal};
 use std::sync::Arc;
+use std::time::Duration;
 use store::Division;
+use tokio::sync::watch;
+
+const RETRY_PAUSE: Duration = Duration::from_secs(10);
 
 struct BackupNode {
     context: Context,
@@ -43,34 +47,58 @@ impl Node for BackupNode {
     }
 }
 
-/// Starts the backups, if `config` has a destination for them.
+/// Makes the backups that the configuration in force asks for, from now on.
 ///
 /// # Errors
 /// Invalid settings.
 pub fn start(
     context: &Context,
-    config: &Arc<Config>,
+    current: watch::Receiver<Arc<Config>>,
     bucket: &Bucket,
-    node: &ClusterNode,
+    cluster_node: &ClusterNode,
     installation: Installation,
 ) -> Result<()> {
-    let Some(schedule) = Schedule::new(config)? else { return Ok(()) };
-    let destination = Destination::open(&config.trefoil.backup.destination, config)?;
-    let division = node.division();
-    let backups = Arc::new(ScheduledBackups {
-        schedule,
-        config: config.clone(),
-        destination: destination.with_owner(node.disk_id().to_string()),
-        node: Arc::new(BackupNode {
-            context: context.clone(),
-            config: config.clone(),
-            division,
-            installation,
-        }),
-        clock: bucket.clock().clone(),
-        registry: context.registry().clone(),
+    let (config, bucket) = (current.borrow().clone(), bucket.clone());
+    Schedule::with_destination(&config, &bucket)?;
+    let (division, owner) = (cluster_node.division(), cluster_node.disk_id());
+    let node = Arc::new(BackupNode { context: context.clone(), config, division, installation });
+    task::spawn_restarting("backups", move || {
+        follow(node.clone(), current.clone(), bucket.clone(), owner.clone())
     });
-    backups.check_destination(bucket)?;
-    task::spawn_restarting("backups", move || backups.clone().run());
     Ok(())
+}
+
+async fn follow(
+    node: Arc<BackupNode>,
+    mut current: watch::Receiver<Arc<Config>>,
+    bucket: Bucket,
+    owner: Arc<str>,
+) {
+    loop {
+        let config = current.borrow().clone();
+        let change = Box::pin(async {
+            if current.wait_for(|new| new.trefoil.backup != config.trefoil.backup).await.is_err() {
+                std::future::pending::<()>().await;
+            }
+        });
+        match Schedule::with_destination(&config, &bucket) {
+            Ok(Some((schedule, destination))) => {
+                let backups = ScheduledBackups {
+                    schedule,
+                    config: config.clone(),
+                    destination: destination.with_owner(owner.to_string()),
+                    node: node.clone(),
+                    clock: bucket.clock().clone(),
+                    registry: node.context.registry().clone(),
+                };
+                backups.run(change).await;
+            }
+            Ok(None) => change.await,
+            // The start or the reload has accepted these settings, so a file that they name has changed since.
+            Err(error) => {
+                tracing::error!("cannot begin the scheduled backups: {error:#}");
+                let _ = tokio::time::timeout(RETRY_PAUSE, change).await;
+            }
+        }
+    }
 }

@@ -19,6 +19,7 @@ use auth::audit::AuditEntry;
 use base::metrics::{Gauge, Metric};
 use base::unit::SECOND_NS;
 use base::{Clock, Error, Result, Warning, Warnings};
+use bucket::Bucket;
 use config::Config;
 use forward::Forwarder;
 use migrate::LoadedConfig;
@@ -96,6 +97,8 @@ pub struct Reloader {
     started: Arc<Config>,
     parts: ReloadedParts,
     access: Access,
+    /// The storage, in which no backup may lie.
+    bucket: Bucket,
     clock: Clock,
     /// Its lock is held during a reload.
     state: Mutex<ReloadState>,
@@ -120,6 +123,7 @@ impl Reloader {
     pub fn start(
         installation: Installation,
         core: &Core,
+        bucket: &Bucket,
         parts: ReloadedParts,
         access: &Access,
     ) -> Arc<Self> {
@@ -130,6 +134,7 @@ impl Reloader {
             started: config.clone(),
             parts,
             access: access.clone(),
+            bucket: bucket.clone(),
             clock: clock.clone(),
             state: Mutex::new(ReloadState { installation, files, restart, error: None, time_ns: 0 }),
             successful: registry.gauge(&SUCCESSFUL, &[]),
@@ -242,6 +247,7 @@ impl Reloader {
             let advice = || format!("the file is valid only with {}; restart the server", pending.join(", "));
             config_source::check(&config).with_context(advice)?;
         }
+        backup::schedule::Schedule::with_destination(&config, &self.bucket)?;
         let set_access = self.access.prepare_reload(&running, &config, &self.clock)?;
         let set_routes = parts.routes.prepare(&config.alertmanager)?;
         parts.limits.reload(&config, &shared_limits, |changes_retention| {

@@ -131,14 +131,14 @@ async fn start_all(options: ServerOptions) -> Result<RunningServer> {
 
 /// Binds the ports, and starts the work that needs the whole `context`.
 async fn bind(foundation: &Foundation, context: Context, installation: Installation) -> Result<api::Server> {
-    let Foundation { config, bucket, limits, node, stores, import, .. } = foundation;
+    let Foundation { current, bucket, limits, node, stores, import, .. } = foundation;
     if let Some(audit) = context.access().audit.clone() {
         limits.note_changes(audit);
     }
     let http = api::Server::bind(context.clone()).await?;
     api::reports::start(&context, http.local_url())?;
     node.serve_http(&http);
-    crate::backups::start(&context, config, bucket, node, installation)?;
+    crate::backups::start(&context, current.subscribe(), bucket, node, installation)?;
     if let Some(import) = import.clone() {
         import.start(context, stores.clone());
     }

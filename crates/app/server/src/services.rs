@@ -195,7 +195,7 @@ pub async fn start(
         detail: Some(detail),
         pins: Some(pins),
         retention: Some(retention),
-        lifecycle: Some(Reloader::start(installation, &core, reloaded.clone(), &access)),
+        lifecycle: Some(Reloader::start(installation, &core, bucket, reloaded.clone(), &access)),
         incidents: Incidents { encoder: Some(incident_viewer::ENCODER), opened: None },
     };
     let context = Context::new(ContextParts { core, access, services, cluster, process: Arc::new(process) });

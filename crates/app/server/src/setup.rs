@@ -30,6 +30,14 @@ const NEW_FILE: &str =
 const CERTIFICATE_FILE: &str = "certificate.pem";
 const KEY_FILE: &str = "certificate.key";
 
+/// The files of the certificate and the key of `config`, if it names those of a setup.
+pub(crate) fn own_certificate_files(config: &Config) -> Option<[&Path; 2]> {
+    let tls = &config.server.http_tls_config;
+    let [certificate, key] = [&tls.cert_file, &tls.key_file].map(Path::new);
+    let is_own = certificate.ends_with(CERTIFICATE_FILE) && key == certificate.with_file_name(KEY_FILE);
+    is_own.then_some([certificate, key])
+}
+
 /// The way in which a server is run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Runtime {

@@ -16,6 +16,7 @@ use cluster::identity::stored_id;
 use config::Config;
 use model::BoxFuture;
 use std::num::NonZeroUsize;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
@@ -30,6 +31,9 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(600);
 const RUN_TIME_MIN: Duration = Duration::from_secs(60);
 /// A state that is further ahead was recorded with a wrong clock, and must not stand for the backups until then.
 const CLOCK_TOLERANCE_NS: i64 = 10 * MINUTE_NS;
+
+/// File in the data directory with the path of the folder in which this node has last found a backup.
+const FOLDER_NOTE: &str = "backup-folder";
 
 static COMPLETE_UNTIL: Metric = Metric::gauge(
     "trefoil_backup_complete_timestamp_seconds",
@@ -87,6 +91,17 @@ impl Schedule {
         Ok(Some(Self { interval, at_ns, keep: NonZeroUsize::new(settings.keep as usize) }))
     }
 
+    /// Like [`Schedule::new`], with the destination. Sends no request.
+    ///
+    /// # Errors
+    /// Also wrong settings of the destination's store, and a destination that is a part of `storage`.
+    pub fn with_destination(config: &Config, storage: &Bucket) -> Result<Option<(Self, Destination)>> {
+        let Some(schedule) = Self::new(config)? else { return Ok(None) };
+        let destination = Destination::open(&config.trefoil.backup.destination, config)?;
+        destination.check_apart_from(storage).context("trefoil.backup.destination")?;
+        Ok(Some((schedule, destination)))
+    }
+
     /// The last time until `now_ns` at which a backup was due.
     fn due_ns(&self, now_ns: i64) -> i64 {
         now_ns.saturating_sub((now_ns - self.at_ns).rem_euclid(self.interval.ns()))
@@ -117,42 +132,51 @@ pub struct ScheduledBackups {
 }
 
 impl ScheduledBackups {
-    /// Checks that the destination is apart from `storage`.
-    ///
-    /// # Errors
-    /// The backups would become a part of the storage.
-    pub fn check_destination(&self, storage: &Bucket) -> Result<()> {
-        self.destination.check_apart_from(storage).context("trefoil.backup.destination")
-    }
-
-    /// Makes each backup when it is due. Never returns.
-    pub fn run(self: Arc<Self>) -> BoxFuture<'static, ()> {
+    /// Makes each backup when it is due, until `stop` is ready. That is polled only between two runs.
+    pub fn run<'a>(&'a self, mut stop: BoxFuture<'a, ()>) -> BoxFuture<'a, ()> {
         Box::pin(async move {
             let (mut backoff, mut done_ns) = (Backoff::new(RETRY_PAUSE, RETRY_PAUSE_MAX), None);
             loop {
-                let due_ns = self.schedule.due_ns(self.clock.now_ns());
+                let (due_ns, mut retry_pause) = (self.schedule.due_ns(self.clock.now_ns()), None);
                 if !self.node.leads() {
                     done_ns = None;
-                    self.registry.remove(&COMPLETE_UNTIL, &[]);
-                    self.warn(&MISSED, false);
-                    self.warn(&NOT_PRUNED, false);
+                    self.clear_status();
                 } else if done_ns != Some(due_ns) {
-                    if let Err(error) = self.watch(self.make_backup(due_ns)).await {
-                        tracing::error!(destination = %self.destination, "the scheduled backup has failed: {error:#}");
-                        self.warn(&MISSED, true);
-                        sleep(backoff.pause()).await;
-                        continue;
+                    if self.try_backup(due_ns).await {
+                        done_ns = Some(due_ns);
+                        backoff.reset();
+                    } else {
+                        retry_pause = Some(backoff.pause());
                     }
-                    done_ns = Some(due_ns);
-                    backoff.reset();
-                    self.warn(&MISSED, false);
-                    self.watch(self.remove_old_states()).await;
                 }
                 let next_ns = due_ns.saturating_add(self.schedule.interval.ns());
-                sleep(Period(next_ns.saturating_sub(self.clock.now_ns()).max(0)).duration().min(CHECK_PAUSE))
-                    .await;
+                let until_next = Period(next_ns.saturating_sub(self.clock.now_ns()).max(0)).duration();
+                if timeout(retry_pause.unwrap_or(until_next.min(CHECK_PAUSE)), &mut stop).await.is_ok() {
+                    return self.clear_status();
+                }
             }
         })
+    }
+
+    /// Returns whether the backup that was due at `due_ns` exists now.
+    async fn try_backup(&self, due_ns: i64) -> bool {
+        let made = self.watch(self.make_backup(due_ns)).await;
+        self.warn(&MISSED, made.is_err());
+        match &made {
+            // A lower `keep` thus waits for the next backup, which leaves time to correct a mistake.
+            Ok(true) => self.watch(self.remove_old_states()).await,
+            Ok(false) => {}
+            Err(error) => {
+                tracing::error!(destination = %self.destination, "the scheduled backup has failed: {error:#}");
+            }
+        }
+        made.is_ok()
+    }
+
+    fn clear_status(&self) {
+        self.registry.remove(&COMPLETE_UNTIL, &[]);
+        self.warn(&MISSED, false);
+        self.warn(&NOT_PRUNED, false);
     }
 
     fn warn(&self, warning: &'static Warning, holds: bool) {
@@ -170,21 +194,22 @@ impl ScheduledBackups {
         work.await
     }
 
-    /// Adds a state, unless the newest one is complete up to `due_ns`.
-    async fn make_backup(&self, due_ns: i64) -> Result<()> {
+    /// Adds a state, unless the newest one is complete up to `due_ns`. Returns whether it has added one.
+    async fn make_backup(&self, due_ns: i64) -> Result<bool> {
         while !self.node.is_ready() {
             sleep(Duration::from_millis(200)).await;
         }
         let storage = open_storage(&self.config).await?;
         storage.set_clock(self.clock.clone());
         let newest = StateSummary::newest_whole(&self.destination).await?;
+        self.check_mount(newest.is_some())?;
         self.check_installation(&storage, newest.as_ref().and_then(|state| state.installation.as_deref()))
             .await?;
         let current = due_ns..=self.clock.now_ns().saturating_add(CLOCK_TOLERANCE_NS);
         if let Some(until_ns) = newest.as_ref().and_then(|state| state.complete_until_ns) {
             self.show_time(until_ns);
             if current.contains(&until_ns) {
-                return Ok(());
+                return Ok(false);
             }
         }
         let started_ns = self.clock.now_ns();
@@ -192,7 +217,7 @@ impl ScheduledBackups {
         // An incomplete state is better than none, but one for each interval is enough.
         let has_incomplete = newest.is_some_and(|state| current.contains(&state.created_ns));
         if has_incomplete && flushed.is_err() {
-            return flushed;
+            return flushed.map(|()| false);
         }
         let node = self.node.clone();
         let options = RunOptions {
@@ -202,6 +227,7 @@ impl ScheduledBackups {
             must_be_complete: has_incomplete,
         };
         let outcome = back_up(&storage, &self.destination, &options, &mut |_, _, _| {}).await?;
+        self.check_mount(true)?;
         outcome.check_nothing_lost()?;
         flushed?;
         let until_ns = outcome.complete_until_ns.context(NOT_IN_STORAGE)?;
@@ -211,7 +237,25 @@ impl ScheduledBackups {
         if !outcome.is_private {
             tracing::warn!(destination = %self.destination, "other users can read the backup, because its permissions cannot be changed");
         }
-        Ok(())
+        Ok(true)
+    }
+
+    /// Rejects a folder that has had states and now has none. Its volume is probably not mounted, and a new backup in the mount point
+    /// would lie on the server's own disk.
+    fn check_mount(&self, has_states: bool) -> Result<()> {
+        if self.destination.states_directory().is_none() {
+            return Ok(());
+        }
+        let note: PathBuf = Path::new(&self.config.common.path_prefix).join(FOLDER_NOTE);
+        let path = self.config.trefoil.backup.destination.as_bytes();
+        match (std::fs::read(&note).is_ok_and(|noted| noted == path), has_states) {
+            (true, false) => bail!(
+                "{} no longer has the earlier backups; mount its volume, or begin anew there with `trefoil backup`",
+                self.destination
+            ),
+            (false, true) => Ok(base::file::replace_file(&note, path)?),
+            _ => Ok(()),
+        }
     }
 
     async fn flush(&self) -> Result<()> {

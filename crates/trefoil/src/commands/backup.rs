@@ -112,7 +112,9 @@ fn host_files(installation: &Installation, config: &Config) -> Option<HostFiles>
             config.token_file().display()
         )),
         Ok(_) => {}
-        Err(error) => warn(&format!("The backup lacks the latest changes of the token file: {error:#}")),
+        Err(error) => {
+            warn(&format!("The backup lacks the latest tokens and certificate of this host: {error:#}"))
+        }
     }
     None
 }

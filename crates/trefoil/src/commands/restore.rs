@@ -12,6 +12,7 @@ use base::Clock;
 use base::metrics::Registry;
 use bucket::Bucket;
 use cluster::identity::presence::Presence;
+use config::Config;
 use model::{Signal, Tenant};
 use owner::Handover;
 use server::{Installation, RuntimeLimits};
@@ -35,17 +36,23 @@ pub async fn restore(arguments: RestoreOptions) -> Result<()> {
     let data_directory = Path::new(&config.common.path_prefix);
     let mut written = vec![config.block_directory(), config.cache_directory(), config.token_file()];
     written.extend(has_saved_product.then(|| Installation::record_path(data_directory)));
+    let certificate =
+        Installation::missing_certificate(&config, state.host_files()).filter(|_| tenant.is_none());
+    written.extend(certificate.into_iter().flatten().map(Path::to_owned));
     // A dry run only creates missing directories.
     written.retain(|path| !arguments.dry_run || !path.exists());
     let handovers: Vec<_> = written.iter().filter_map(|path| Handover::prepare(path)).collect();
     if has_saved_product {
-        if !arguments.dry_run {
-            installation.save_product(&config)?;
-        }
+        keep_product(&installation, &config, arguments.dry_run)?;
+    }
+    if tenant.is_none() && !arguments.dry_run {
+        installation.restore_setup(&config, state.host_files())?;
+    }
+    if let Some([path, _]) = certificate {
         println!(
-            "the configuration file is read as in the backup; servers with another data directory than {} need -config.from={}",
-            data_directory.display(),
-            installation.product().name()
+            "{} the certificate {}",
+            if arguments.dry_run { "would add" } else { "added" },
+            path.display()
         );
     }
     let storage = Bucket::open(&config, &Registry::default())?;
@@ -89,6 +96,19 @@ pub async fn restore(arguments: RestoreOptions) -> Result<()> {
     }
     print_requests(&report.reopened, dry_run, &config.compactor.delete_request_cancel_period.to_string());
     check_complete(&report, dry_run).and(handed_over)
+}
+
+/// Records the product of the configuration file that the backup has named.
+fn keep_product(installation: &Installation, config: &Config, dry_run: bool) -> Result<()> {
+    if !dry_run {
+        installation.save_product(config)?;
+    }
+    println!(
+        "the configuration file is read as in the backup; servers with another data directory than {} need -config.from={}",
+        config.common.path_prefix,
+        installation.product().name()
+    );
+    Ok(())
 }
 
 /// Asks the person at the terminal, if there is one, what a restore is for that makes the copy of another installation.

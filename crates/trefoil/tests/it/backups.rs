@@ -191,3 +191,19 @@ async fn the_flush_of_another_server_does_not_make_a_backup_complete() {
     server.kill();
     assert!(!run(command(&server, &["backup"]).arg(&folder)).out.contains("complete"));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_folder_that_has_lost_its_backups_gets_none_until_the_operator_begins_anew() {
+    let mut server = Server::with_defaults();
+    let (folder, volume) = (server.dir().join("backup"), server.dir().join("volume"));
+    server.add_config(&format!("trefoil: {}\n", json!({"backup": {"destination": folder}})));
+    server.start().await;
+    wait_for_text("made a backup", async || server.log_tail()).await;
+    server.kill();
+    std::fs::rename(&folder, volume).unwrap();
+    server.start().await;
+    wait_for_text("mount its volume", async || server.log_tail()).await;
+    assert!(status(&server).await.contains(MISSED) && !folder.exists());
+    run(&mut command(&server, &["backup"]));
+    wait_for("the end of the warning", async || !status(&server).await.contains(MISSED)).await;
+}

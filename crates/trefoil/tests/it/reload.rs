@@ -98,6 +98,7 @@ fn changes(folder: &Path) -> Vec<Vec<(&'static str, Value)>> {
         vec![("compactor.retention_free_space", json!("1MB")), enabled],
         vec![("limits_config", json!({"max_line_size": "1KB", "max_entries_limit_per_query": 77}))],
         vec![("runtime_config.file", file("overrides.yaml", overrides))],
+        vec![("trefoil.backup", json!({"destination": "backups"}))],
         vec![("trefoil.sign_in.users", json!({"ann": {"password_hash": HASH}}))],
         vec![("trefoil.basic_auth_users", json!({"operator": HASH}))],
         vec![("trefoil.role_bindings", json!([{"role": "admin", "groups": ["staff"]}]))],
@@ -148,6 +149,7 @@ async fn behaviour(server: &Server, sessions: &[String]) -> Value {
         "rules": column(&json(get("/prometheus/api/v1/rules")).await["data"]["groups"], "name"),
         "receivers": [routing["text"], routing["serverSource"], routing["externalLabels"]],
         "copies": text(get("/metrics")).await.lines().any(is_copy),
+        "backups": text(get("/metrics")).await.contains("\ntrefoil_backup_complete_timestamp_seconds"),
         "shown": text(get("/config?mode=diff")).await.replace(&format!("port: {}", server.http_port), "").replace(server.dir().to_str().unwrap(), ""),
     })
 }
@@ -223,6 +225,7 @@ async fn the_file_is_followed_an_invalid_one_changes_nothing_and_the_status_name
     .await;
     for (key, value) in [
         ("retention", json!("6m")),
+        ("trefoil.backup.destination", json!(server.data().join("bucket"))),
         ("runtime_config.file", json!(server.dir().join("missing.yaml"))),
         ("alertmanager.fallback_config_file", json!(server.dir().join("missing.yaml"))),
         ("trefoil.role_bindings", json!([{"role": "reader", "groups": ["staff"]}])),

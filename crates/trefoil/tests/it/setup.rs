@@ -204,3 +204,21 @@ async fn a_browser_signs_in_with_only_a_token() {
     let answer = request("DELETE", session, cookie).send().await.unwrap();
     assert!(answer.headers()["set-cookie"].to_str().unwrap().contains("Max-Age=0"));
 }
+
+#[tokio::test]
+async fn two_commands_bring_a_server_back_for_the_clients_that_know_its_certificate() {
+    let mut server = new_server();
+    run(&mut setup(&server, &["--host", "127.0.0.1"]));
+    start(&mut server).await;
+    std::fs::write(server.dir().join("shop.log"), "order 17 placed\n").unwrap();
+    run(&mut command(server.dir(), &["push", "shop.log", "--label", "app=shop"]));
+    assert!(run(&mut command(server.dir(), &["backup", "saved"])).out.contains("complete up to"));
+    server.kill();
+    std::fs::remove_dir_all(server.data()).unwrap();
+
+    run(&mut command(server.dir(), &["restore", "saved", "--replace", "--config.file=trefoil.yaml"]));
+    start(&mut server).await;
+    wait_for_output(server.dir(), &["query", "{app=\"shop\"}"], "order 17 placed").await;
+    assert_eq!(server.data().join("certificate.key").metadata().unwrap().permissions().mode() & 0o777, 0o600);
+    assert!(failure(&mut command(server.dir(), &["labels", "--token=trefoil_0"])).contains("401"));
+}

@@ -1,18 +1,35 @@
-//! The files of a host that a backup carries: the token file, and the product of the configuration file if the file alone would suggest
-//! another one.
+//! The files of a host that a backup carries: the token file, the results of `trefoil setup`, and the product of the configuration file if
+//! the file alone would suggest another one.
 
 use super::directory::Directory;
 use super::last_run::{self, DirectoryUse, LastRun};
 use super::retention::DefaultRetention;
-use super::{Basis, Installation, choose_product};
+use super::{Basis, Installation, choose_product, default_file, setup_link};
+use crate::setup::own_certificate_files;
 use anyhow::{Context as _, Result, bail};
 use backup::HostFiles;
+use base::file::{create_directory, replace_file_with_mode};
 use config::Config;
+use connect::certificate::ServerCertificate;
 use migrate::Product;
 use std::path::{Path, PathBuf};
 
 fn has_never_run(directory: &Directory) -> bool {
     matches!(directory.usage, DirectoryUse::New | DirectoryUse::Restored)
+}
+
+/// The certificate of a setup and its key. The key of a certificate from a CA stays out of backups, because the CA can issue another.
+fn own_certificate(config: &Config) -> Result<Option<[String; 2]>> {
+    let is_self_signed = |_: &_| {
+        let certificate = ServerCertificate::read(&config.server.http_tls_config);
+        certificate.is_ok_and(|certificate| certificate.fingerprint_if_self_signed().is_some())
+    };
+    let Some([certificate, key]) = own_certificate_files(config).filter(is_self_signed) else {
+        return Ok(None);
+    };
+    let read =
+        |path: &Path| base::text_file::read(path).with_context(|| format!("cannot read {}", path.display()));
+    Ok(Some([read(certificate)?, read(key)?]))
 }
 
 impl Installation {
@@ -38,7 +55,7 @@ impl Installation {
     /// Reads the files that a server on a new host needs. Blocks on the disk.
     ///
     /// # Errors
-    /// The token file cannot be read.
+    /// The token file or the key of the certificate cannot be read.
     pub fn host_files(&self, config: &Config) -> Result<HostFiles> {
         let path = config.token_file();
         let tokens = match base::text_file::read(&path) {
@@ -46,7 +63,41 @@ impl Installation {
             text => Some(text.with_context(|| format!("cannot read the token file {}", path.display()))?),
         };
         let needs_record = self.needs_record_for_product() || self.replaces_prometheus;
-        Ok(HostFiles { tokens, last_run: needs_record.then(|| self.last_run(config).to_text()).transpose()? })
+        Ok(HostFiles {
+            tokens,
+            last_run: needs_record.then(|| self.last_run(config).to_text()).transpose()?,
+            certificate: own_certificate(config)?,
+            has_configuration_link: setup_link::exists(config.common.path_prefix.as_ref()),
+        })
+    }
+
+    /// The files that [`Installation::restore_setup`] writes: the certificate and its key, if `saved` has them and this host
+    /// lacks the key.
+    pub fn missing_certificate<'a>(config: &'a Config, saved: &HostFiles) -> Option<[&'a Path; 2]> {
+        // The key is written last, so an interrupted restore can be repeated.
+        own_certificate_files(config).filter(|[_, key]| saved.certificate.is_some() && !key.exists())
+    }
+
+    /// Gives this host what `trefoil setup` has written on that of the backup, as far as `config` uses it.
+    ///
+    /// # Errors
+    /// A file cannot be written.
+    pub fn restore_setup(&self, config: &Config, saved: &HostFiles) -> Result<()> {
+        let create = |directory: &Path| {
+            create_directory(directory).with_context(|| format!("cannot create {}", directory.display()))
+        };
+        if let Some((paths, texts)) = Self::missing_certificate(config, saved).zip(saved.certificate.as_ref())
+        {
+            paths[0].parent().map_or(Ok(()), create)?;
+            replace_file_with_mode(paths[0], texts[0].as_bytes(), 0o644)?;
+            replace_file_with_mode(paths[1], texts[1].as_bytes(), 0o600)?;
+        }
+        let needs_link = saved.has_configuration_link && config.trefoil.require_token && !self.has_run();
+        let file = self.config_file().filter(|file| needs_link && Some(*file) != default_file().as_ref());
+        let Some(file) = file else { return Ok(()) };
+        let directory = Path::new(&config.common.path_prefix);
+        create(directory)?;
+        setup_link::create(directory, &std::path::absolute(file)?)
     }
 
     /// Records the product that [`Installation::adopt_product`] has taken in the data directory.
@@ -55,8 +106,7 @@ impl Installation {
     /// The directory cannot be written.
     pub fn save_product(&self, config: &Config) -> Result<()> {
         let directory = Path::new(&config.common.path_prefix);
-        base::file::create_directory(directory)
-            .with_context(|| format!("cannot create {}", directory.display()))?;
+        create_directory(directory).with_context(|| format!("cannot create {}", directory.display()))?;
         Ok(self.last_run(config).write(directory)?)
     }
 

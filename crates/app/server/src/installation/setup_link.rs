@@ -19,6 +19,11 @@ pub fn create(directory: &Path, file: &Path) -> Result<()> {
         .with_context(|| format!("cannot create the link {}", link.display()))
 }
 
+/// Whether `directory` has the link.
+pub fn exists(directory: &Path) -> bool {
+    directory.join(LINK).is_symlink()
+}
+
 /// Gives `source` the linked file, unless it has a file of the operator's choice. The image's `default_file` is no such choice.
 pub fn follow(source: &mut ConfigSource, default_file: Option<&Path>) -> Result<()> {
     if source.config_file.is_some() && source.config_file.as_deref() != default_file {

@@ -26,6 +26,7 @@ reloaded![
     compactor.retention_free_space,
     limits_config,
     runtime_config.file,
+    trefoil.backup,
     trefoil.sign_in.users,
     trefoil.basic_auth_users,
     trefoil.role_bindings,

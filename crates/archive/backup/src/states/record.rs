@@ -45,6 +45,12 @@ pub struct HostFiles {
     pub tokens: Option<String>,
     /// The record of the server's last run, if its configuration file alone suggests another product.
     pub last_run: Option<String>,
+    /// The certificate that `trefoil setup` has made, and its key. Clients know its fingerprint, so no other one can replace it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub certificate: Option<[String; 2]>,
+    /// Whether the data directory leads to the configuration file.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_configuration_link: bool,
 }
 
 /// Whether `meta` belongs to `tenant`; `None` stands for all tenants.

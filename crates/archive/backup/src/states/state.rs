@@ -173,7 +173,7 @@ impl State {
             last_run: folder
                 .and_then(|folder| std::fs::read(folder.last_run_file()).ok())
                 .map(|bytes| String::from_utf8_lossy(&bytes).into_owned()),
-            tokens: None,
+            ..HostFiles::default()
         });
         if let Some((newest, record)) = newest {
             state.newest_documents = destination.documents(newest)?;

@@ -29,12 +29,13 @@ const LISTS: [(&str, &str); 11] = [
 ];
 
 /// Places that no request can search.
-const UNSEARCHED: [&str; 6] = [
+const UNSEARCHED: [&str; 7] = [
     "backups, until you prune those from before the removal; exports and incident files",
     "notifications that were sent, and samples that went to another server by remote write",
     "this request, in the audit log and for 30 days in `trefoil delete list`",
     "other values of the person, such as an email address; run this command for each of them",
     "metrics and spans with the value under another name, and the labels of exemplars",
+    "log streams without the label service_name, if you have turned off discover_service_name or imported without detection",
     "earlier versions of dashboards, comments on errors, and the reports of agents",
 ];
 
