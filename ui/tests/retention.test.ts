@@ -9,7 +9,7 @@ test('the retention is shown, and a preview counts the lines that another value 
   for (const days of [40, 35, 2]) {
     const values = [[`${Date.now() - days * DAY_MS}000000`, 'an order']]
     const body = JSON.stringify({ streams: [{ stream: { app: 'shop' }, values }] })
-    const headers = { 'content-type': 'application/json' }
+    const headers = { 'content-type': 'application/json', 'x-trefoil-backfill': 'true' }
     expect((await fetch(`${url}/loki/api/v1/push`, { method: 'POST', headers, body })).status).toBe(204)
     expect((await fetch(`${url}/flush`, { method: 'POST' })).status).toBe(204)
   }

@@ -10,6 +10,7 @@ mod files;
 mod last_run;
 mod replacement;
 mod retention;
+pub(crate) mod setup_certificate;
 pub(crate) mod setup_link;
 
 pub use retention::retention_text;

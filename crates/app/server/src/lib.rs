@@ -37,6 +37,7 @@ mod prometheus_import;
 mod push_groups;
 mod remote_write;
 mod retention;
+mod retention_report;
 mod ruler;
 mod runtime_limits;
 mod sampling;

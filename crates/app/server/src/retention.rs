@@ -4,10 +4,8 @@
 //! so a reload cannot delete anything before it has been compared.
 
 mod differences;
-mod report;
 mod settings;
 
-pub use report::RetentionReporter;
 pub use settings::{RetentionSettings, enforced_limits};
 
 use arc_swap::ArcSwap;

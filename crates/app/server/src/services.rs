@@ -8,7 +8,7 @@ use crate::kafka::Consumers;
 use crate::kubernetes::ClusterObjects;
 use crate::lifecycle::{self, ReloadedParts, Reloader};
 use crate::process_history::ProcessHistory;
-use crate::retention::RetentionReporter;
+use crate::retention_report::RetentionReporter;
 use crate::ruler::{self, RulerParts};
 use crate::runtime_limits::RuntimeLimits;
 use crate::stores::Stores;

@@ -7,6 +7,7 @@ pub mod service;
 
 use crate::ConfigSource;
 use crate::external_url::{external_url, local_url};
+use crate::installation::setup_certificate::{CERTIFICATE_FILE, KEY_FILE};
 use crate::installation::{Installation, SERVICE_FILE, default_file, setup_link};
 use anyhow::{Context as _, Result, bail, ensure};
 use auth::Tenancy;
@@ -26,17 +27,6 @@ use std::path::{Path, PathBuf, absolute};
 const FILE_NAME: &str = "trefoil.yaml";
 const NEW_FILE: &str =
     "# `trefoil config --reference` explains every key, and `trefoil check` validates this file.\n";
-/// Names of the self-signed certificate and its key in the data directory, where the server's user can read them.
-const CERTIFICATE_FILE: &str = "certificate.pem";
-const KEY_FILE: &str = "certificate.key";
-
-/// The files of the certificate and the key of `config`, if it names those of a setup.
-pub(crate) fn own_certificate_files(config: &Config) -> Option<[&Path; 2]> {
-    let tls = &config.server.http_tls_config;
-    let [certificate, key] = [&tls.cert_file, &tls.key_file].map(Path::new);
-    let is_own = certificate.ends_with(CERTIFICATE_FILE) && key == certificate.with_file_name(KEY_FILE);
-    is_own.then_some([certificate, key])
-}
 
 /// The way in which a server is run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -101,7 +101,13 @@ impl Forwarder {
     pub fn apply(&self, global: &GlobalConfig, remotes: &[RemoteWriteConfig]) -> Result<()> {
         check(global, remotes)?;
         let mut state = self.state.lock();
+        let remove_metrics = |state: &State| {
+            for running in &state.running {
+                remote::remove_metrics(&self.registry, &running.settings.remote, remotes);
+            }
+        };
         if remotes.is_empty() {
+            remove_metrics(&state);
             *state = State::default();
             return Ok(());
         }
@@ -121,6 +127,7 @@ impl Forwarder {
             }
         }
         // From here on nothing fails. Old senders end before new ones take over their places in the queue.
+        remove_metrics(&state);
         state.running.retain(|running| wanted.contains(&running.settings));
         let names: Vec<String> = remotes.iter().map(remote::name).collect();
         for (config, name) in remotes.iter().zip(&names) {

@@ -62,6 +62,13 @@ pub struct RemoteMetrics {
 }
 
 impl RemoteMetrics {
+    /// Ends the series of the server `name` at `url`.
+    pub fn remove(registry: &Registry, name: &str, url: &str) {
+        for metric in [&SAMPLES, &FAILED, &RETRIED, &DROPPED, &SENT_TIME, &SHARDS] {
+            registry.remove(metric, &[name, url]);
+        }
+    }
+
     /// The metrics of the server `name` at `url`.
     pub fn new(registry: &Registry, name: &str, url: &str) -> Self {
         let labels = [name, url];

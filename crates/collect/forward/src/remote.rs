@@ -203,3 +203,12 @@ impl Remote {
         Attempt::Again(pause)
     }
 }
+
+/// Ends the series of the server `old` unless one of `remotes` continues them. Otherwise it would seem to fall behind for ever.
+pub fn remove_metrics(registry: &Registry, old: &RemoteWriteConfig, remotes: &[RemoteWriteConfig]) {
+    let labels = |config: &RemoteWriteConfig| (name(config), masked::url(&config.url));
+    let own = labels(old);
+    if remotes.iter().all(|remote| labels(remote) != own) {
+        RemoteMetrics::remove(registry, &own.0, &own.1);
+    }
+}

@@ -1,5 +1,6 @@
 //! The key `retention`, which stands for the switch, the periods and the sizes that Loki, Mimir and Tempo have in several sections.
 
+use base::Error;
 use base::unit::{ByteSize, DAY_NS, Period};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -51,7 +52,7 @@ impl Retention {
     ///
     /// # Errors
     /// A sentence with the wrong value and the right form.
-    pub fn from_value(value: &Value) -> Result<Self, String> {
+    pub fn from_value(value: &Value) -> Result<Self, Error> {
         let mut retention = Self::default();
         let Value::Object(keys) = value else {
             retention.default = text_of(value).map(|text| text.parse()).transpose()?;
@@ -65,9 +66,9 @@ impl Retention {
                 (DEFAULT_KEY, _) => retention.default = limit()?,
                 (FREE_SPACE_KEY, _) => retention.free_space = text.as_deref().map(free_space).transpose()?,
                 _ => {
-                    return Err(format!(
+                    return Err(Error::invalid(format!(
                         "{key:?} is no key of this section; its keys are logs, metrics, traces, default and free_space"
-                    ));
+                    )));
                 }
             }
         }
@@ -102,15 +103,17 @@ fn size_of(text: &str) -> Option<ByteSize> {
     text.parse().ok().filter(|_| text.ends_with(['B', 'b']))
 }
 
-fn free_space(text: &str) -> Result<ByteSize, String> {
+fn free_space(text: &str) -> Result<ByteSize, Error> {
     let none = (text == "0").then_some(ByteSize(0));
-    size_of(text).or(none).ok_or_else(|| format!("free_space is {text:?}; write a size such as 20GB"))
+    size_of(text)
+        .or(none)
+        .ok_or_else(|| Error::invalid(format!("free_space is {text:?}; write a size such as 20GB")))
 }
 
 impl FromStr for RetentionLimit {
-    type Err = String;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, Error> {
         if text == FOREVER {
             return Ok(Self::default());
         }
@@ -118,16 +121,16 @@ impl FromStr for RetentionLimit {
         for part in text.split(SEPARATOR).map(str::trim) {
             match (part.parse::<Period>(), size_of(part)) {
                 (Ok(period), _) if !period.is_zero() && period < AGE_MIN => {
-                    return Err(format!(
+                    return Err(Error::invalid(format!(
                         "{part} is less than the minimum of 1d; `m` means minutes, so write months as days, such as 180d"
-                    ));
+                    )));
                 }
                 (Ok(period), _) if age.is_none() => age = Some(period),
                 (_, Some(bytes)) if size.is_none() => size = Some(bytes),
                 _ => {
-                    return Err(format!(
+                    return Err(Error::invalid(format!(
                         "{text:?} is no retention; write an age such as 30d, a size such as 200GB, both as `30d or 200GB`, or forever"
-                    ));
+                    )));
                 }
             }
         }
@@ -163,7 +166,7 @@ impl<'de> Deserialize<'de> for Retention {
 mod tests {
     use super::*;
 
-    fn read(text: &str) -> Result<Retention, String> {
+    fn read(text: &str) -> Result<Retention, Error> {
         Retention::from_value(&crate::yaml::parse(&format!("key: {text}")).unwrap()["key"])
     }
 

@@ -2,11 +2,9 @@
 //!
 //! The disk of the bucket has blocks of all signals. So they are chosen together, those with the oldest rows first.
 
-mod forecast;
 mod measure;
 mod reserve;
 
-pub(crate) use forecast::bytes_in_a_year;
 pub use measure::{Disk, DiskKind, measure};
 
 use crate::block::BlockMeta;
@@ -149,7 +147,7 @@ async fn free_unpinned(engine: &Engine, meta: &Arc<BlockMeta>, pinned: PinnedRow
 
 impl Engine {
     /// Whether the catalogue is read and the time confirmed, as retention needs them. The log may still be replayed.
-    fn has_read_catalogue(&self) -> bool {
+    pub(crate) fn has_read_catalogue(&self) -> bool {
         let is_open = matches!(*self.phase().borrow(), Phase::Replaying { .. } | Phase::Ready);
         is_open && self.catalogue.is_read() && self.clock.has_confirmed_time()
     }

@@ -66,6 +66,7 @@ mod engine;
 mod flush;
 mod flush_pace;
 mod follow;
+mod forecast;
 mod head;
 mod import_blocks;
 pub mod inspect;

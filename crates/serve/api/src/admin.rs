@@ -6,6 +6,7 @@ pub mod ha_tracker;
 pub mod lifecycle;
 pub(crate) mod page;
 pub mod process;
+pub mod retention;
 pub mod ring;
 pub mod storage;
 pub mod targets;

@@ -1,19 +1,8 @@
 //! The report on retention: what is kept, how much space that takes, and what the next round deletes.
 
-use crate::context::Context;
-use crate::error::{HttpError, HttpResult};
-use crate::params::Params;
-use crate::tenant::Administrator;
-use axum::Json;
-use axum::extract::State;
-use axum::response::IntoResponse as _;
 use config::retention::Retention;
-use http::StatusCode;
 use model::BoxFuture;
 use serde::Serialize;
-
-/// Longest proposal. One with all keys has about 120 bytes.
-const PROPOSAL_BYTES_MAX: usize = 1000;
 
 /// Makes reports on retention.
 pub trait ReportRetention: Send + Sync {
@@ -73,21 +62,4 @@ pub struct ExpiredData {
     pub newest_ms: i64,
     /// Whether the numbers depend on the sizes of blocks that have yet to be rewritten.
     pub is_estimate: bool,
-}
-
-/// `GET /trefoil/api/v1/retention`
-pub(crate) async fn get(_: Administrator, State(context): State<Context>, params: Params) -> HttpResult {
-    let proposed = proposal(params.get("retention"))
-        .map_err(|reason| HttpError::bad_request(format!("invalid retention: {reason}")))?;
-    let missing = || HttpError::new(StatusCode::NOT_FOUND, "this server has no retention");
-    let reporter = context.services().retention.as_ref().ok_or_else(missing)?;
-    Ok(Json(reporter.report(&proposed).await?).into_response())
-}
-
-/// Reads `text` as the value of the key `retention` in YAML.
-fn proposal(text: &str) -> Result<Retention, String> {
-    if text.len() > PROPOSAL_BYTES_MAX {
-        return Err(format!("it has {} bytes, and the limit is {PROPOSAL_BYTES_MAX}", text.len()));
-    }
-    Retention::from_value(&config::yaml::parse(text).map_err(|error| error.to_string())?)
 }

@@ -570,7 +570,7 @@ fn admin_endpoints() -> Table {
             "/trefoil/api/v1/tenants/{tenant}",
             on(DELETE, tenants::remove, ADMINISTERS).parameters(&["dry_run"]),
         )
-        .route("/trefoil/api/v1/retention", get(crate::retention::get))
+        .route("/trefoil/api/v1/retention", get(crate::admin::retention::get))
         .route("/distributor/ha_tracker", get(ha_tracker::elections))
         .route("/distributor/all_user_stats", get(prometheus::usage::of_all))
         .route("/log_level", get(process::log_level).and(POST, process::set_log_level, ADMINISTERS))

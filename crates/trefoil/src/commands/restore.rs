@@ -49,11 +49,8 @@ pub async fn restore(arguments: RestoreOptions) -> Result<()> {
         installation.restore_setup(&config, state.host_files())?;
     }
     if let Some([path, _]) = certificate {
-        println!(
-            "{} the certificate {}",
-            if arguments.dry_run { "would add" } else { "added" },
-            path.display()
-        );
+        let verb = if arguments.dry_run { "would add" } else { "added" };
+        println!("{verb} the certificate {}", path.display());
     }
     let storage = Bucket::open(&config, &Registry::default())?;
     // After an interruption, the new directories would pass for those of a server that runs as root.
@@ -88,14 +85,18 @@ pub async fn restore(arguments: RestoreOptions) -> Result<()> {
     for note in &report.notes {
         println!("{note}");
     }
+    warn_of_unused_tokens(&report, &config);
+    print_requests(&report.reopened, dry_run, &config.compactor.delete_request_cancel_period.to_string());
+    check_complete(&report, dry_run).and(handed_over)
+}
+
+fn warn_of_unused_tokens(report: &Report, config: &Config) {
     let is_added_token = |change: &Change| change.noun == "token" && change.outcome == Outcome::Added;
     if !config.trefoil.require_token && report.changes.iter().any(is_added_token) {
         let warning =
             "The backup has tokens, but this server does not require any: set trefoil.require_token to true.";
         eprintln!("{}", Colors::stderr().warning(warning));
     }
-    print_requests(&report.reopened, dry_run, &config.compactor.delete_request_cancel_period.to_string());
-    check_complete(&report, dry_run).and(handed_over)
 }
 
 /// Records the product of the configuration file that the backup has named.

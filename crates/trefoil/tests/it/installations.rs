@@ -152,11 +152,13 @@ async fn naming_the_product_later_does_not_begin_to_delete_metrics() {
         server.config_name = Some("config.yaml");
         server.write_config(SCRAPING);
         server.flags.extend(vec![flag.clone(); first_flags]);
-        run_once(&mut server).await;
+        server.start().await;
+        server.terminate().await;
         server.flags.extend(vec![flag; 1 - first_flags]);
         for _ in 0..2 {
             assert_eq!(defaults(&server).deletes_metrics, deletes_metrics);
-            run_once(&mut server).await;
+            server.start().await;
+            server.terminate().await;
         }
     }
 }

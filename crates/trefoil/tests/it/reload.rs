@@ -340,8 +340,8 @@ async fn a_new_retention_waits_for_a_round_and_then_deletes_what_its_preview_has
     set(&server, "");
     server.start().await;
     for age_days in [50, 40, 25, 20, 15, 2] {
-        let post = request(&server, Method::POST, "/loki/api/v1/push");
-        assert_eq!(status(push(post, now_ns() - age_days * DAY_NS, "an order")).await, 204);
+        let post = request(&server, Method::POST, "/loki/api/v1/push").header("x-trefoil-backfill", "true");
+        assert_eq!(text(push(post, now_ns() - age_days * DAY_NS, "an order")).await, "");
         server.flush().await;
     }
     let size =

@@ -323,6 +323,7 @@ fn switches_that_are_open_by_default_need_values() {
         "ruler.enable_api",
         "storage_config.aws.sse_encryption",
         "trefoil.audit_queries",
+        "trefoil.backup.s3.sse_encryption",
         "trefoil.cluster_secret",
         "trefoil.daily_export.s3.sse_encryption",
         "trefoil.enable_admin_api",

@@ -4,8 +4,8 @@
 use super::directory::Directory;
 use super::last_run::{self, DirectoryUse, LastRun};
 use super::retention::DefaultRetention;
+use super::setup_certificate::own_certificate_files;
 use super::{Basis, Installation, choose_product, default_file, setup_link};
-use crate::setup::own_certificate_files;
 use anyhow::{Context as _, Result, bail};
 use backup::HostFiles;
 use base::file::{create_directory, replace_file_with_mode};

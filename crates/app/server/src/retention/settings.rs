@@ -18,17 +18,17 @@ const MILLION: f64 = 1e6;
 #[serde(default, deny_unknown_fields)]
 pub struct RetentionSettings {
     /// Maximum sizes in the order of [`Signal::ALL`]; 0 for no limit.
-    pub(super) size_bytes: [u64; 3],
+    pub size_bytes: [u64; 3],
     pub(super) free_bytes: u64,
-    pub(super) defaults: TenantRetention,
+    pub defaults: TenantRetention,
     /// The tenants that differ from `defaults`.
-    pub(super) overrides: BTreeMap<String, TenantRetention>,
+    pub overrides: BTreeMap<String, TenantRetention>,
 }
 
 /// The limits of one tenant that destroy data.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub(super) struct TenantRetention {
+pub struct TenantRetention {
     /// In the order of [`Signal::ALL`]; 0 keeps data forever.
     pub periods: [Period; 3],
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -86,7 +86,13 @@ impl TenantRetention {
     /// `is_enabled` is `compactor.retention_enabled`.
     pub fn new(limits: &Limits, is_enabled: bool) -> Self {
         let (after, share) = (limits.trace_sampling_after, limits.trace_sampling_share.clamp(0.0, 1.0));
-        let is_active = |rule: &&StreamRetention| is_enabled && !rule.period.is_zero();
+        // A rule without a period keeps its streams for ever, which matters only if something else of its signal expires.
+        let expires = |signal: &Signal| {
+            let periods = signal.stream_retention(limits).into_iter().map(|rule| rule.period);
+            is_enabled && periods.chain([signal.retention_period(limits)]).any(|period| !period.is_zero())
+        };
+        let expiring = Vec::from_iter(Signal::ALL.into_iter().filter(expires).map(Signal::name));
+        let is_active = |rule: &&StreamRetention| expiring.contains(&rule.signal.as_str());
         Self {
             periods: Signal::ALL
                 .map(|signal| if is_enabled { signal.retention_period(limits) } else { Period(0) }),

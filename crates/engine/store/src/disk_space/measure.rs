@@ -1,9 +1,9 @@
 //! Measures the disks of a process, for its metrics and its warnings.
 
-use super::forecast::Growth;
 use super::reserve::margin_bytes;
 use crate::block_disk::space_of;
 use crate::engine::Engine;
+use crate::forecast::Growth;
 use base::disk::DiskSpace;
 use base::metrics::Metric;
 use std::sync::Arc;

@@ -9,7 +9,7 @@ use super::tenant_rules::RulesByTenant;
 use crate::block::{Block, BlockMeta};
 use crate::catalogue::Catalogue;
 use crate::compact::BlockCursor;
-use crate::disk_space::bytes_in_a_year;
+use crate::forecast::bytes_in_a_year;
 use crate::retention_rules::{BlockRetention, RetentionRules, RowRetention, SelectorParser};
 use crate::size_limits::SizeLimits;
 use base::{ByteBudget, Error, Result};

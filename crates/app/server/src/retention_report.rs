@@ -1,6 +1,6 @@
 //! The report on retention for the UI: its limits, the size of the stored data, and the data that its next round deletes.
 
-use super::AgreedRetention;
+use crate::retention::AgreedRetention;
 use crate::runtime_limits::RuntimeLimits;
 use api::retention::{ExpiredData, ReportRetention, RetentionReport, SignalRetention};
 use base::unit::{ByteSize, MS_NS, Period, SECOND_NS};
