@@ -4,7 +4,7 @@
 //! connections. Jobs do no I/O: fetch the bytes first, then start the job.
 //!
 //! A [`Pool`] runs its jobs in order, a limited number at a time. Pools made by [`Pool::sibling`] run beside each other,
-//! so that the operating system shares the cores between them.
+//! so that the operating system shares the cores between them. So do the short and the long [work](Pool::for_work) of one pool.
 
 mod threads;
 
@@ -22,32 +22,18 @@ use threads::{Task, Threads};
 
 pub use threads::STACK_BYTES;
 
+/// Time for which the jobs of one [piece of work](Pool::for_work) count as short.
+const SHORT_WORK: Duration = Duration::from_millis(20);
+
 /// Runs jobs in the order of their submission. Cloning shares it.
 #[derive(Clone, Debug)]
 pub struct Pool {
     queue: Arc<JobQueue>,
+    /// Jobs of work that has turned out to be long.
+    long_queue: Arc<JobQueue>,
     threads: Arc<Threads>,
-    head_start: Option<Arc<HeadStart>>,
-}
-
-/// Time for which jobs run on another pool, where they meet no jobs of long work.
-#[derive(Debug)]
-struct HeadStart {
-    pool: Pool,
-    time_left: Mutex<Duration>,
-}
-
-impl HeadStart {
-    fn is_over(&self) -> bool {
-        self.time_left.lock().is_zero()
-    }
-
-    fn run(&self, job: Task) {
-        let started = Instant::now();
-        job();
-        let mut time_left = self.time_left.lock();
-        *time_left = time_left.saturating_sub(started.elapsed());
-    }
+    /// Time that the jobs of this piece of work may still take in `queue`; `None` is no limit.
+    short_time: Option<Arc<Mutex<Duration>>>,
 }
 
 #[derive(Debug)]
@@ -90,8 +76,9 @@ impl Pool {
     }
 
     fn with_threads(threads_max: usize, threads: Arc<Threads>) -> Self {
-        let queue = JobQueue { threads_max, state: Mutex::default(), waiting: AtomicUsize::new(0) };
-        Self { queue: Arc::new(queue), threads, head_start: None }
+        let queue =
+            || Arc::new(JobQueue { threads_max, state: Mutex::default(), waiting: AtomicUsize::new(0) });
+        Self { queue: queue(), long_queue: queue(), threads, short_time: None }
     }
 
     /// Makes a pool of the same size whose jobs do not wait for the jobs of this one.
@@ -100,12 +87,16 @@ impl Pool {
         Self::with_threads(self.queue.threads_max, self.threads.clone())
     }
 
-    /// This pool for one piece of work of unknown length, such as a query. Its jobs run on `first` until they have taken `time`
-    /// together, so short work never waits behind the jobs of long work. A job may overtake an earlier one when the time ends.
+    /// This pool for one piece of work of unknown length, such as a scan. Once its jobs have taken 20 ms together, the others run in a
+    /// second queue with threads of its own, so that short work does not wait behind them. At that moment, one of its jobs may overtake
+    /// an earlier one.
     #[must_use]
-    pub fn with_head_start(&self, first: &Self, time: Duration) -> Self {
-        let head_start = HeadStart { pool: first.clone(), time_left: Mutex::new(time) };
-        Self { head_start: Some(Arc::new(head_start)), ..self.clone() }
+    pub fn for_work(&self) -> Self {
+        self.for_work_with(SHORT_WORK)
+    }
+
+    fn for_work_with(&self, short_time: Duration) -> Self {
+        Self { short_time: Some(Arc::new(Mutex::new(short_time))), ..self.clone() }
     }
 
     /// Number of jobs that run at the same time.
@@ -115,7 +106,7 @@ impl Pool {
 
     /// Whether jobs wait because all threads are busy.
     pub fn is_congested(&self) -> bool {
-        self.queue.waiting.load(Ordering::Relaxed) > 0
+        [&self.queue, &self.long_queue].iter().any(|queue| queue.waiting.load(Ordering::Relaxed) > 0)
     }
 
     /// Runs `job` on the pool. Jobs start in the order of these calls, whether or not the future is polled. A
@@ -166,36 +157,44 @@ impl Pool {
     }
 
     fn submit(&self, job: Task) {
-        let Some(head_start) = self.head_start.as_ref().filter(|head_start| !head_start.is_over()) else {
-            return self.enqueue(job);
+        let Some(short_time) = self.short_time.clone() else { return self.queue.add(job, &self.threads) };
+        if short_time.lock().is_zero() {
+            return self.long_queue.add(job, &self.threads);
+        }
+        let pool = self.clone();
+        let timed = move || {
+            // The time may have ended while the job waited.
+            if short_time.lock().is_zero() {
+                return pool.long_queue.add(job, &pool.threads);
+            }
+            let started = Instant::now();
+            job();
+            let mut time_left = short_time.lock();
+            *time_left = time_left.saturating_sub(started.elapsed());
         };
-        let (pool, own) = (self.clone(), head_start.clone());
-        // The time may end while the job waits.
-        head_start
-            .pool
-            .enqueue(Box::new(move || if own.is_over() { pool.enqueue(job) } else { own.run(job) }));
-    }
-
-    fn enqueue(&self, job: Task) {
-        if self.queue.threads_max == 0 {
-            return job();
-        }
-        let mut state = self.queue.state.lock();
-        state.jobs.push_back(job);
-        self.queue.waiting.store(state.jobs.len(), Ordering::Relaxed);
-        if state.workers >= self.queue.threads_max {
-            return;
-        }
-        state.workers += 1;
-        drop(state);
-        let queue = self.queue.clone();
-        if self.threads.run(Box::new(move || queue.work())).is_err() {
-            self.queue.remove_worker();
-        }
+        self.queue.add(Box::new(timed), &self.threads);
     }
 }
 
 impl JobQueue {
+    fn add(self: &Arc<Self>, job: Task, threads: &Arc<Threads>) {
+        if self.threads_max == 0 {
+            return job();
+        }
+        let mut state = self.state.lock();
+        state.jobs.push_back(job);
+        self.waiting.store(state.jobs.len(), Ordering::Relaxed);
+        if state.workers >= self.threads_max {
+            return;
+        }
+        state.workers += 1;
+        drop(state);
+        let queue = self.clone();
+        if threads.run(Box::new(move || queue.work())).is_err() {
+            self.remove_worker();
+        }
+    }
+
     /// Runs jobs until the queue is empty.
     fn work(&self) {
         while let Some(job) = self.next_job() {

@@ -53,8 +53,7 @@ fn jobs_run_in_order_and_no_more_at_a_time_than_allowed() {
 #[test]
 fn short_work_does_not_wait_for_the_jobs_of_long_work() {
     let pool = Pool::new(1).unwrap();
-    let first = pool.sibling();
-    let _blocker = blocking_job(&pool);
+    let _blocker = blocking_job(&pool.for_work_with(Duration::ZERO));
     let (sender, receiver) = mpsc::channel();
     let job = |name: &'static str| {
         let sender = sender.clone();
@@ -63,8 +62,8 @@ fn short_work_does_not_wait_for_the_jobs_of_long_work() {
             sender.send(name)
         }
     };
-    let long = pool.with_head_start(&first, Duration::from_millis(1));
-    let short = pool.with_head_start(&first, Duration::from_secs(60));
+    let long = pool.for_work_with(Duration::from_millis(1));
+    let short = pool.for_work_with(Duration::from_secs(60));
     let _jobs =
         [long.run(job("long")), long.run(job("long")), short.run(job("short")), short.run(job("short"))];
     assert_eq!(receiver.iter().take(3).collect::<Vec<_>>(), ["long", "short", "short"]);

@@ -19,7 +19,7 @@ use std::sync::Arc;
 /// Errors of [`super::streams`].
 pub async fn estimate(engine: &Arc<Engine>, selection: Selection) -> Result<Estimate> {
     engine.check_ready()?;
-    let Some(plan) = ReadPlan::new(&selection) else { return Ok(Estimate::default()) };
+    let Some(plan) = ReadPlan::new(&selection, &engine.pool) else { return Ok(Estimate::default()) };
     let mut streams: HashSet<u64, foldhash::fast::RandomState> = HashSet::default();
     let mut estimate = Estimate { uses_filters: plan.request.can_use_filters(), ..Estimate::default() };
     let (query, range) = (Arc::new(selection.stream_query()), selection.range);

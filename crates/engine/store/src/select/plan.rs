@@ -9,7 +9,7 @@ use crate::block::{Block, BlockMeta, CountedRows, HiddenPages, Layout, PagePlan,
 use crate::block_cache::RoundTrips;
 use crate::engine::Engine;
 use crate::head::{Head, RunView, StreamId, StreamView};
-use base::{ByteBudget, Error, Result};
+use base::{ByteBudget, Error, Pool, Result};
 use model::{Completeness, Matcher, ScanStats, Selection, SparseTime, Stream, TimeRange};
 use page::ScanRequest;
 use std::sync::Arc;
@@ -51,11 +51,13 @@ pub struct ReadPlan {
     pub hidden: HiddenPages,
     /// Memory of the pages that the scan has found in the page cache or put there.
     pub cached_bytes: Arc<AtomicU64>,
+    /// Runs the tasks, which a long scan keeps out of the way of short ones.
+    pub pool: Pool,
 }
 
 impl ReadPlan {
     /// Plan for `selection`, or `None` if its time range is empty.
-    pub fn new(selection: &Selection) -> Option<Self> {
+    pub fn new(selection: &Selection, pool: &Pool) -> Option<Self> {
         let order = ReadOrder(selection.direction);
         let keys = order.keys_in(selection.range)?;
         let request = ScanRequest::new(selection.range, &selection.predicates, selection.projection)
@@ -71,6 +73,7 @@ impl ReadPlan {
             completeness: selection.completeness.clone(),
             hidden: HiddenPages::default(),
             cached_bytes: Arc::default(),
+            pool: pool.for_work(),
         })
     }
 }

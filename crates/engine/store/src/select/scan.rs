@@ -140,7 +140,7 @@ impl Scan {
         output: mpsc::Sender<Result<Vec<Run>>>,
     ) -> BoxFuture<'a, Result<ScanEnd>> {
         Box::pin(async move {
-            let Some(plan) = ReadPlan::new(&selection) else { return Ok(before) };
+            let Some(plan) = ReadPlan::new(&selection, &engine.pool) else { return Ok(before) };
             let is_limited = plan.is_limited;
             let parallel_tasks_max = engine.pool.threads().saturating_mul(2).clamp(4, TASKS_MAX);
             let mut scan = Self {
@@ -489,7 +489,7 @@ impl Scan {
         if by_content.is_some() {
             request = request.with_projection(Projection::ALL).with_row_limit(self.selection.direction, None);
         }
-        let pool = self.engine.pool.clone();
+        let pool = self.plan.pool.clone();
         let StartedTask { fetches, output } = match deletions
             .and_then(|deletions| deletions.by_position.clone())
         {
@@ -653,7 +653,7 @@ impl Scan {
             let _decoded =
                 self.selection.budget.lease(several.iter().map(OverlapGroup::decoding_bytes).sum())?;
             let merge = move || several.into_iter().map(OverlapGroup::merge).collect::<Vec<_>>();
-            merged.extend(self.engine.pool.run(merge).await?);
+            merged.extend(self.plan.pool.run(merge).await?);
         }
         Ok(merged)
     }

@@ -11,7 +11,7 @@ use crate::damage::{DamagedPart, skip_damaged};
 use crate::engine::Engine;
 use crate::head::{Head, HeadContent, RunView, StreamId};
 use crate::lost_block_list::LostBlockList;
-use base::{Error, Result};
+use base::{Error, Pool, Result};
 use bytes::Bytes;
 use hashbrown::HashMap;
 use model::select::BoxFuture;
@@ -242,17 +242,17 @@ impl ScanTask {
         prefetches: Prefetches,
     ) -> StartedTask {
         let stats = plan.stats.clone();
-        let pool = engine.pool.clone();
+        let pool = plan.pool.clone();
         match self.input {
             TaskInput::Pages(block, pages) => {
                 let scan = CachedPagesScan::new(engine, self.source, block, pages, request, plan, prefetches);
                 let engine = engine.clone();
                 if scan.needs_fetch() {
-                    return StartedTask { fetches: true, output: Box::pin(scan.finish(engine)) };
+                    return StartedTask { fetches: true, output: Box::pin(scan.finish(engine, pool)) };
                 }
                 // Further steps read only from the local disk, which needs no polling.
                 let first_step = pool.run(move || scan.run(&[]));
-                let output = async move { first_step.await??.finish(engine).await };
+                let output = async move { first_step.await??.finish(engine, pool).await };
                 StartedTask { fetches: false, output: Box::pin(output) }
             }
             TaskInput::CountedPages(block, pages) => {
@@ -427,7 +427,7 @@ impl CachedPagesScan {
     }
 
     /// Fetches and scans until no page is left. If the block cannot be read, its remaining pages are left out.
-    async fn finish(mut self, engine: Arc<Engine>) -> Result<TaskOutput> {
+    async fn finish(mut self, engine: Arc<Engine>, pool: Pool) -> Result<TaskOutput> {
         while !self.pages.is_empty() {
             let fetched = match self.fetch_missing().await {
                 Ok(fetched) => fetched,
@@ -437,7 +437,7 @@ impl CachedPagesScan {
                     break;
                 }
             };
-            self = engine.pool.run(move || self.run(&fetched)).await??;
+            self = pool.run(move || self.run(&fetched)).await??;
         }
         Ok(self.output)
     }

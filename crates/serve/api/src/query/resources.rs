@@ -32,17 +32,12 @@ const TENANT_IS_BUSY: Refusal = Refusal {
 /// Bytes of a result that is encoded without another thread.
 const SHORT_REPLY_BYTES: u64 = 16 << 10;
 
-/// Time of evaluation for which a query uses the threads for short queries.
-const SHORT_EVALUATION: Duration = Duration::from_millis(20);
-
 /// Resources that all queries of a tenant share.
 pub struct TenantResources {
     /// Three quarters of the memory for all queries, so that others find some.
     pub memory: ByteBudget,
     /// Threads that evaluate the queries. Other tenants have their own, and the operating system shares the cores.
     pool: Pool,
-    /// Threads on which each query begins. A job of a long query may take seconds, and many of them may wait in `pool`.
-    short_pool: Pool,
     /// Threads of the stores, which all tenants share.
     store_pool: Pool,
     /// Permits for lists of streams. Making one occupies a thread of the stores for long, so one thread is left to others.
@@ -56,7 +51,6 @@ impl TenantResources {
         Self {
             memory: memory.part("tenant's query", memory.limit_bytes() / 4 * 3, TENANT_IS_BUSY),
             pool: context.pool().sibling(),
-            short_pool: context.pool().sibling(),
             store_pool: context.pool().clone(),
             listings: Semaphore::new((context.pool().threads() - 1).max(1)),
         }
@@ -69,7 +63,7 @@ impl TenantResources {
 
     /// Whether jobs wait for the threads of the stores, or for those that evaluate the tenant's queries.
     pub fn is_congested(&self) -> bool {
-        self.store_pool.is_congested() || self.pool.is_congested() || self.short_pool.is_congested()
+        self.store_pool.is_congested() || self.pool.is_congested()
     }
 
     /// Number of threads of each kind.
@@ -107,7 +101,7 @@ impl QueryResources {
         Self {
             memory: tenant.memory.part("query", limit_bytes, refusal),
             reply_memory: tenant.memory.clone(),
-            pool: tenant.pool.with_head_start(&tenant.short_pool, SHORT_EVALUATION),
+            pool: tenant.pool.for_work(),
             queue_time: Duration::ZERO,
             turn: Arc::new(readers.add(tenant.clone(), tenants)),
             lookback_ns: limits.max_query_lookback.ns(),
