@@ -40,8 +40,8 @@ const LOOK_INTERVAL: Duration = Duration::from_secs(2);
 const RETRY_LOOKS: u32 = 5;
 
 static RELOAD_FAILED: Warning = Warning {
-    cause: "the last reload of the configuration has failed, so the previous one is in force",
-    fix: "correct the error that the log and `trefoil check` name",
+    cause: "the last reload of the configuration has failed, so the previous one is in force, with its users and permissions",
+    fix: "correct the error that the log names",
 };
 
 pub static SUCCESSFUL: Metric = Metric::gauge(

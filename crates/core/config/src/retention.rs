@@ -129,7 +129,8 @@ impl FromStr for RetentionLimit {
                 (_, Some(bytes)) if size.is_none() => size = Some(bytes),
                 _ => {
                     return Err(Error::invalid(format!(
-                        "{text:?} is no retention; write an age such as 30d, a size such as 200GB, both as `30d or 200GB`, or forever"
+                        "{text:?} is not a retention; write an age such as 30d, a size such as 200GB, both as `30d or 200GB`, or forever, \
+                         and use keys such as retention.logs for one signal"
                     )));
                 }
             }

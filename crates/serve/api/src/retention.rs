@@ -24,7 +24,7 @@ pub struct RetentionReport {
     pub tenants_with_overrides: usize,
     /// Time between two rounds.
     pub interval_seconds: i64,
-    /// Sentences about compactors with other settings.
+    /// Sentences about compactors with other settings, and about data that is left out.
     pub notes: Vec<String>,
 }
 

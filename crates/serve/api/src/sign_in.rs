@@ -66,7 +66,10 @@ impl SignInRequest {
 }
 
 fn no_sign_in() -> HttpError {
-    HttpError::new(StatusCode::NOT_FOUND, "this server has no sign-in; trefoil.sign_in configures it")
+    HttpError::new(
+        StatusCode::NOT_FOUND,
+        "this server has no sign-in; configure trefoil.sign_in, and restart the server",
+    )
 }
 
 fn parse<T: DeserializeOwned>(body: &[u8]) -> HttpResult<T> {

@@ -280,7 +280,7 @@ fn not_permitted(principal: &Principal, tenant: &Tenant, needed: Permission) -> 
         Some(role) => {
             format!("{principal} has the role {} in the tenant {tenant}, which may not {action}", role.name())
         }
-        None => format!("{principal} does not permit to {action}"),
+        None => format!("{principal} is not allowed to {action}"),
     })
 }
 
@@ -308,7 +308,7 @@ impl FromRequestParts<Context> for Administrator {
         let principal = principal(request)?;
         match principal.token_name() {
             _ if principal.administers_server() => Ok(Self),
-            Some(_) => Err(forbidden(format!("{principal} does not permit to administer the server"))),
+            Some(_) => Err(forbidden(format!("{principal} is not allowed to administer the server"))),
             None => Err(forbidden(format!(
                 "{principal} needs the role admin in all tenants to administer the server"
             ))),

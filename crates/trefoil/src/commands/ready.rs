@@ -20,9 +20,13 @@ pub async fn run(options: ReadyOptions) -> Result<()> {
     let is_named = source.names_server() || source.port.is_some();
     let outcome = check_this_host(&options, is_named).await;
     if outcome.is_err() && !is_named && server::is_in_image() {
-        // The flags of the container's server, which this command cannot see, may override its file.
-        let client = Client::at(options.connection, DEFAULT_URL.to_owned())?;
-        return report(&client).await.or(outcome);
+        // The flags of the container's server, which this command cannot see, may override its file. And a mistake in the file must
+        // not get the container restarted, because the server would then not start.
+        for url in [DEFAULT_URL.to_owned(), DEFAULT_URL.replace("http:", "https:")] {
+            if report(&local_client(&options, url)?).await.is_ok() {
+                return Ok(());
+            }
+        }
     }
     outcome
 }
@@ -33,10 +37,13 @@ async fn check_this_host(options: &ReadyOptions, is_named: bool) -> Result<()> {
     if !is_named && installation.config_file().is_none() {
         return report(&Client::new(&options.connection)?).await;
     }
-    // The certificate need not name the local address. The request has no credentials that an impostor could take.
+    report(&local_client(options, server::local_url(&installation.load()?.config))?).await
+}
+
+/// The certificate need not name the local address. The request has no credentials that an impostor could take.
+fn local_client(options: &ReadyOptions, url: String) -> Result<Client> {
     let ConnectionOptions { cert, key, .. } = options.connection.clone();
-    let connection = ConnectionOptions { cert, key, tls_skip_verify: true, ..ConnectionOptions::default() };
-    report(&Client::at(connection, server::local_url(&installation.load()?.config))?).await
+    Client::at(ConnectionOptions { cert, key, tls_skip_verify: true, ..ConnectionOptions::default() }, url)
 }
 
 async fn report(client: &Client) -> Result<()> {

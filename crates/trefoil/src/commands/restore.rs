@@ -205,7 +205,8 @@ fn print_requests(requests: &[ReopenedRequest], dry_run: bool, cancel_period: &s
     }
     let (Some(ReopenedRequest { tenant, id, .. }), false) = (requests.first(), dry_run) else { return };
     println!(
-        "The data of such a request is hidden, and is deleted in {cancel_period}. To keep it, cancel the request:\n  \
+        "The data of such a request is hidden, and is deleted in {cancel_period}. Cancel a request only if `trefoil delete list` shows \
+         that it was a mistake:\n  \
          trefoil delete cancel {id} --org-id {tenant}"
     );
 }

@@ -1,6 +1,7 @@
 //! `trefoil retention --dry-run`: shows what retention would delete.
 
-use crate::args::RetentionOptions;
+use super::admin::flush_installation;
+use crate::args::{ConnectionOptions, RetentionOptions};
 use crate::terminal::{bytes_text, grouped, print_table, time_text};
 use anyhow::{Result, bail};
 use base::Clock;
@@ -17,6 +18,8 @@ pub async fn run(options: RetentionOptions) -> Result<()> {
     }
     let config = options.run.source().load()?.config;
     let bucket = Bucket::open(&config, &Registry::default())?;
+    // Old rows that were just imported are in no block yet.
+    let flushed = flush_installation(&bucket, &ConnectionOptions::default(), &config).await;
     let limits = RuntimeLimits::open(&config)?.by_tenant();
     let (parse_selector, now_ns) = (query::parse_row_selector, Clock::System.now_ns());
     let pins = pins::PinStore::new(Documents::open(&bucket, StateKind::Pins));
@@ -41,6 +44,11 @@ pub async fn run(options: RetentionOptions) -> Result<()> {
         println!("no data in {} is older than its retention period or beyond a size limit", bucket.address());
     } else {
         print_table(&["tenant", "signal", "entries", "text", "oldest", "newest"], rows);
+    }
+    if let Err(error) = flushed {
+        eprintln!(
+            "data that has arrived in the last hours may be missing, because the server was not flushed: {error:#}"
+        );
     }
     if has_estimates {
         eprintln!(

@@ -1,7 +1,8 @@
 //! A server follows its configuration file, and then behaves as one that has started with it.
 
 use crate::harness::{
-    MINUTE, Random, Server, TestClock, http_client, now_ns, wait_for, wait_for_text, wait_for_value,
+    MINUTE, Random, Server, TestClock, http_client, now_ns, run, trefoil, wait_for, wait_for_text,
+    wait_for_value,
 };
 use base::unit::DAY_NS;
 use reqwest::{Method, RequestBuilder};
@@ -369,4 +370,41 @@ async fn a_new_retention_waits_for_a_round_and_then_deletes_what_its_preview_has
     }
     let invalid = request(&server, Method::GET, "/trefoil/api/v1/retention?retention=6m");
     assert_eq!(status(invalid).await, 400);
+}
+
+#[tokio::test]
+async fn a_preview_of_retention_has_the_old_rows_that_were_just_imported() {
+    let mut server = Server::unconfigured();
+    configure(&server, &[("trefoil.audit_tenant", json!(""))]);
+    server.start().await;
+    let import = async || {
+        let post = request(&server, Method::POST, "/loki/api/v1/push").header("x-trefoil-backfill", "true");
+        assert_eq!(text(push(post, now_ns() - 40 * DAY_NS, "an order")).await, "");
+    };
+    import().await;
+    assert_eq!(retention_of_logs(&server, "30d").await["expired"][0]["entries"], 1);
+    import().await;
+    let file = format!("-config.file={}", server.config().display());
+    let table = run(&mut trefoil(&["retention", "--dry-run", &file, "--set=retention=30d"])).out;
+    let row = Vec::from_iter(table.lines().nth(1).unwrap_or_default().split_whitespace().take(3));
+    assert_eq!(row, ["fake", "logs", "2"], "{table}");
+}
+
+#[tokio::test]
+async fn the_last_user_is_removed_without_a_restart() {
+    let mut server = Server::unconfigured();
+    let keys = [
+        ("trefoil.require_token", json!(true)),
+        ("trefoil.sign_in.users", json!({"ann": {"password_hash": HASH}})),
+        ("trefoil.role_bindings", json!([{"role": "viewer", "groups": ["*"]}])),
+    ];
+    configure(&server, &keys);
+    server.start().await;
+    let cookie = sign_in(&server, "ann").await.unwrap();
+    let labels = || request(&server, Method::GET, "/loki/api/v1/labels");
+    assert_eq!(status(labels().header("cookie", &cookie)).await, 200);
+    configure(&server, &keys[..1]);
+    wait_for_value("the end of the session", 401, async || status(labels().header("cookie", &cookie)).await)
+        .await;
+    assert_eq!(status(labels()).await, 401);
 }

@@ -98,8 +98,12 @@ impl RecordUpkeep {
         Ok(verdict.is_some() || self.bucket.passed_check().is_none())
     }
 
-    /// Whether an installation without a record begins now. A disk that moves to an empty bucket brings its answer along.
+    /// Whether an installation without a record begins now. A disk that moves to an empty bucket brings its answer along. A
+    /// replacement counts as new, or the health alerts would end with a restore.
     async fn is_new(&self) -> Result<bool> {
+        if backup::restored_copy::read_replacement_mark(&self.bucket).await?.is_some() {
+            return Ok(true);
+        }
         let folders = self.bucket.unless_away(self.bucket.folders()).await?;
         // These folders belong to the start itself, or to the file system.
         let is_no_data = |folder: &String| {

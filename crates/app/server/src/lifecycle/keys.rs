@@ -57,8 +57,8 @@ pub fn pending_keys(started: &Config, in_force: &Config, loaded: &Config) -> Vec
             None => keys.push(section.to_owned()),
         }
     }
-    // The endpoints of sign-in exist only on a server that has started with a method.
-    if started.trefoil.sign_in.is_enabled() != loaded.trefoil.sign_in.is_enabled() {
+    // The endpoints of sign-in exist only on a server that has started with a method. They stay when the last user is removed.
+    if !started.trefoil.sign_in.is_enabled() && loaded.trefoil.sign_in.is_enabled() {
         keys.push("trefoil.sign_in".to_owned());
     }
     // Its senders keep the labels of the start.

@@ -20,7 +20,15 @@ pub async fn get(_: Administrator, State(context): State<Context>, params: Param
         .map_err(|reason| HttpError::bad_request(format!("invalid retention: {reason}")))?;
     let missing = || HttpError::new(StatusCode::NOT_FOUND, "this server has no retention");
     let reporter = context.services().retention.as_ref().ok_or_else(missing)?;
-    Ok(Json(reporter.report(&proposed).await?).into_response())
+    // Old rows that were just imported are in no block yet. The next round leaves them alone, but a new retention will meet them.
+    let flushed = if proposed.is_set() { context.flush(None).await } else { Ok(()) };
+    let mut report = reporter.report(&proposed).await?;
+    if let Err(error) = flushed {
+        report
+            .notes
+            .push(format!("Data of the last hours may be missing, because the flush has failed: {error}"));
+    }
+    Ok(Json(report).into_response())
 }
 
 /// Reads `text` as the value of the key `retention` in YAML.
