@@ -110,7 +110,7 @@ fn print(status: &Status, allows_warnings: bool) -> Result<()> {
     ensure!(status.healthy, "the cluster is not healthy, for the reasons above");
     ensure!(
         allows_warnings || status.warnings.is_empty(),
-        "no data is at risk, but the warnings above need attention; a rollout can go on with --allow-warnings"
+        "the cluster is healthy, but the warnings above need attention; a rollout can go on with --allow-warnings"
     );
     println!("{}", if status.notes.is_empty() { SAFE } else { "healthy" });
     Ok(())
