@@ -239,6 +239,8 @@ async fn a_lost_disk_fails_the_backup_until_it_returns_or_is_given_up() {
     let mut server = start_server(bucket.path()).await;
     flush_all_signals(&server).await;
     server.push_as("fake", "not flushed").await;
+    // The backup's flush would leave an audit entry on the empty disk, which would then be a loss of its own.
+    server.change_config(|config| config["trefoil"]["audit_tenant"] = json!(""));
     let disk = server.dir().join("disk");
     for returns in [true, false] {
         server.kill();

@@ -15,6 +15,7 @@ const LINE: &str = "ERROR java.lang.IllegalStateException: no stock";
 const NOT_ASKED: &[(&str, &[&str])] = &[
     ("a websocket, whose frames tests/it/server.rs checks", &["/tail"]),
     ("the targets that this process scrapes, of which there are none", &["/targets/metadata"]),
+    ("a report that only a whole server makes, and that fails without the bucket", &["/v1/retention"]),
     (
         "one stored object or file, which does not exist here",
         &[
