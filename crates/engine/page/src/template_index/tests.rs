@@ -72,7 +72,7 @@ fn filter(lines: Vec<String>) -> impl Strategy<Value = LineFilter> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(testkit::campaign(400, 5000)))]
+    #![proptest_config(ProptestConfig::with_cases(1000))]
 
     #[test]
     fn templates_equal_naive_ones(text in text(150), bytes in prop::collection::vec(any::<u8>(), 0..200), long in "[a-f]{0,140}1?[a-f]{0,140}") {
