@@ -240,7 +240,7 @@ async fn a_lost_disk_fails_the_backup_until_it_returns_or_is_given_up() {
     flush_all_signals(&server).await;
     server.push_as("fake", "not flushed").await;
     // The backup's flush would leave an audit entry on the empty disk, which would then be a loss of its own.
-    server.change_config(|config| config["trefoil"]["audit_tenant"] = json!(""));
+    server.flags.push("--set=trefoil.audit_tenant=".to_owned());
     let disk = server.dir().join("disk");
     for returns in [true, false] {
         server.kill();
