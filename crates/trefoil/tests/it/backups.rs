@@ -71,8 +71,11 @@ async fn a_scheduled_backup_has_each_line_that_was_acknowledged_before_its_time(
         if is_killed {
             server.start().await;
         }
+        // On a busy machine, no run would end between two outages.
+        if round % 2 == 1 {
+            wait_for_backup(&server, now_ns()).await;
+        }
     }
-    wait_for_backup(&server, now_ns()).await;
     server.kill();
 
     let complete: Vec<_> =

@@ -294,6 +294,8 @@ async fn a_dead_node_fails_the_status_by_name() {
     c.kill();
     let findings = async || a.get_as("fake", "/cluster/status").await.unwrap()["findings"].to_string();
     wait_for_text("The node c is missing", findings).await;
+    // That headline first stands for the repair of the node's data, which ends by itself.
+    wait_for_text("stopped answering without leaving", findings).await;
     assert_eq!(status(&a, &[]).await.0, 1);
 }
 
