@@ -127,6 +127,8 @@ pub enum Command {
     Labels(LabelsOptions),
     /// List streams: `trefoil series '{app="shop"}'`
     Series(SeriesOptions),
+    /// List the fields of log lines, with the stages that extract them: `trefoil fields '{app="nginx"}'`
+    Fields(SelectorOptions),
     /// Count streams, chunks, lines and bytes of a selector
     Stats(SelectorOptions),
     /// Show the volume of logs by label: `trefoil volume '{app=~".+"}' --by app`
@@ -633,7 +635,7 @@ pub struct SeriesOptions {
     pub analyze_labels: bool,
 }
 
-/// `trefoil stats`
+/// `trefoil stats` and `trefoil fields`
 #[derive(Clone, Debug, ClapArgs)]
 pub struct SelectorOptions {
     /// Stream selector

@@ -96,6 +96,7 @@ async fn run(args: Args) -> Result<()> {
         Command::Open(options) => commands::open::run(options).await,
         Command::Mcp(options) => commands::mcp::run(options).await,
         Command::Labels(options) => commands::streams::labels(options).await,
+        Command::Fields(options) => commands::streams::fields(options).await,
         Command::Series(options) => commands::streams::series(options).await,
         Command::Stats(options) => commands::streams::stats(options).await,
         Command::Volume(options) => commands::streams::volume(options).await,

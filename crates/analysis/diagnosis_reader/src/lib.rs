@@ -32,7 +32,7 @@ use overview::Budget;
 use std::sync::Arc;
 use tokio::time::Instant;
 
-pub use logs::queries_of_line;
+pub use logs::{access_log_expressions, queries_of_line};
 
 /// Minutes before the same time that are read of an earlier day. Its log volumes cover the whole grid of an hour.
 const EARLIER_MINUTES: usize = 50;

@@ -36,6 +36,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use streams::LineStreams;
 
+pub use access::expressions as access_log_expressions;
 pub use meaning::of_exception as message_of_exception;
 
 /// The lines that were read beside the other signals.

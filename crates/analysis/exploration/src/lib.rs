@@ -1,7 +1,9 @@
-//! Summaries of stored data that take several queries: field statistics, deployments and the service map.
+//! Summaries of stored data that take several queries: field statistics, deployments and the service map. The common formats
+//! of log lines give the statistics their fields.
 
 pub mod deployments;
 pub mod fields;
+pub mod formats;
 mod name_pattern;
 mod notes;
 mod querier;

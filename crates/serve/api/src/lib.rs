@@ -51,4 +51,5 @@ pub use admin::usage::update as update_process_metrics;
 pub use authentication::is_open_to_network;
 pub use context::Context;
 pub use local_caller::is_loopback;
+pub use query_notes::NOTES_HEADER;
 pub use server::Server;

@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use wire::response::missing_data::header_value;
 
+/// Header with the notes of a response, each after its level, with ` | ` between them.
 pub const NOTES_HEADER: HeaderName = HeaderName::from_static("x-trefoil-notes");
 
 /// Maximum number of notes. The least important are dropped.

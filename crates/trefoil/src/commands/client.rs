@@ -98,7 +98,7 @@ impl Client {
         }
     }
 
-    /// Sends `request`, and prints the reasons why its response may lack data.
+    /// Sends `request`, and prints the reasons why its response may lack data, and its notes.
     async fn execute(&self, request: reqwest::RequestBuilder) -> Result<reqwest::Response> {
         let response = request.send().await.map_err(|error| self.unreachable(&error))?;
         if let Some(text) = outbox::grpc_failure(&response) {
@@ -106,6 +106,13 @@ impl Client {
         }
         for reason in missing_data::reasons(response.headers()) {
             self.report_missing(&reason);
+        }
+        let notes = response.headers().get(api::NOTES_HEADER).and_then(|notes| notes.to_str().ok());
+        for (level, text) in notes.unwrap_or_default().split(" | ").filter_map(|note| note.split_once(": ")) {
+            match level {
+                "scope" => self.print_once(&format!("note: {text}"), |text| Colors::stderr().dim(text)),
+                _ => self.warn(text),
+            }
         }
         Ok(response)
     }
@@ -118,13 +125,17 @@ impl Client {
 
     /// Prints a warning of the server to standard error, unless it was printed before.
     pub fn warn(&self, text: &str) {
+        self.print_once(text, |text| Colors::stderr().warning(text));
+    }
+
+    fn print_once(&self, text: &str, colored: impl Fn(&str) -> String) {
         let mut printed = self.warnings.lock().unwrap_or_else(PoisonError::into_inner);
         if printed.len() >= WARNINGS_MAX {
             printed.clear();
         }
         if printed.insert(text.to_owned()) {
             clear_progress();
-            eprintln!("{}", Colors::stderr().warning(&output::visible(text)));
+            eprintln!("{}", colored(&output::visible(text)));
         }
     }
 

@@ -1,4 +1,4 @@
-//! Commands about streams and their labels: `trefoil labels`, `series`, `stats` and `volume`.
+//! Commands about streams and their labels: `trefoil labels`, `series`, `fields`, `stats` and `volume`.
 //!
 //! Long time ranges are requested in parts, whose answers are joined here.
 
@@ -84,6 +84,23 @@ fn print_label_counts(streams: &[&Value]) {
         .iter()
         .map(|(name, (count, values))| vec![(*name).to_owned(), values.len().to_string(), count.to_string()]);
     print_table(&["label", "values", "streams"], cells.collect());
+}
+
+/// Runs `trefoil fields`. The fields are those of the newest lines.
+pub async fn fields(options: SelectorOptions) -> Result<()> {
+    let client = Client::new(&options.connection)?;
+    let params =
+        [("query", options.selector), ("formats", "true".to_owned()), ("line_limit", "1000".to_owned())];
+    let parts = get_parts(&client, "/loki/api/v1/detected_fields", &params, &options.time_range).await?;
+    let mut fields = BTreeMap::new();
+    for field in parts.iter().flat_map(|part| part["fields"].as_array().into_iter().flatten()) {
+        let parsers = field["parsers"].as_array().into_iter().flatten().filter_map(Value::as_str);
+        let stages: Vec<_> = parsers.map(|parser| format!("| {parser}")).collect();
+        let [name, kind] = ["label", "type"].map(|key| field[key].as_str().unwrap_or_default().to_owned());
+        fields.insert(name.clone(), vec![name, kind, field["cardinality"].to_string(), stages.join(" ")]);
+    }
+    print_table(&["field", "type", "values", "stages"], fields.into_values().collect());
+    Ok(())
 }
 
 /// Runs `trefoil stats`.

@@ -12,7 +12,18 @@ pub fn is_words(text: &str) -> bool {
     let mut before_parentheses = text.split('(').rev().skip(1);
     let has_call = before_parentheses
         .any(|before| before.trim_end().ends_with(|last: char| last.is_ascii_alphanumeric() || last == '_'));
-    !text.trim().is_empty() && !text.contains(['{', '}']) && !has_call
+    is_sentence(text) || (!text.trim().is_empty() && !text.contains(['{', '}']) && !has_call)
+}
+
+/// Whether `text` begins with two words, of which the second is no keyword of a query.
+fn is_sentence(text: &str) -> bool {
+    const KEYWORDS: [&str; 9] =
+        ["by", "without", "and", "or", "unless", "offset", "atan2", "anchored", "smoothed"];
+    let is_word =
+        |word: &str| word.chars().all(|letter| letter.is_alphanumeric() || "_:.,'".contains(letter));
+    let mut words = text.split_whitespace();
+    let (Some(first), Some(second)) = (words.next(), words.next()) else { return false };
+    is_word(first) && is_word(second) && !KEYWORDS.iter().any(|keyword| second.eq_ignore_ascii_case(keyword))
 }
 
 /// Whether `text` is words, and cannot be the query of a metric. An id or a date is valid PromQL, but nobody plots such a constant.

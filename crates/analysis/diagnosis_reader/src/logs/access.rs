@@ -7,6 +7,8 @@ mod text;
 use model::labels::GoQuoted;
 use model::{LabelsRef, colours};
 
+pub use text::expressions;
+
 /// Longest line that is parsed. Longer ones are dumps and stack traces.
 const LINE_BYTES_MAX: usize = 16 << 10;
 

@@ -18,6 +18,7 @@ mod query_log;
 mod selector;
 pub mod series;
 mod sizes;
+mod sort_keys;
 pub mod tail;
 
 use crate::query::QueryRequest;
@@ -36,12 +37,15 @@ impl QueryRequest {
     /// Response to an answer with too many series. Logs Drilldown charts every field, however many values it has, and shows the warning
     /// of a truncated answer. Other clients may not, so they get an error.
     fn excess_series(&self) -> ExcessSeries {
+        if self.is_logs_drilldown() { ExcessSeries::Truncate } else { ExcessSeries::Reject }
+    }
+
+    fn is_logs_drilldown(&self) -> bool {
         let tags =
             self.headers.get(QUERY_TAGS_HEADER).and_then(|tags| tags.to_str().ok()).unwrap_or_default();
-        let is_drilldown = tags.split(',').filter_map(|tag| tag.split_once('=')).any(|(name, value)| {
+        tags.split(',').filter_map(|tag| tag.split_once('=')).any(|(name, value)| {
             name.eq_ignore_ascii_case("source") && value.eq_ignore_ascii_case(LOGS_DRILLDOWN_SOURCE)
-        });
-        if is_drilldown { ExcessSeries::Truncate } else { ExcessSeries::Reject }
+        })
     }
 
     /// Whether lines in the response have their labels by category: of the stream, of structured metadata, parsed.

@@ -15,10 +15,18 @@ fn words_become_line_filters_for_other_servers() {
 
 #[test]
 fn queries_are_no_words() {
-    for text in ["connection refused", r#""card refused""#, "/api/cart", "(timeout"] {
+    for text in [
+        "connection refused",
+        r#""card refused""#,
+        "/api/cart",
+        "(timeout",
+        "Connection refused (os error 111)",
+    ] {
         assert!(is_only_words(text), "{text}");
     }
-    for text in ["", "up", "up == 0", "1 + 1", "rate(a[5m]", "sum (a", "{app=", "a[$__interval]"] {
+    for text in
+        ["", "up", "up == 0", "1 + 1", "rate(a[5m]", "sum (a", "sum by (a) (b", "{app=", "a[$__interval]"]
+    {
         assert!(!is_only_words(text), "{text}");
     }
     assert_eq!(metric_names("timeout -health"), ["timeout", "health"]);

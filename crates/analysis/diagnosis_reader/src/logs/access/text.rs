@@ -125,6 +125,21 @@ impl Format {
     }
 }
 
+/// The expressions of the formats that have a path and a fixed layout, for queries that show the fields. The name of the duration's
+/// group states its unit. Sentences are left out, because they are mostly the message of a line in another format.
+pub fn expressions() -> impl Iterator<Item = String> {
+    let named = FORMATS.iter().filter(|format| !format.expression.contains("SENTENCE")).map(|format| {
+        let name = match format.unit {
+            SECONDS => "duration_s",
+            MILLISECONDS => "duration_ms",
+            MICROSECONDS => "duration_us",
+            _ => "duration",
+        };
+        format.expanded().replace(&format!("?P<{DURATION}>"), &format!("?P<{name}>"))
+    });
+    named.filter(|expression| expression.contains("?P<path>"))
+}
+
 pub fn parse(line: &[u8]) -> Option<AccessLine> {
     /// Most lines are no requests, and need only this one search.
     static SIGN: Expression = Expression::new(r"(?:GET|POST|PUT|DELETE|PATCH|HEAD|OPTIONS) |Completed \d");

@@ -4,10 +4,11 @@
 use crate::error::{HttpError, HttpResult};
 use crate::query::loki::query::{range_query_in, run_range};
 use crate::query::loki::selector;
-use crate::query::{QueryRequest, limits};
+use crate::query::{QueryRequest, limits, reader};
 use axum::extract::Path;
 use base::Lease;
-use model::{QueryResult, ResultStream, Signal};
+use exploration::formats;
+use model::{LabelsBuilder, QueryResult, ResultStream, Signal};
 use query::logql::detect;
 use query::logql::parse::ast::Expr;
 use std::collections::{BTreeMap, BTreeSet};
@@ -50,24 +51,37 @@ pub async fn labels(request: QueryRequest) -> HttpResult {
 
 /// Returns the fields in the newest lines of a query.
 pub async fn fields(request: QueryRequest) -> HttpResult {
-    let (lines, limit) = newest_lines(&request).await?;
+    let (mut lines, limit) = newest_lines(&request).await?;
     let memory = request.resources.memory.clone();
-    let fields = request.resources.pool.run(move || detect::fields(&lines.streams, limit, &memory)).await??;
-    let fields = fields.into_iter().map(|field| encode::DetectedField {
-        label: field.label,
-        kind: field.field_type.text(),
-        cardinality: field.cardinality,
-        parsers: field.parsers.into_iter().map(detect::Parser::text).collect(),
-        json_path: field.json_path,
+    let find = move || {
+        let stages = lines.read_formats()?;
+        Ok::<_, base::Error>((detect::fields(&lines.streams, limit, &memory)?, stages))
+    };
+    let (fields, mut stages) = request.resources.pool.run(find).await??;
+    let fields = fields.into_iter().map(|field| {
+        let of_formats = stages.remove(field.label.as_str()).unwrap_or_default();
+        encode::DetectedField {
+            label: field.label,
+            kind: field.field_type.text(),
+            cardinality: field.cardinality,
+            parsers: of_formats
+                .into_iter()
+                .chain(field.parsers.into_iter().map(detect::Parser::text))
+                .collect(),
+            json_path: field.json_path,
+        }
     });
     request.json_with_warnings(encode::detected_fields(&fields.collect::<Vec<_>>(), limit as u64))
 }
 
 /// Returns the values of one field in the newest lines of a query.
 pub async fn values(Path(name): Path<String>, request: QueryRequest) -> HttpResult {
-    let (lines, limit) = newest_lines(&request).await?;
+    let (mut lines, limit) = newest_lines(&request).await?;
     let memory = request.resources.memory.clone();
-    let values = move || detect::field_values(&lines.streams, &name, limit, &memory);
+    let values = move || {
+        lines.read_formats()?;
+        detect::field_values(&lines.streams, &name, limit, &memory)
+    };
     let values = request.resources.pool.run(values).await??;
     request.json_with_warnings(encode::detected_field_values(&values, limit as u64))
 }
@@ -75,7 +89,49 @@ pub async fn values(Path(name): Path<String>, request: QueryRequest) -> HttpResu
 /// Lines to search, with the lease on their memory.
 struct NewestLines {
     streams: Vec<ResultStream>,
-    _memory: Lease,
+    wants_formats: bool,
+    memory: Lease,
+}
+
+impl NewestLines {
+    /// Adds the fields of common formats to the metadata of the lines, where the detection finds them without a parser. Returns the
+    /// stages that extract each of these fields.
+    fn read_formats(&mut self) -> base::Result<BTreeMap<&'static str, Vec<&'static str>>> {
+        let mut stages: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        if !self.wants_formats {
+            return Ok(stages);
+        }
+        for stream in &mut self.streams {
+            for line in &mut stream.lines {
+                let fields = formats::take_fields(&stream.labels, line);
+                if fields.is_empty() {
+                    continue;
+                }
+                let mut metadata = LabelsBuilder::from(line.metadata.as_ref());
+                for field in fields {
+                    metadata.set(field.name, &field.value);
+                    let known = stages.entry(field.name).or_default();
+                    if !known.contains(&field.stage) {
+                        known.push(field.stage);
+                    }
+                }
+                line.metadata = metadata.build();
+                self.memory.grow(line.metadata.bytes().len() as u64)?;
+            }
+        }
+        Ok(stages)
+    }
+}
+
+/// Whether the client gets the fields of common formats. Clients of Loki expect only `json` and `logfmt` as parsers, and Logs
+/// Drilldown can write no others, so its filters on such a field would find nothing.
+fn wants_formats(request: &QueryRequest) -> HttpResult<bool> {
+    match request.params.get("formats") {
+        "" => Ok(reader::is_grafana(&request.headers) && !request.is_logs_drilldown()),
+        "true" => Ok(true),
+        "false" => Ok(false),
+        other => Err(HttpError::bad_request(format!("formats is {other:?}, must be true or false"))),
+    }
 }
 
 /// Lines to search, with categorized labels, and the most fields or values to return.
@@ -91,10 +147,13 @@ async fn newest_lines(request: &QueryRequest) -> HttpResult<(NewestLines, usize)
     if !matches!(query::logql::parse(&query.query)?, Expr::Log(_)) {
         return Err(HttpError::bad_request("only log selector is supported"));
     }
+    let wants_formats = wants_formats(request)?;
     query.categorize = true;
     let outcome = run_range(request, query).await?;
     match outcome.answer {
-        QueryResult::Streams(streams) => Ok((NewestLines { streams, _memory: outcome.memory }, limit)),
+        QueryResult::Streams(streams) => {
+            Ok((NewestLines { streams, wants_formats, memory: outcome.memory }, limit))
+        }
         _ => Err(HttpError::bad_request("only log selector is supported")),
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::error::HttpResult;
 use crate::query::loki::query_log::{LoggedQuery, QueryLogRecord, response_stats};
-use crate::query::loki::{escaped_names, pagination};
+use crate::query::loki::{escaped_names, pagination, sort_keys};
 use crate::query::trefoil::detail;
 use crate::query::{QueryRequest, json_response};
 use model::{QueryResult, TimeRange};
@@ -140,6 +140,9 @@ pub async fn response(request: &QueryRequest, mut outcome: QueryOutcome, categor
     };
     if is_empty {
         outcome.warnings.extend(escaped_names::warnings(request.params.get("query")));
+    }
+    if let QueryResult::Streams(streams) = &outcome.answer {
+        outcome.warnings.extend(sort_keys::warnings(request.params.get("query"), streams));
     }
     let stats = response_stats(&outcome.stats, request.resources.queue_time);
     let metadata = ResponseMetadata {

@@ -32,6 +32,8 @@ struct StartResponse<'a> {
     /// Parts that this server has.
     features: Vec<&'static str>,
     newest_ns: NewestRows,
+    /// The common formats of log lines, by which the UI shows their fields.
+    log_formats: &'static [exploration::formats::Format],
     /// The file that this server shows.
     #[serde(skip_serializing_if = "Option::is_none")]
     incident: Option<incident::Manifest>,
@@ -85,6 +87,7 @@ pub async fn start(
         lines_max: context.reloaded_config().limits_config.max_entries_limit_per_query as u64,
         features,
         newest_ns,
+        log_formats: exploration::formats::all(),
         // The findings are large, and have their own endpoint.
         incident: context
             .services()

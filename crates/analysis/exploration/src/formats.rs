@@ -1,0 +1,172 @@
+//! Common formats of plain log lines: their fields, and the level that they imply.
+//!
+//! A format consists of regular expressions that `| regexp` reads, so a query finds exactly the fields that are shown. The UI gets
+//! the same table. Formats are recognised when lines are read, never at ingest: retention and ingest rules select by the stored
+//! level, and a guess must not delete data.
+
+mod table;
+
+use model::go_regex::GoRegex;
+use model::{Labels, ResultLine};
+use serde::Serialize;
+use std::sync::LazyLock;
+
+/// Longest line that is parsed. Longer ones are dumps.
+const LINE_BYTES_MAX: usize = 16 << 10;
+
+/// The field with the path of a request, and the one that is derived from it.
+const PATH: &str = "path";
+const ROUTE: &str = "route";
+
+/// The replacements that make a route of a path, in their order: it has no query, and no ids.
+const ROUTE_REPLACEMENTS: [(&str, &str); 2] = [(r"\?.*", ""), (r"/(?:[0-9a-f-]{16,}|\d+)\b", "/{id}")];
+
+/// A format of lines.
+#[derive(Serialize)]
+pub struct Format {
+    /// A line has the format if the first one matches. The others add fields if they match.
+    parsers: Vec<Parser>,
+    /// Present if the format is that of an access log.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    route: Option<Route>,
+    /// Present if the format has levels that ingest does not detect.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    level: Option<LevelRule>,
+}
+
+#[derive(Serialize)]
+struct Parser {
+    expression: String,
+    /// The stage of LogQL, without its leading `|`.
+    stage: String,
+    #[serde(skip)]
+    compiled: std::sync::OnceLock<Option<GoRegex>>,
+}
+
+#[derive(Serialize)]
+struct Route {
+    replacements: [(&'static str, &'static str); 2],
+    /// The stages that make the label `route`.
+    stage: String,
+}
+
+/// Gives a level to the lines that were stored without one.
+#[derive(Serialize)]
+struct LevelRule {
+    field: &'static str,
+    /// The first prefix of the field's value decides.
+    prefixes: &'static [(&'static str, &'static str)],
+    /// The stages that set `detected_level`.
+    stage: String,
+}
+
+/// A field of a line.
+#[derive(Debug, PartialEq, Eq)]
+pub struct FormatField {
+    pub name: &'static str,
+    pub value: String,
+    /// The stages of LogQL that make a label of the field, without the leading `|`.
+    pub stage: &'static str,
+}
+
+impl Parser {
+    fn new(expression: &str) -> Self {
+        let stage = format!("regexp `{expression}`");
+        Self { expression: expression.to_owned(), stage, compiled: std::sync::OnceLock::new() }
+    }
+
+    /// The groups that are not empty; `None` if the line does not match.
+    fn fields(&'static self, line: &[u8]) -> Option<Vec<FormatField>> {
+        let regex = self.compiled.get_or_init(|| GoRegex::new(&self.expression).ok()).as_ref()?;
+        let groups = regex.compiled().captures(line)?;
+        let fields = regex.group_names().iter().enumerate().filter_map(|(at, name)| {
+            let value = groups.get(at).filter(|group| !group.is_empty())?;
+            let value = String::from_utf8_lossy(value.as_bytes()).into_owned();
+            Some(FormatField { name: name.as_deref()?, value, stage: &self.stage })
+        });
+        Some(fields.collect())
+    }
+}
+
+impl Route {
+    fn new(parser: &Parser) -> Self {
+        let route = ROUTE_REPLACEMENTS.iter().fold(format!(".{PATH}"), |text, (expression, replacement)| {
+            format!("(regexReplaceAll {expression:?} {text} {replacement:?})")
+        });
+        let stage = format!("{} | label_format {ROUTE}=`{{{{{route}}}}}`", parser.stage);
+        Self { replacements: ROUTE_REPLACEMENTS, stage }
+    }
+
+    fn of_path(path: &str) -> String {
+        static COMPILED: LazyLock<[Option<GoRegex>; 2]> =
+            LazyLock::new(|| ROUTE_REPLACEMENTS.map(|(expression, _)| GoRegex::new(expression).ok()));
+        let mut route = path.as_bytes().to_vec();
+        for (regex, (_, replacement)) in COMPILED.iter().zip(ROUTE_REPLACEMENTS) {
+            if let Some(regex) = regex {
+                route = regex.replace_all(&route, replacement.as_bytes()).into_owned();
+            }
+        }
+        String::from_utf8_lossy(&route).into_owned()
+    }
+}
+
+impl LevelRule {
+    fn new(parser: &Parser, field: &'static str, prefixes: &'static [(&'static str, &'static str)]) -> Self {
+        let mut template =
+            format!(r#"{{{{if or (ne .detected_level "unknown") (not .{field})}}}}{{{{.detected_level}}}}"#);
+        for (prefix, level) in prefixes {
+            template += &format!("{{{{else if hasPrefix {prefix:?} .{field}}}}}{level}");
+        }
+        let stage = format!(
+            "{} | label_format detected_level=`{template}{{{{else}}}}unknown{{{{end}}}}`",
+            parser.stage
+        );
+        Self { field, prefixes, stage }
+    }
+}
+
+/// All formats. A line has the first one that matches.
+pub fn all() -> &'static [Format] {
+    static ALL: LazyLock<Vec<Format>> = LazyLock::new(table::formats);
+    &ALL
+}
+
+fn recognise(line: &[u8]) -> Option<(&'static Format, Vec<FormatField>)> {
+    if line.len() > LINE_BYTES_MAX || line.trim_ascii_start().starts_with(b"{") {
+        return None;
+    }
+    let (format, mut fields) =
+        all().iter().find_map(|format| Some((format, format.parsers.first()?.fields(line)?)))?;
+    fields.extend(format.parsers.iter().skip(1).filter_map(|parser| parser.fields(line)).flatten());
+    if let (Some(route), Some(path)) = (&format.route, fields.iter().find(|field| field.name == PATH)) {
+        fields.push(FormatField { name: ROUTE, value: Route::of_path(&path.value), stage: &route.stage });
+    }
+    Some((format, fields))
+}
+
+/// The level that the format of `line` implies. It applies only if the stored level is `unknown`.
+pub fn level(line: &[u8]) -> Option<&'static str> {
+    let (format, fields) = recognise(line)?;
+    let rule = format.level.as_ref()?;
+    let value = &fields.iter().find(|field| field.name == rule.field)?.value;
+    rule.prefixes.iter().find(|(prefix, _)| value.starts_with(prefix)).map(|(_, level)| *level)
+}
+
+/// Returns the fields that the format of `line` gives it, except those whose names its stream or its metadata have.
+///
+/// It also removes from `line` what [`logql::detect`] would attribute to `logfmt`: the same fields if the query has parsed them,
+/// and the text of an access log, whose pairs are parameters of URLs.
+pub fn take_fields(stream: &Labels, line: &mut ResultLine) -> Vec<FormatField> {
+    let Some((format, mut fields)) = recognise(&line.text) else { return Vec::new() };
+    let is_taken = |name: &str| stream.get(name).or(line.metadata.get(name)).is_some();
+    fields.retain(|field| !(is_taken(field.name) || (field.name == ROUTE && is_taken(PATH))));
+    let is_other = |(name, _): &(&str, &str)| fields.iter().all(|field| field.name != *name);
+    line.parsed = Labels::from_pairs(line.parsed.iter().filter(is_other));
+    if format.route.is_some() {
+        line.text.clear();
+    }
+    fields
+}
+
+#[cfg(test)]
+mod tests;
