@@ -113,9 +113,17 @@ test('counts leave out stages of the result, and errors of parsers', async () =>
   expect(linesOf(await logql('{a="x"} |= "sort by" | distinct b'))).toBe('{a="x"} |= "sort by"')
 })
 
+test('a missing parser precedes the filters on its field', async () => {
+  const field = { ...line, parser: 'regexp `a | (?P<a>b)` | json | logfmt' }
+  expect(withValue(await logql('{b="1"} | json | a="x"'), field, 'y', true)).toBe(
+    '{b="1"} | json | regexp `a | (?P<a>b)` | logfmt | a=~"x|y"',
+  )
+})
+
 test('small edits', async () => {
-  expect(sortedBy(await logql('{a="x"} | json'), 'b')).toBe('{a="x"} | json | sort by (b desc)')
-  expect(sortedBy(await logql('{a="x"} | json | sort by (b desc)'), 'b')).toBe('{a="x"} | json | sort by (b)')
+  const b = { ...line, name: 'b' }
+  expect(sortedBy(await logql('{a="x"}'), b)).toBe('{a="x"} | json | sort by (b desc)')
+  expect(sortedBy(await logql('{a="x"} | json | sort by (b desc)'), b)).toBe('{a="x"} | json | sort by (b)')
   expect(withLineFilter(await logql('{a="x"}'), '!>', 'took <_>')).toBe('{a="x"} !> "took <_>"')
   expect(firstSelector(await logql('sum(rate({a="x"} |= "}" [5m]))'))).toBe('{a="x"}')
   expect(isMetricQuery('sum(rate({a="x"}[5m]))')).toBe(true)
@@ -136,10 +144,10 @@ test('only the stage makes a table', () => {
 })
 
 test('a new order replaces the old one and stays before the limit', async () => {
-  const sorted = sortedBy(await logql(`${TABLE} | sort by (path) | limit 5`), 'p99_took', true)
+  const sorted = sortedBy(await logql(`${TABLE} | sort by (path) | limit 5`), { ...label, name: 'p99_took' }, true)
   expect(sorted).toBe(`${TABLE} | sort by (p99_took desc) | limit 5`)
   expect(orderOf(await logql(sorted))).toEqual({ column: 'p99_took', descending: true })
-  expect(orderOf(await logql(sortedBy(await logql(TABLE), 'path', false)))).toEqual({
+  expect(orderOf(await logql(sortedBy(await logql(TABLE), { ...label, name: 'path' }, false)))).toEqual({
     column: 'path',
     descending: false,
   })
@@ -285,7 +293,7 @@ test('edits keep comments, variables and strings that look like syntax', async (
   expect(spansetOf(await traceql(withoutStatus(spans)))).toBe('{ .a#b = "} &&" // c\n }')
   const lines = await logql('{a="b"} # | json\n|= "| sort by (c desc)" # d')
   expect(countQuery(lines, 5, [])).toBe('sum by () (count_over_time({a="b"} |= "| sort by (c desc)" [5ms]))')
-  expect(sortedBy(lines, 'c')).toBe(lines.text.replace(' # d', ' | sort by (c desc) # d'))
+  expect(sortedBy(lines, { ...label, name: 'c' })).toBe(lines.text.replace(' # d', ' | sort by (c desc) # d'))
   expect(isSorted(lines.text)).toBe(false)
 })
 

@@ -120,7 +120,7 @@ test.each<[Language, string]>([
   ['logql', '{a="b"} | line_format "{{.c}}" |= "d"'],
   ['logql', '{a="b"} |= "c" or "d"'],
   ['logql', '{a="b"} | json c="d.e"'],
-  ['logql', '{a="b"} | json | logfmt'],
+  ['logql', '{a="b"} | json | c="d" | logfmt'],
   ['logql', '{a="b"} | c="d" or e="f"'],
   ['logql', 'avg_over_time({a="b"} | unwrap c [5m])'],
   ['logql', '{a="b"'],

@@ -1,7 +1,7 @@
 // Requests to the server: tenant, errors, and how many run at once.
 
 import { untrack } from 'svelte'
-import { incomplete } from '../state/incomplete.svelte'
+import { incomplete, limitNotes } from '../state/incomplete.svelte'
 import { route, serverPath } from '../state/route.svelte'
 import { connection } from './connection.svelte'
 import { tildeEscaped } from './escapedPath'
@@ -156,8 +156,10 @@ export async function send(path: string, params: Params = {}, options: RequestOp
     const missing = response.headers.get(MISSING_DATA)
     if (missing) incomplete.add(missing.split(' | '), signal)
     const notes = response.headers.get(NOTES)?.split(' | ') ?? []
-    const warnings = notes.flatMap((note) => /^warning: (.*)/.exec(note)?.[1] ?? [])
-    incomplete.add(warnings, signal)
+    for (const [, level, text = ''] of notes.map((note) => /^(\w+): (.*)/.exec(note) ?? [])) {
+      if (level === 'warning') incomplete.add([text], signal)
+      else if (level) limitNotes.add([text], signal)
+    }
     return response
   })
 }

@@ -3,6 +3,7 @@
 import type { FieldName } from '../language/logql'
 import { quoted, unquoted } from '../language/tokens'
 import { isJson, jsonMembers, jsonValue } from './jsonText'
+import { hasLogFormats, readFormat, type FormatReading } from './logFormats'
 import type { Line } from './loki'
 
 export interface LineField extends FieldName {
@@ -11,6 +12,7 @@ export interface LineField extends FieldName {
 
 const FIELDS_MAX = 200
 const cache = new WeakMap<Line, LineField[]>()
+const readings = new WeakMap<Line, FormatReading | undefined>()
 
 /** Deepest level of objects that `| json` reads. */
 const DEPTH_MAX = 128
@@ -48,22 +50,38 @@ export function filterValue({ parser }: FieldName, value: string): string {
 
 const LOGFMT_PAIR = /([\w.\-/]+)=("(?:\\.|[^"\\])*"|[^\s"]*)(?=\s|$)/g
 
-/** Fields in the text of a line, as JSON or as key=value pairs. */
+/** Whether a text has nothing but key=value pairs. */
+export const isLogfmt = (text: string): boolean => text.includes('=') && text.replace(LOGFMT_PAIR, '').trim() === ''
+
+/** The fields and the level that a common format gives a line. */
+export function formatOf(line: Line): FormatReading | undefined {
+  if (hasLogFormats() && !readings.has(line)) readings.set(line, readFormat(line.text))
+  return readings.get(line)
+}
+
+/** Fields in the text of a line: as JSON, in a common format, or as key=value pairs. */
 export function textFields(line: Line): LineField[] {
   const known = cache.get(line)
   if (known) return known
-  const fields: LineField[] = []
+  const reading = formatOf(line)
+  // The stage that makes the route would read a label `path`, if there is one.
+  const isExtracted = (name: string) => name !== 'route' || (line.labels.path ?? line.metadata.path) === undefined
+  const fields = (reading?.fields ?? [])
+    .filter(({ name }) => isExtracted(name))
+    .map((field): LineField => ({ ...field, origin: 'line' }))
   const text = line.text.trim()
   if (text.startsWith('{')) {
     if (isJson(text)) flatten(text, '', [], fields)
-  } else {
+  } else if (!reading?.format.route) {
+    // The pairs in an access log are parameters of URLs.
     for (const [, key = '', value = ''] of text.slice(0, 20_000).matchAll(LOGFMT_PAIR)) {
       if (fields.length >= FIELDS_MAX) break
       const name = labelName('', key)
+      if (reading?.fields.some((field) => field.name === name)) continue
       fields.push({ name, value: value.startsWith('"') ? unquoted(value) : value, origin: 'line', parser: 'logfmt' })
     }
   }
-  cache.set(line, fields)
+  if (hasLogFormats()) cache.set(line, fields)
   return fields
 }
 

@@ -19,13 +19,12 @@ export interface TableAnswer {
     result: { metric: Labels; value: [number, string] }[]
   }
   warnings?: string[]
-  infos?: string[]
 }
 
 /** Rows of a query that has no limit of its own. */
 const ROWS = 1000
 
-export function tableOf({ data, warnings = [], infos = [] }: TableAnswer): LogTable {
+export function tableOf({ data, warnings = [] }: TableAnswer): LogTable {
   const { by = [], statistics = [] } = data.columns ?? {}
   const rows: LogTable['rows'] = []
   for (let at = 0; statistics.length > 0 && at < data.result.length; at += statistics.length) {
@@ -34,7 +33,7 @@ export function tableOf({ data, warnings = [], infos = [] }: TableAnswer): LogTa
     const values = cells.map(({ value }) => numberOf(value[1])).map((value) => (Number.isNaN(value) ? null : value))
     rows.push({ labels: by.map((name) => labels.get(name) ?? ''), values })
   }
-  return { by, statistics, rows, warnings: [...warnings, ...infos] }
+  return { by, statistics, rows, warnings }
 }
 
 export async function fetchLogTable(query: string, range: TimeRange, signal: AbortSignal): Promise<LogTable> {

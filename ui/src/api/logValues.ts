@@ -1,6 +1,6 @@
 // The fields of log lines, and a search for their values in the whole range.
 
-import { countQuery, missingParser, type FieldName } from '../language/logql'
+import { countQuery, joinedParsers, missingParser, type FieldName } from '../language/logql'
 import { containingRegex, quoted } from '../language/tokens'
 import type { TimeRange } from '../state/time'
 import { fetchLogValues, type DetectedField } from './loki'
@@ -16,6 +16,9 @@ export interface ValueCount {
   count: number
 }
 
+/** A parser finds the fields that the ones before it have not found, and `logfmt` finds some in any text. */
+const rank = (parser: string) => ['json', 'logfmt'].indexOf(parser)
+
 /** The labels, and then the other fields that the server has detected. */
 export function logFields(labels: { label: string; cardinality: number }[], detected: DetectedField[]): LogField[] {
   const known = new Set(labels.map(({ label }) => label))
@@ -29,7 +32,7 @@ export function logFields(labels: { label: string; cardinality: number }[], dete
       type: 'string',
     })),
     ...others.map(({ label, cardinality, parsers, type }): LogField => {
-      const parser = parsers?.includes('logfmt') && !parsers.includes('json') ? 'logfmt' : parsers?.[0]
+      const parser = joinedParsers(...(parsers ?? []).toSorted((a, b) => rank(a) - rank(b))) || undefined
       return { name: label, origin: parser ? 'line' : 'metadata', parser, distinct: cardinality, type }
     }),
   ]

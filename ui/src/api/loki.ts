@@ -50,7 +50,6 @@ interface QueryData {
 interface QueryAnswer {
   data: QueryData
   warnings?: string[]
-  infos?: string[]
 }
 
 const LEVEL_WORDS: Record<string, Level> = {
@@ -99,7 +98,9 @@ function linesOf(streams: StreamEntry[]): Line[] {
     for (const [ns, text, extra] of values) {
       const metadata = extra?.structuredMetadata ?? {}
       const parsed = extra?.parsed ?? {}
-      const level = levelOf(metadata.detected_level ?? stream.detected_level ?? parsed.level ?? stream.level)
+      const level = levelOf(
+        parsed.detected_level ?? metadata.detected_level ?? stream.detected_level ?? parsed.level ?? stream.level,
+      )
       const ms = msOfNs(ns)
       const shown = shownText(text || (metadata.event_name ?? stream.event_name ?? ''))
       lines.push({ id: ns, ns, ms, text, shown, level, labels: stream, metadata, parsed })
@@ -116,7 +117,6 @@ export interface LinePage {
   cursor: string | undefined
   cost: Cost
   warnings: string[]
-  infos: string[]
 }
 
 export interface LineOptions extends RequestOptions {
@@ -140,10 +140,10 @@ export async function fetchLines(query: string, range: TimeRange, options: LineO
     partial: partial ? 'true' : undefined,
   }
   const answer = await getJson<QueryAnswer>(`${API}query_range`, params, { ...rest, headers: HEADERS })
-  const { data, warnings = [], infos = [] } = answer
+  const { data, warnings = [] } = answer
   const lines = linesOf(data.result as StreamEntry[])
   if (!sorted) lines.sort(forward ? (a, b) => newestFirst(b, a) : newestFirst)
-  return { lines, cursor: data.cursor, cost: costOf(data.stats), warnings, infos }
+  return { lines, cursor: data.cursor, cost: costOf(data.stats), warnings }
 }
 
 export interface SeriesAnswer {
@@ -215,7 +215,7 @@ export interface DetectedField {
 
 /** Fields of the newest lines: metadata has no parser, fields of the text name theirs. */
 export async function fetchFields(query: string, range: TimeRange, signal?: AbortSignal): Promise<DetectedField[]> {
-  const params = { query, ...rangeParams(range), line_limit: 1000, limit: 200 }
+  const params = { query, ...rangeParams(range), line_limit: 1000, limit: 200, formats: 'true' }
   return (await getJson<{ fields?: DetectedField[] }>(`${API}detected_fields`, params, { signal })).fields ?? []
 }
 

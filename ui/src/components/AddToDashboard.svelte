@@ -6,14 +6,20 @@
   import { loadPart } from '../state/parts'
   import Menu from './Menu.svelte'
 
-  let { queries, language }: { queries: string[]; language: Language } = $props()
+  interface Props {
+    queries: string[]
+    language: Language
+    /** Options of the panel, such as the columns of logs. */
+    options?: Record<string, unknown>
+  }
+  let { queries, language, options = {} }: Props = $props()
 </script>
 
 {#if server.has('documents') && session.can('boards')}
   <Menu label="" quiet small floating>
     {#snippet button()}Add to dashboard{/snippet}
     {#await loadPart(() => import('../pages/dashboards/DashboardChoice.svelte')) then part}
-      {#if part}<part.default {queries} {language} />{/if}
+      {#if part}<part.default {queries} {language} {options} />{/if}
     {/await}
   </Menu>
 {/if}

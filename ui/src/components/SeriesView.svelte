@@ -27,13 +27,27 @@
     binary?: boolean
     label: string
     stacked?: boolean
+    /** Whether each value counts the events of its step. Such series are stacked bars with a total, and zero where they are empty. */
+    isCount?: boolean
     thresholds?: { value: number; colour: string }[] | undefined
     marks?: ChartMark[] | undefined
     onmark?: ((mark: ChartMark) => void) | undefined
     /** Called with the labels of a series that shall be kept in the query. */
     onkeep?: ((labels: Labels) => void) | undefined
   }
-  let { times, series, format, binary, label, stacked = false, thresholds, marks, onmark, onkeep }: Props = $props()
+  let {
+    times,
+    series,
+    format,
+    binary,
+    label,
+    stacked = false,
+    isCount = false,
+    thresholds,
+    marks,
+    onmark,
+    onkeep,
+  }: Props = $props()
 
   /** Series beyond this number are in the table only: those with the highest peaks are drawn. */
   const DRAWN_MAX = 100
@@ -41,7 +55,7 @@
   /** A series without a value in so many last steps has ended, and has no value now. */
   const ENDED_AFTER = 3
 
-  type Column = 'name' | 'last' | 'min' | 'max' | 'mean' | 'change'
+  type Column = 'name' | 'last' | 'min' | 'max' | 'mean' | 'total' | 'change'
   let hidden = $state.raw(new Set<string>())
   let order = $state<{ column: Column; descending: boolean }>({ column: 'mean', descending: true })
 
@@ -49,7 +63,8 @@
   const mean = (values: number[]) => values.reduce((sum, value) => sum + value, 0) / (values.length || 1)
 
   const rows = $derived(
-    series.map((one, at) => {
+    series.map((given, at) => {
+      const one = isCount ? { ...given, values: given.values.map((value) => value ?? 0) } : given
       const values = present(one.values)
       const before = one.before && present(one.before)
       const change = before && before.length > 0 && mean(before) !== 0 ? mean(values) / mean(before) - 1 : undefined
@@ -63,6 +78,7 @@
         min,
         max,
         mean: values.length ? mean(values) : NaN,
+        total: values.reduce((sum, value) => sum + value, 0),
         change,
       }
     }),
@@ -81,7 +97,12 @@
     for (const { one, at, key } of largest) {
       const colour = seriesColour(at)
       const shared = { colour, hidden: hidden.has(key) }
-      lines.push({ ...shared, name: one.name, values: one.values, dashed: isDashed(at) })
+      lines.push({
+        ...shared,
+        name: one.name,
+        values: one.values,
+        ...(isCount ? { kind: 'bars', endsAtTime: true } : { dashed: isDashed(at) }),
+      })
       if (one.before)
         lines.push({
           ...shared,
@@ -117,7 +138,17 @@
 
 <div class="view">
   <div class="plot">
-    <Chart {label} {times} series={drawn} {stacked} {format} {binary} {thresholds} {marks} {onmark} />
+    <Chart
+      {label}
+      {times}
+      series={drawn}
+      stacked={stacked || isCount}
+      {format}
+      {binary}
+      {thresholds}
+      {marks}
+      {onmark}
+    />
   </div>
   <div class="table">
     {#if series.length > DRAWN_MAX}<p class="dim">
@@ -130,7 +161,7 @@
             <button onclick={() => sortBy('name')}>Series</button> <span class="dim">{fullCount(series.length)}</span>
             <SaveMenu title={label} {columns} />
           </th>
-          {#each [['last', 'last'], ['min', 'min'], ['max', 'max'], ['mean', 'mean'], ...(hasBefore ? [['change', 'change']] : [])] as [column, title] (column)}
+          {#each [['last', 'last'], ['min', 'min'], ['max', 'max'], ['mean', 'mean'], ...(isCount ? [['total', 'total']] : []), ...(hasBefore ? [['change', 'change']] : [])] as [column, title] (column)}
             <th
               class="number"
               aria-sort={order.column === column ? (order.descending ? 'descending' : 'ascending') : undefined}
@@ -142,7 +173,7 @@
         </tr>
       </thead>
       <tbody>
-        {#each sorted.slice(0, ROWS_MAX) as { one, at, key, last, min, max, mean: average, change } (key)}
+        {#each sorted.slice(0, ROWS_MAX) as { one, at, key, last, min, max, mean: average, total, change } (key)}
           <tr class:off={hidden.has(key)}>
             <td title={labelsText(one.labels)}>
               <button
@@ -160,6 +191,7 @@
             <td class="number">{text(min)}</td>
             <td class="number">{text(max)}</td>
             <td class="number">{text(average)}</td>
+            {#if isCount}<td class="number"><b>{fullCount(total)}</b></td>{/if}
             {#if hasBefore}<td class="number">
                 {change === undefined ? '–' : `${change >= 0 ? '+' : '−'}${percentText(Math.abs(change))}`}
               </td>{/if}

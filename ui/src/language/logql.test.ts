@@ -1,6 +1,14 @@
 import { expect, test } from 'vitest'
 import { isWords, wordsToQuery } from './logql'
 
+test('any pasted text is a search, and a mistyped query is none', () => {
+  const pasted = ['Connection refused (os error 111)', 'open() failed', '{"level":"info"}', 'got {a="b"}', '(a', '404']
+  expect(pasted.filter((text) => !isWords(text))).toEqual([])
+  const queries = ['{a=', '{ span:id = "1" }', '({ a }) && { b }', '100 * sum by (a) (', 'cont({a="b"}[5m])', '# a\n{}']
+  expect(queries.filter(isWords)).toEqual([])
+  expect(wordsToQuery('::1 - [4/Jan -0500] "GET /a"')).toBe('{service_name=~".+"} | search "::1 [4/Jan 0500] GET /a"')
+})
+
 test('words become a query', () => {
   expect(isWords('timeout -health')).toBe(true)
   expect(isWords('{a="x"}')).toBe(false)

@@ -17,11 +17,30 @@ import { alternatives, escapedRegex, quoted } from './tokens'
 export const ALL_STREAMS = '{service_name=~".+"}'
 export const ALL_MATCHER = ALL_STREAMS.slice(1, -1)
 
-/** Whether the text is words to search for instead of a query. */
-export const isWords = (text: string): boolean => text.trim() !== '' && !/[{}]/.test(text) && !/\w\s*\(/.test(text)
+/** What can stand before the first selector or function of a query: comments, parentheses and arithmetic. */
+const QUERY_PREFIX = /^(?:#.*\n|[\s(!\d.+*/-])*/
+const OBJECT = /^\{\s*(?:"[^"]*"\s*:|'?\w+'?:\s)/
+const CALL = /^(\w+)(?:\s+(?:by|without))?\s*\(/
+const FUNCTIONS = /^(\w+_over_time|(bytes_)?rate|sum|avg|min|max|count|topk|bottomk|vector|label_replace)$/
+const SELECTOR = /\{\s*[\w.]+\s*(?:!?=|[=!]~)/
 
-/** Turns `timeout -health "card refused"` into a query. The server reads the words. */
-export const wordsToQuery = (text: string): string => `${ALL_STREAMS} | search ${quoted(text.trim())}`
+/** Whether the text is something to search for. A query begins with a selector, or with a function. */
+export function isWords(text: string): boolean {
+  const rest = text.replace(QUERY_PREFIX, '')
+  if (rest.startsWith('{')) return OBJECT.test(rest)
+  const name = CALL.exec(rest)?.[1]
+  return text.trim() !== '' && !(name && (FUNCTIONS.test(name) || SELECTOR.test(rest)))
+}
+
+/** Words and phrases, which may be excluded, without the brackets, stray quotes and dashes of a pasted log line. */
+const TYPED_SEARCH = /^(?:-?(?:"[^"]*"|[^\s"()[\]{}-][^\s"()[\]{}]*)(?:\s+|$))+$/
+
+/** Turns `timeout -health "card refused"` into a query. The server reads the words. A pasted text excludes nothing. */
+export function wordsToQuery(text: string): string {
+  const words = text.trim()
+  const plain = TYPED_SEARCH.test(words) ? words : words.match(/[^\s"-][^\s"]*/g)?.join(' ')
+  return `${ALL_STREAMS} | search ${quoted(plain ?? words)}`
+}
 
 /** The query for the lines of these traces, wherever a line has the id. */
 export const traceLinesQuery = (ids: string[], selector = ALL_STREAMS): string =>
@@ -33,9 +52,26 @@ export type FieldOrigin = 'label' | 'metadata' | 'line'
 export interface FieldName {
   name: string
   origin: FieldOrigin
-  /** Parser that makes a label of a field of the line. */
+  /** The stages that make a label of a field of the line, such as `json` or `json | logfmt`. */
   parser?: string | undefined
 }
+
+/** The level that was stored with a line. */
+export const LEVEL_FIELD: FieldName = { name: 'detected_level', origin: 'metadata' }
+
+/** The stages of a parser, without the `|` between them. */
+export const parserStages = (parser = ''): string[] =>
+  parser.match(/(?:`[^`]*`|"(?:\\.|[^"\\])*"|[^|`"])+/g)?.map((stage) => stage.trim()) ?? []
+
+/** One parser with the stages of all. If several stages find a field, the first gives the value. */
+export const joinedParsers = (...parsers: (string | undefined)[]): string =>
+  [...new Set(parsers.flatMap((parser) => parserStages(parser)))].join(' | ')
+
+/** A parser in a few words, such as `json and regexp`. */
+export const parserName = (parser: string): string =>
+  [...new Set(parserStages(parser).map((stage) => stage.split(' ')[0]))]
+    .filter((name) => name !== 'label_format')
+    .join(' and ')
 
 const PARSERS = ['json', 'logfmt', 'pattern', 'regexp', 'unpack']
 /** These stages and those after them apply to the whole result or to numbers. */
@@ -83,14 +119,32 @@ export const withoutLevels = (syntax: Syntax): string =>
     stagesOf(syntax).filter((stage) => !LEVELS.includes(onlyMatcher(stage)?.children[0]?.text ?? '')),
   )
 
-/** The stage that a query lacks to extract `field`; empty if it needs none. */
-export function missingParser(syntax: Syntax, { origin, parser }: FieldName): string {
+/** The stages that a query lacks to extract the fields; empty if it needs none. */
+export function missingParser(syntax: Syntax, ...fields: FieldName[]): string {
   // A parser with a list of fields extracts no others.
-  const extracts = (stage: SyntaxNode) =>
+  const extracts = (parser: string, stage: SyntaxNode) =>
     stage.text === `| ${parser}` ||
     (stageName(stage) === parser && stage.children.slice(2).every(({ text }) => text.startsWith('--')))
-  return origin !== 'line' || !parser || stagesOf(syntax).some(extracts) ? '' : ` | ${parser}`
+  return parserStages(joinedParsers(...fields.map(({ origin, parser }) => (origin === 'line' ? parser : ''))))
+    .filter((parser) => !stagesOf(syntax).some((stage) => extracts(parser, stage)))
+    .map((parser) => ` | ${parser}`)
+    .join('')
 }
+
+/** Adds the missing parser of a field before the first filter on it, which would otherwise drop the lines that it reads. */
+function parserEdit(syntax: Syntax, field: FieldName): Edit {
+  const stages = stagesOf(syntax)
+  const at = stages.findIndex((stage) => onlyMatcher(stage)?.children[0]?.text === field.name)
+  const end = at < 0 ? endOfLines(syntax) : ((stages[at - 1] ?? selectorOf(syntax))?.to ?? 0)
+  return insertion(end, missingParser(syntax, field))
+}
+
+/** The query with the parser of a field. */
+export const withParser = (syntax: Syntax, field: FieldName): string => edited(syntax, [parserEdit(syntax, field)])
+
+/** Whether a stage of the query compares the field with a value. */
+export const isFiltered = (syntax: Syntax, { name }: FieldName): boolean =>
+  filtersOf(syntax, 'metadata').some((filter) => filter.name === name)
 
 /** The comparisons with strings in the selector, or in stages of their own. `values` is undefined unless they are listed. */
 function filtersOf(syntax: Syntax, origin: FieldOrigin) {
@@ -149,7 +203,7 @@ export function withValue(syntax: Syntax, field: FieldName, value: string, keep:
   const wide = filters.filter((one) => keep && one.keeps && !one.values && ['.+', '.*'].includes(one.value))
   const all = wide.find(({ name }) => name === field.name || ALL_MATCHER.startsWith(`${name}=`))
   const added = filterText(field.name, keep, [value])
-  const edits = [insertion(endOfLines(syntax), missingParser(syntax, field))]
+  const edits = [parserEdit(syntax, field)]
   if (opposite) edits.push(...changed(syntax, opposite, opposite.values?.filter((one) => one !== value) ?? []))
   if (same) edits.push(...changed(syntax, same, [...new Set(same.values).add(value)]))
   else if (field.origin !== 'label') edits.push(insertion(endOfLines(syntax), ` | ${added}`))
@@ -186,14 +240,36 @@ export function orderOf(syntax: Syntax): { column: string; descending: boolean }
 }
 
 /** Sorts lines or rows by a column, or turns their order around. The server sorts, because a limit keeps the first ones. */
-export function sortedBy(syntax: Syntax, column: string, descending?: boolean): string {
+export function sortedBy(syntax: Syntax, field: FieldName, descending?: boolean): string {
+  const column = field.name
   const [order, sort, limit] = [orderOf(syntax), stageCalled(syntax, 'sort'), stageCalled(syntax, 'limit')]
   descending ??= order?.column !== column || !order.descending
   const text = `| sort by (${column}${descending ? ' desc' : ''})`
   return edited(syntax, [
+    insertion(endOfLines(syntax), missingParser(syntax, field)),
     sort ? { ...sort, text } : insertion(syntax.children.at(limit ? -2 : -1)?.to ?? 0, ` ${text}`),
   ])
 }
+
+/** The query with its lines in the order of time. */
+export function withoutSort(syntax: Syntax): string {
+  const sort = stageCalled(syntax, 'sort')
+  return edited(syntax, sort ? [removal(syntax, sort)] : [])
+}
+
+/** The lines that have a value of `measured`, with it and `others` as labels. One parser may fail on a line that another reads. */
+const measuredLines = (syntax: Syntax, measured: FieldName, ...others: FieldName[]) =>
+  `${linesOf(syntax)}${missingParser(syntax, measured, ...others)} | ${measured.name}!=""${DROP_ERRORS}`
+
+/** Query for a quantile of a field in each step. `conversion` makes numbers of durations or sizes, and may be empty. */
+export function quantileQuery(syntax: Syntax, field: FieldName, share: number, conversion: string): string {
+  const number = conversion ? `${conversion}(${field.name})` : field.name
+  return `quantile_over_time(${share}, ${measuredLines(syntax, field)} | unwrap ${number} | __error__="" [$__interval]) by ()`
+}
+
+/** Query for a table of the groups, those with the highest values of a field first. */
+export const rankingQuery = (syntax: Syntax, field: FieldName, by: FieldName): string =>
+  `${measuredLines(syntax, field, by)} | stats p95(${field.name}), max(${field.name}), count() by (${by.name})`
 
 /** The query for the lines of one row of a table. */
 export const linesOfRow = (syntax: Syntax, by: string[], values: string[]): string =>

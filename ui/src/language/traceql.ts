@@ -96,6 +96,13 @@ export function spansetNodes(syntax: Syntax): SyntaxNode[] {
 
 export const spansetOf = (syntax: Syntax): string => textOf(syntax, spansetNodes(syntax)) || '{ }'
 
+/** The query for those of its traces that take at least so long. */
+export function withTraceDuration(syntax: Syntax, minMs: number): string {
+  const [condition, nodes] = [`traceDuration >= ${minMs}ms`, spansetNodes(syntax)]
+  if (nodes.length <= 1 && nodes[0]?.kind !== 'parentheses') return withConditions(syntax, [condition])
+  return edited(syntax, [insertion(nodes.at(-1)?.to ?? 0, ` | { ${condition} }`)])
+}
+
 const NAME_FIELDS = ['resource.service.name', 'name']
 const EXCEPTION_FIELDS = ['type', 'message', 'stacktrace'].map((part) => `event.exception.${part}`)
 

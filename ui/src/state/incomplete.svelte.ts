@@ -44,3 +44,5 @@ class Incomplete {
 }
 
 export const incomplete = new Incomplete()
+/** Limits of the queries on the page that seldom change a result. */
+export const limitNotes = new Incomplete()

@@ -13,6 +13,7 @@
     type QueryModel,
   } from '../../language/builder/model'
   import { plainValue } from '../../language/builder/text'
+  import { joinedParsers } from '../../language/logql'
   import { traceValue } from '../../language/traceql'
   import {
     fieldEntries,
@@ -57,7 +58,7 @@
   /** Values suit only operators of their own kind. */
   const values = $derived(filter && kindOf(filter.operator) === kindOf(operator) ? filter.values : [])
   const isList = $derived(isEquality(operator) && filter?.origin !== 'text')
-  const parsed = $derived({ ...model, parser: model.parser || parser })
+  const parsed = $derived({ ...model, parser: joinedParsers(model.parser, parser) })
   const literal = (text: string) => (language === 'traceql' ? JSON.stringify(text) : text)
   const variableOf = (value: string) => variables.list.find(({ name }) => value === literal(`$${name}`))
 

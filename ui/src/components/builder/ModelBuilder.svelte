@@ -14,6 +14,7 @@
   } from '../../language/builder/model'
   import { plainValue, writeQuery } from '../../language/builder/text'
   import type { Language } from '../../language/joins'
+  import { joinedParsers, parserName } from '../../language/logql'
   import { fittingAggregation } from '../../language/promql'
   import Icon from '../Icon.svelte'
   import Menu from '../Menu.svelte'
@@ -76,7 +77,10 @@
     if (!unfinished) change(next)
   }
 
-  const parsing = (from: QueryModel, field: FieldEntry) => ({ ...from, parser: from.parser || (field.parser ?? '') })
+  const parsing = (from: QueryModel, field: FieldEntry) => ({
+    ...from,
+    parser: joinedParsers(from.parser, field.parser),
+  })
   const valuesText = ({ values }: Filter) => values.map((value) => plainValue(value, language) || '(none)').join(', ')
   const filterText = (filter: Filter) => `${fieldLabel(filter.name)} ${operatorWords(filter)} ${valuesText(filter)}`
   /** An open list stays open while its values change, and closes when its filter goes. */
@@ -138,7 +142,11 @@
       {#if model.parser}
         {@const filters = model.filters.filter(({ origin }) => origin !== 'line')}
         <span class="chip plain">
-          parsed as {model.parser}{@render remove('the parser and its filters', { ...model, parser: '', filters })}
+          parsed as {parserName(model.parser)}{@render remove('the parser and its filters', {
+            ...model,
+            parser: '',
+            filters,
+          })}
         </span>
       {/if}
       <Menu label="Add a filter" quiet small floating>

@@ -3,13 +3,16 @@
   import { untrack, type ComponentProps } from 'svelte'
   import { askParser } from '../../api/parsedQuery'
   import { parseLeniently } from '../../api/syntax'
+  import { filterWords } from '../../language/builder/describe'
   import {
     formulaProblem,
     LETTERS,
     matchingNote,
     ratioOf,
     readFormula,
+    shareFilters,
     withOperand,
+    withShare,
     writeFormula,
     type Formula,
   } from '../../language/builder/formula'
@@ -86,6 +89,7 @@
 <div style:display="contents" inert={reading.loading && view !== undefined}>
   {#if formula}
     {@const { operands, arithmetic } = formula}
+    {@const [own, filters] = [shareFilters(formula), operands[0]?.filters ?? []]}
     <div class="formula" role="group" aria-label={label}>
       {#each operands as operand, at (at)}
         <b>{LETTERS[at]}</b>
@@ -108,6 +112,26 @@
           onchange={(event) => write({ operands, arithmetic: event.currentTarget.value.toUpperCase() })}
           {@attach (input) => input.setCustomValidity(problem)}
         />
+        {#if own && filters.length > 1}
+          <span class="row wrap" role="group" aria-label="Share">
+            {#each [true, false] as isOwn (isOwn)}
+              <span class="dim">
+                {isOwn ? 'Share of those' : own.length < filters.length ? 'among those' : 'among all'}
+              </span>
+              {#each filters.filter((filter) => own.includes(filter) === isOwn) as filter, at (at)}
+                <button
+                  type="button"
+                  class="button small"
+                  title="Move this filter to the other side of the share"
+                  onclick={() =>
+                    write(withShare(formula, isOwn ? own.filter((one) => one !== filter) : [...own, filter]))}
+                >
+                  {filterWords(filter, language)}
+                </button>
+              {/each}
+            {/each}
+          </span>
+        {/if}
         {#if operands.length < LETTERS.length}
           <button
             type="button"

@@ -10,6 +10,7 @@ import { linesQuery, LOG_FIELD, streamSelector } from '../../language/builder/lo
 import type { Field, QueryModel } from '../../language/builder/model'
 import { metricSelector } from '../../language/builder/promql'
 import { attributeField, SPAN_FIELD, spansetText } from '../../language/builder/traceql'
+import { parserName } from '../../language/logql'
 import { byInterest, metricKind, type MetricKind } from '../../language/promql'
 import { containingRegex } from '../../language/tokens'
 import { route } from '../../state/route.svelte'
@@ -65,27 +66,23 @@ export async function metricEntries(signal: AbortSignal): Promise<(Entry & { kin
     })
 }
 
-async function logFieldEntries(selector: string, parser: string, signal: AbortSignal): Promise<FieldEntry[]> {
+async function logFieldEntries(selector: string, signal: AbortSignal): Promise<FieldEntry[]> {
   const [labels, detected] = await Promise.all([
     fetchDetectedLabels(selector, route.range, signal),
     fetchFields(selector, route.range, signal),
   ])
   const rank = (name: string) => FIRST_LOG_FIELDS.indexOf(name) + 1 || FIRST_LOG_FIELDS.length + 1
-  return (
-    logFields(labels, detected)
-      // The model has one parser.
-      .filter((field) => !field.parser || !parser || field.parser === parser)
-      .sort((a, b) => rank(a.name) - rank(b.name))
-      .map(({ name, origin, parser, type }) => ({
-        value: name,
-        label: fieldLabel(name),
-        detail: parser ?? origin,
-        origin,
-        parser,
-        isNumeric: ['int', 'float', 'duration', 'bytes'].includes(type),
-        ...((type === 'duration' || type === 'bytes') && { conversion: type }),
-      }))
-  )
+  return logFields(labels, detected)
+    .sort((a, b) => rank(a.name) - rank(b.name))
+    .map(({ name, origin, parser, type }) => ({
+      value: name,
+      label: fieldLabel(name),
+      detail: parser ? parserName(parser) : origin,
+      origin,
+      parser,
+      isNumeric: ['int', 'float', 'duration', 'bytes'].includes(type),
+      ...((type === 'duration' || type === 'bytes') && { conversion: type }),
+    }))
 }
 
 export async function fieldEntries(
@@ -94,7 +91,7 @@ export async function fieldEntries(
   signal: AbortSignal,
 ): Promise<FieldEntry[]> {
   const entry = (name: string): FieldEntry => ({ value: name, label: name, origin: 'label' })
-  if (model.language === 'logql') return logFieldEntries(fill(streamSelector(model)), model.parser, signal)
+  if (model.language === 'logql') return logFieldEntries(fill(streamSelector(model)), signal)
   if (model.language === 'promql') {
     const names = await fetchMetricLabels(route.range, metricSelector(model.metric, []), signal)
     return names.filter((name) => name !== '__name__' && name !== 'le').map(entry)

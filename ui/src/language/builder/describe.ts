@@ -6,8 +6,9 @@ import { isMetricQuery, isSpanMetric, isTableQuery } from '../resultKind'
 import { findAll, type Syntax } from '../syntax'
 import { alternatives } from '../tokens'
 import { spansetNodes } from '../traceql'
+import { isTotal } from '../windows'
 import { familyOf } from './choices'
-import { LETTERS, readFormula, type Formula } from './formula'
+import { LETTERS, readFormula, shareFilters, type Formula } from './formula'
 import {
   canGroup,
   emptyModel,
@@ -108,7 +109,7 @@ function subjectOf(model: QueryModel): [Filter[], string] {
   return [[level, failed, served].filter((one) => one !== undefined), subject]
 }
 
-function filterWords(filter: Filter, language: Language): string {
+export function filterWords(filter: Filter, language: Language): string {
   const values = filter.values.map((value) => plainValue(value, language) || 'empty').join(' or ')
   if (filter.origin !== 'text')
     return filter.operator === '='
@@ -119,7 +120,8 @@ function filterWords(filter: Filter, language: Language): string {
   return `${filter.operator.startsWith('!') ? 'without' : 'with'} “${words?.join('” or “') ?? values}”`
 }
 
-function titleOf(model: QueryModel, [used, subject]: [Filter[], string]): string {
+/** `among` are the filters that both sides of a share have. */
+function titleOf(model: QueryModel, [used, subject]: [Filter[], string], among: Filter[] = []): string {
   const { language, filters, groupBy } = model
   const isNamed = ({ operator, values }: Filter) =>
     operator === '=' || (operator === '=~' && /^"?\$/.test(values.join()))
@@ -129,6 +131,8 @@ function titleOf(model: QueryModel, [used, subject]: [Filter[], string]): string
     subject.trim().replace(/^(?!p\d\d )./, (first) => first.toUpperCase()),
     service && `of ${service.values.map((value) => plainValue(value, language)).join(' and ')}`,
     ...others.map((filter) => filterWords(filter, language)),
+    among.length > 0 && 'among those',
+    ...among.map((filter) => filterWords(filter, language)),
     groupBy.length > 0 && `by ${groupBy.map(fieldWords).join(' and ')}`,
   ]
   return shortened(title.filter(Boolean).join(' '))
@@ -171,7 +175,8 @@ function describeUnread(syntax: Syntax): Description {
   return { ...plain, title: titled(metricWords(firstMetric(syntax) || 'metrics')), unit: unitOf(syntax) }
 }
 
-function describeFormula({ operands, arithmetic }: Formula, language: Language): Description {
+function describeFormula(formula: Formula, language: Language): Description {
+  const { operands, arithmetic } = formula
   const all = operands.map(describeModel)
   const [part = emptyModel(language), whole] = operands
   const unit = all.every((one) => one.unit === all[0]?.unit) ? all[0]?.unit : undefined
@@ -181,16 +186,23 @@ function describeFormula({ operands, arithmetic }: Formula, language: Language):
   }
   const isAlike = (['metric', 'aggregation', 'measured'] as const).every((key) => part[key] === whole?.[key])
   if (arithmetic === 'A / B' && isAlike) {
-    const [used, subject] = subjectOf(part)
-    return described(
-      titleOf(part, [used, `share of ${subject.replace(/^number of | per second$/, '')}`]),
-      'percentunit',
-    )
+    const own = shareFilters(formula) ?? part.filters
+    // "Requests" and the service are the subject of both sides.
+    const isSubject = ({ name }: Filter) => SERVICE.test(name) || name === 'kind'
+    const among = part.filters.filter((filter) => !own.includes(filter) && !isSubject(filter))
+    const measured = { ...part, filters: part.filters.filter((filter) => !among.includes(filter)) }
+    const [used, subject] = subjectOf(measured)
+    const share = `share of ${subject.replace(/^number of | per second$/, '')}`
+    return described(titleOf(measured, [used, share], among), 'percentunit')
   }
   const title = [...arithmetic].map((sign) => all[LETTERS.indexOf(sign)]?.title ?? sign).join('')
   if (arithmetic === 'A / B') return described(shortened(title), unit && 'percentunit')
   return described(shortened(title), /[*/]/.test(arithmetic) ? undefined : unit)
 }
+
+/** Whether each point of a query is the number of lines or spans in its step. */
+export const countsEvents = (syntax: Syntax): boolean =>
+  syntax.language !== 'promql' && readQuery(syntax)?.aggregation === 'count' && isTotal(syntax.text, syntax.language)
 
 export function describeQuery(syntax: Syntax): Description {
   const model = readQuery(syntax)

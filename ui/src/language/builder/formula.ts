@@ -1,8 +1,9 @@
 // Arithmetic over several queries of the builder, such as `A / B`. It becomes one ordinary query, which works in panels and rules.
 
+import { joinedParsers } from '../logql'
 import { inside, splitAt, textOf, type Syntax, type SyntaxNode } from '../syntax'
 import { tokenize } from '../tokens'
-import { canGroup, hasWindow, SERVICE, type Filter, type QueryModel } from './model'
+import { canGroup, filterKey, hasWindow, SERVICE, type Filter, type QueryModel } from './model'
 import { readQuery, writeQuery } from './text'
 
 export interface Formula {
@@ -67,12 +68,34 @@ export function readFormula(syntax: Syntax): Formula | undefined {
   return isSame ? formula : undefined
 }
 
-/** The share that the last filter keeps. A service is not taken for such a filter, because both sides are usually about it. */
+/** Fields that tell how an event ended, such as `detected_level`, `span.http.status_code` or `grpc_code`. */
+const OUTCOME = /(^|[._:])(level|severity(_text)?|status|status_?code|code|error|outcome|result|success)"?$/i
+
+/** The share that the filters on level or status keep, or else the last filter. Both sides are usually about the same service. */
 export function ratioOf(model: QueryModel): Formula {
   const part: QueryModel = givesSeries(model) ? model : { ...model, aggregation: 'count' }
-  const last = part.filters.findLast(({ name }) => !SERVICE.test(name))
-  const whole = { ...part, filters: part.filters.filter((filter) => filter !== last) }
+  const outcomes = part.filters.filter(({ name }) => OUTCOME.test(name))
+  const own = outcomes.length > 0 ? outcomes : [part.filters.findLast(({ name }) => !SERVICE.test(name))]
+  const whole = { ...part, filters: part.filters.filter((filter) => !own.includes(filter)) }
   return { operands: [part, whole], arithmetic: 'A / B' }
+}
+
+/** The filters of A that B lacks, if the formula is the share of A among B. */
+export function shareFilters({ operands: [part, whole], arithmetic }: Formula): Filter[] | undefined {
+  if (!part || !whole || arithmetic !== 'A / B') return undefined
+  const isAlike = (['metric', 'aggregation', 'measured'] as const).every((key) => part[key] === whole[key])
+  const lacks = ({ filters }: QueryModel, filter: Filter) =>
+    !filters.some((one) => filterKey(one) === filterKey(filter))
+  if (!isAlike || whole.filters.some((filter) => lacks(part, filter))) return undefined
+  return part.filters.filter((filter) => lacks(whole, filter))
+}
+
+/** The share that `own`, some filters of A, keep among the events that pass its other filters. */
+export function withShare(formula: Formula, own: Filter[]): Formula {
+  const [part, whole] = formula.operands
+  if (!part || !whole) return formula
+  const filters = part.filters.filter((filter) => !own.includes(filter))
+  return { ...formula, operands: formula.operands.with(1, { ...whole, parser: part.parser, filters }) }
 }
 
 const isOnVariable = ({ origin, values }: Filter) => origin === 'label' && values.some((value) => /^"?\$/.test(value))
@@ -87,7 +110,7 @@ export function withOperand(formula: Formula, at: number, changed: QueryModel): 
   const followed = (model: QueryModel) => {
     const window = at === 0 && hasWindow(changed) && model.window === before?.window ? changed.window : model.window
     const regroups = model.groupBy.join() !== changed.groupBy.join() && [model, changed].every(canGroup)
-    const groups = regroups && { groupBy: changed.groupBy, parser: model.parser || changed.parser }
+    const groups = regroups && { groupBy: changed.groupBy, parser: joinedParsers(model.parser, changed.parser) }
     const own = variableFilters(model)
     const refilters = at === 0 && own === variableFilters(before) && own !== variableFilters(changed)
     const filters = refilters

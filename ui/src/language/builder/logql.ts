@@ -1,6 +1,7 @@
 // Writes the builder's model as LogQL, and reads it back.
 
-import { ALL_MATCHER, DROP_ERRORS, onlyMatcher, SEARCH_STAGES, stageName } from '../logql'
+import { isFormatStage } from '../../api/logFormats'
+import { ALL_MATCHER, DROP_ERRORS, joinedParsers, onlyMatcher, parserStages, SEARCH_STAGES, stageName } from '../logql'
 import { childrenOf, findAll, type SyntaxNode } from '../syntax'
 import { conditionText, groupedText, readMatcher, stringText } from './matchers'
 import {
@@ -68,7 +69,9 @@ export function writeLogql(model: QueryModel): string {
   // A single line with an error would fail the query. Such lines are counted, but have no number to measure.
   const mayFail = model.parser !== '' || model.filters.some(({ operator }) => isComparison(operator))
   const counted = mayFail ? lines + DROP_ERRORS : lines
-  const numbers = `${lines} | unwrap ${model.measured} | __error__="" [${window}]`
+  // One parser may fail on a line that another reads.
+  const parsedLines = parserStages(model.parser).length > 1 ? counted : lines
+  const numbers = `${parsedLines} | unwrap ${model.measured} | __error__="" [${window}]`
   const by = `by (${groupBy.join(', ')})`
   if (isQuantile(aggregation)) return `quantile_over_time(${QUANTILES[aggregation]}, ${numbers}) ${by}`
   switch (aggregation) {
@@ -92,13 +95,21 @@ const SHAPES = new Map<string, Aggregation>([
     [`sum(rate({}${drop}[]))`, 'rate'],
     [`sum(count_over_time({}${drop}[]))`, 'count'],
   ]),
-  ...['{}|unwrap[]', '{}|unwrap|__error__=""[]'].flatMap((numbers) => [
-    ...statisticShapes((name) => (name === 'sum' ? `sum(sum_over_time(${numbers}))` : `${name}_over_time(${numbers})`)),
-    ...quantileShapes((share) => `quantile_over_time(${share},${numbers})`),
-  ]),
+  ...['{}|unwrap[]', '{}|unwrap|__error__=""[]', `{}${DROP_ERRORS.replaceAll(' ', '')}|unwrap|__error__=""[]`].flatMap(
+    (numbers) => [
+      ...statisticShapes((name) =>
+        name === 'sum' ? `sum(sum_over_time(${numbers}))` : `${name}_over_time(${numbers})`,
+      ),
+      ...quantileShapes((share) => `quantile_over_time(${share},${numbers})`),
+    ],
+  ),
 ])
 
-/** Reads stages up to the first that is neither a simple filter nor the only parser. */
+const isParser = (stage: SyntaxNode) =>
+  (['json', 'logfmt'].includes(stageName(stage)) && stage.children.length === 2) ||
+  isFormatStage(stage.text.slice(1).trim())
+
+/** Reads stages up to the first that is neither a simple filter nor a parser before all filters of parsed fields. */
 function readStages(stages: SyntaxNode[]) {
   const [texts, fields, known]: [Filter[], Filter[], SyntaxNode[]] = [[], [], []]
   let parser = ''
@@ -108,13 +119,14 @@ function readStages(stages: SyntaxNode[]) {
     const field = matcher && readMatcher(matcher, parser ? 'line' : 'metadata')
     if (SEARCH_STAGES.includes(stageName(stage)) && stage.children.length === 3 && more?.kind === 'string')
       texts.push({ name: '', origin: 'text', operator: stageName(stage) as Operator, values: [more.value] })
+    else if (isParser(stage) && fields.every(({ origin }) => origin !== 'line'))
+      parser = joinedParsers(parser, stage.text.slice(1))
     else if (!sign || more) break
     else if (field) fields.push(field)
     else if (first?.kind === 'string') {
       const operator = ({ '|=': '=', '|~': '=~' }[sign.text] ?? sign.text) as Operator
       texts.push({ name: '', origin: 'text', operator, values: [first.value] })
-    } else if (!parser && ['json', 'logfmt'].includes(stageName(stage))) parser = stageName(stage)
-    else break
+    } else break
     known.push(stage)
   }
   // Filters of the text may move before the others, because no stage that is read here changes the line.

@@ -52,7 +52,7 @@ export interface QueryModel {
   metric: string
   /** In the order of their origins: labels, text, metadata, and fields of the line. */
   filters: Filter[]
-  /** Only LogQL: `json`, `logfmt`, or empty. */
+  /** Only LogQL: `json`, `logfmt`, the stages of a common format, several of these, or empty. */
   parser: string
   aggregation: Aggregation
   /** The numeric field of logs or spans that a statistic or quantile is taken of. In LogQL it may have a conversion: `bytes(size)`. */
@@ -92,10 +92,13 @@ export function hasWindow({ language, aggregation }: QueryModel): boolean {
   return language === 'logql' || !(isStatistic(aggregation) || aggregation === 'count')
 }
 
+/** Equal for filters with the same meaning. */
+export const filterKey = (filter?: Filter): string =>
+  JSON.stringify([filter?.name, filter?.origin, filter?.operator, filter?.values])
+
 /** The model with `after` in the place of `before`, or behind the others. A filter without values is left out. */
 export function withFilter(model: QueryModel, before: Filter | undefined, after: Filter | undefined): QueryModel {
-  const keyOf = (filter?: Filter) => JSON.stringify([filter?.name, filter?.origin, filter?.operator, filter?.values])
-  const at = model.filters.findIndex((filter) => keyOf(filter) === keyOf(before))
+  const at = model.filters.findIndex((filter) => filterKey(filter) === filterKey(before))
   const added = after?.values.length ? [after] : []
   return { ...model, filters: at < 0 ? [...model.filters, ...added] : model.filters.toSpliced(at, 1, ...added) }
 }

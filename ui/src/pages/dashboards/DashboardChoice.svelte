@@ -15,10 +15,11 @@
   import { addPanel, EMPTY_DASHBOARD } from './edits'
   import FolderChoice from './FolderChoice.svelte'
   import { canEditIn, foldersForPermissions, unusedName, writableFolder } from './folders'
-  import { dashboardOf } from './model'
+  import { dashboardOf, type Dashboard } from './model'
   import { panelFor } from './queryPanel'
 
-  let { queries, language }: { queries: string[]; language: Language } = $props()
+  let { queries, language, options }: { queries: string[]; language: Language; options: Record<string, unknown> } =
+    $props()
 
   interface Destination extends Entry {
     /** Title of a dashboard that must be created first. */
@@ -55,13 +56,15 @@
     const dashboard = stored
       ? dashboardOf(stored.content)
       : { ...EMPTY_DASHBOARD, title: newTitle, folder: await writableFolder(undefined, folderPath) }
-    const panel = { ...panelFor(dashboard, trees, language), title }
-    const version = await writeDocument('board', name, addPanel(dashboard, panel), stored?.version)
+    const panelOn = (target: Dashboard) => {
+      const panel = panelFor(target, trees, language)
+      return { ...panel, title, options: { ...panel.options, ...options } }
+    }
+    const version = await writeDocument('board', name, addPanel(dashboard, panelOn(dashboard)), stored?.version)
     // Unsaved edits get the panel too, so that saving them neither conflicts with it nor removes it.
     const draft = draftOf(name)
     if (draft && draft.version === stored?.version) {
-      const own = { ...panelFor(draft.dashboard, trees, language), title }
-      keepDraft(name, { dashboard: addPanel(draft.dashboard, own), version })
+      keepDraft(name, { dashboard: addPanel(draft.dashboard, panelOn(draft.dashboard)), version })
     }
     rememberDashboard(name)
     addedTo = name

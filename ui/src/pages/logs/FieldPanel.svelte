@@ -6,25 +6,33 @@
   import { parseQuery } from '../../api/syntax'
   import Icon from '../../components/Icon.svelte'
   import ValueCounts from '../../components/ValueCounts.svelte'
-  import { keptValues, withKeptValues, type FieldName } from '../../language/logql'
+  import { keptValues, rankingQuery, withKeptValues, type FieldName } from '../../language/logql'
   import { query as ask } from '../../api/query.svelte'
   import { firstSelector } from '../../language/syntax'
-  import { route } from '../../state/route.svelte'
+  import { loadPart } from '../../state/parts'
+  import { go, route } from '../../state/route.svelte'
 
   interface Props {
     query: string
     columns: string[]
+    levelField: FieldName
+    /** Lets the query read the levels that the formats of some lines imply. Undefined if there is no need. */
+    readLevels: (() => void) | undefined
     keep: (field: FieldName, value: string, keep: boolean) => void
     run: (query: string) => void
     toggleColumn: (name: string) => void
   }
-  let { query, columns, keep, run, toggleColumn }: Props = $props()
+  let { query, columns, levelField, readLevels, keep, run, toggleColumn }: Props = $props()
 
   /** Labels that say most about a line; they are open at first. */
   const FIRST = ['service_name', 'detected_level', 'level', 'severity']
 
+  /** Numbers that name something. */
+  const NOT_MEASURED = /(^|_)(id|pid|port|status|code|status_?code|line|time|ts|timestamp|number|flags)$/i
+
   let wanted = $state('')
-  let toggled = $state.raw<Record<string, boolean>>({})
+  /** The fields that are not open or closed as they are at first. */
+  const toggled = $derived(route.all('field'))
   /** Numbers of values that open fields list, and whether those are all. */
   const counted = $state<Record<string, { listed: number; isAll: boolean }>>({})
 
@@ -37,8 +45,17 @@
 
   const isKept = (field: Field) => keptValues(parsed.last, field).length > 0
 
+  const isMeasured = ({ name, type }: Field) =>
+    ['int', 'float', 'duration', 'bytes'].includes(type) && !NOT_MEASURED.test(name)
+
+  const all = $derived(
+    logFields(labels.data ?? [], fields.data ?? []).map((field) =>
+      field.name === levelField.name && field.origin !== 'label'
+        ? { ...field, parser: undefined, ...levelField }
+        : field,
+    ),
+  )
   const groups = $derived.by(() => {
-    const all = logFields(labels.data ?? [], fields.data ?? [])
     const isLabel = (field: Field) => field.origin === 'label' || field.name === 'detected_level'
     // A field stays in its place when one of its values is chosen.
     const rank = (field: Field) =>
@@ -77,14 +94,18 @@
   }
 
   const isOpen = (field: Field) =>
-    toggled[field.origin + field.name] ?? (FIRST.slice(0, 2).includes(field.name) && field.distinct > 0)
+    toggled.includes(field.name) !== (FIRST.slice(0, 2).includes(field.name) && field.distinct > 0)
   /** Only labels are counted exactly. Other fields are counted in a sample of lines, until their values are listed. */
   function countText(field: Field): string {
     if (field.origin === 'label' && !isKept(field)) return String(field.distinct)
     const { listed = 0, isAll = false } = (isOpen(field) ? counted[field.origin + field.name] : undefined) ?? {}
     return listed > 0 && isAll ? String(listed) : `${Math.max(listed, field.distinct)}+`
   }
-  const toggle = (field: Field) => (toggled = { ...toggled, [field.origin + field.name]: !isOpen(field) })
+  const toggle = ({ name }: Field) =>
+    go(
+      { field: toggled.includes(name) ? toggled.filter((one) => one !== name) : [...toggled, name] },
+      { replace: true },
+    )
 </script>
 
 <aside aria-label="Fields">
@@ -111,6 +132,16 @@
           </button>
         </div>
         {#if isOpen(field)}
+          {#if isMeasured(field)}
+            {#await loadPart(() => import('./Percentiles.svelte')) then part}
+              {#if part}<part.default
+                  {query}
+                  {field}
+                  others={all.filter((other) => !isMeasured(other))}
+                  rank={(by) => parsed.use((syntax) => run(rankingQuery(syntax, field, by)))}
+                />{/if}
+            {/await}
+          {/if}
           <ValueCounts
             name={field.name}
             load={(search, signal) => counts(field, search, signal)}
@@ -118,6 +149,15 @@
             colour={field.name === 'detected_level' ? (value) => `var(--bar-${levelOf(value)})` : undefined}
             keep={({ value }, isWanted) => choose(field, value, isWanted)}
           />
+          {#if readLevels && field.name === levelField.name}
+            <button
+              class="button small quiet"
+              onclick={readLevels}
+              title="Access logs and other formats imply a level that was not stored"
+            >
+              Include implied levels
+            </button>
+          {/if}
         {/if}
       {/each}
     </section>

@@ -4,17 +4,18 @@
   import { parseQuery } from '../../api/syntax'
   import Chart from '../../components/Chart.svelte'
   import type { ChartSeries } from '../../components/chartOptions'
-  import { countQuery } from '../../language/logql'
+  import { countQuery, missingParser, type FieldName } from '../../language/logql'
   import { query as ask } from '../../api/query.svelte'
   import { route } from '../../state/route.svelte'
   import { niceStep, type TimeRange } from '../../state/time'
-  import { shortCount } from '../../state/units'
+  import { fullCount, shortCount } from '../../state/units'
 
   interface Props {
     query: string
+    levelField: FieldName
     onselect?: ((range: TimeRange) => void) | undefined
   }
-  let { query, onselect }: Props = $props()
+  let { query, levelField, onselect }: Props = $props()
 
   const BARS = 90
 
@@ -24,7 +25,9 @@
     // The server may align the windows, so the first and the last can include lines outside the range.
     const stepMs = Math.max(1, Math.round((endMs - startMs) / Math.max(1, Math.round((endMs - startMs) / nice))))
     const ends = { startMs: startMs + stepMs, endMs }
-    const counted = countQuery(await parseQuery(query, 'logql'), stepMs, ['detected_level'])
+    const field = levelField
+    const syntax = await parseQuery(query, 'logql')
+    const counted = countQuery(syntax, stepMs, [field.name], missingParser(syntax, field))
     const { frame } = await fetchLogSeries(counted, ends, stepMs, { signal })
     return { frame, stepMs }
   })
@@ -57,11 +60,35 @@
     />
   {/if}
 </figure>
+<ul aria-label="Levels in the chart">
+  {#each chart?.series ?? [] as { name, colour, values } (name)}
+    <li>
+      <i style:background="var({colour})"></i>{name}
+      <b>{fullCount(values.reduce((sum: number, value) => sum + (value ?? 0), 0))}</b>
+    </li>
+  {/each}
+</ul>
 
 <style>
   figure {
     height: 104px;
     padding: 0 4px 0 0;
+  }
+  ul {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 0 14px;
+    min-height: 18px;
+    padding: 0 12px;
+    color: var(--dim);
+    font-size: 11px;
+  }
+  i {
+    display: inline-block;
+    width: 8px;
+    height: 8px;
+    margin-right: 4px;
+    border-radius: 2px;
   }
   .waiting {
     opacity: 0.6;

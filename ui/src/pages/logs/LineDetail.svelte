@@ -11,6 +11,7 @@
   import { permanentAddress, route } from '../../state/route.svelte'
   import { clockText, isoText } from '../../state/time'
   import { prettyText } from './line'
+  import { impliedLevel } from './listFields'
   import { traceLink } from './traceLink'
 
   interface Props {
@@ -25,6 +26,7 @@
   let { line, link, close, showContext, keep, toggleColumn }: Props = $props()
 
   const text = $derived(prettyText(line.text))
+  const level = $derived(impliedLevel(line) ?? line.level)
   const exception = $derived(exceptionOfLine(line))
   const traceUrl = $derived(traceLink(line))
   const groups = $derived.by(() => {
@@ -56,7 +58,7 @@
 
 <aside aria-label="Line">
   <header>
-    <span class="tag level-{line.level}">{line.level}</span>
+    <span class="tag level-{level}">{level}</span>
     <strong title={isoText(line.ms, route.zone)}>{clockText(line.ms, route.zone)}</strong>
     <span class="gap"></span>
     <button class="button quiet icon" onclick={close} aria-label="Close" title="Close  Esc">

@@ -1,17 +1,21 @@
-<!-- The lines of an answer: level, time, chosen columns, text. -->
+<!-- The lines of an answer: level, time, chosen columns, message and fields. -->
 <script lang="ts">
-  import { exceptionOfLine, exceptionText } from '../../api/exceptions'
   import { fieldValue } from '../../api/lineFields'
+  import { hasLogFormats } from '../../api/logFormats'
   import type { Line } from '../../api/loki'
   import VirtualList from '../../components/VirtualList.svelte'
+  import type { FieldName } from '../../language/logql'
   import { route } from '../../state/route.svelte'
   import { clockText, dateTimeText, isoText } from '../../state/time'
   import { segments, wrappedRows } from './line'
+  import { columnField, impliedLevel } from './listFields'
+  import { rowText, type LineMode, type RowText } from './row'
 
   interface Props {
     lines: Line[]
     wrap: boolean
     columns: string[]
+    mode?: LineMode
     searched: string[]
     opened?: Line | undefined
     cursor: Line | undefined
@@ -20,18 +24,36 @@
     /** Lines that were chosen to be copied. */
     selected?: Set<Line>
     pick: (line: Line, extend: boolean) => void
-    sort: (column: string) => void
+    /** The column by which the query sorts. */
+    order?: { column: string; descending: boolean } | undefined
+    sort: (field: FieldName) => void
+    sortByTime?: () => void
     onend?: () => void
     onscrolled?: (atTop: boolean) => void
   }
-  let { lines, wrap, columns, searched, opened, cursor, marked, selected, pick, sort, onend, onscrolled }: Props =
-    $props()
+  let {
+    lines,
+    wrap,
+    columns,
+    mode = 'message',
+    searched,
+    opened,
+    cursor,
+    marked,
+    selected,
+    pick,
+    order,
+    sort,
+    sortByTime,
+    onend,
+    onscrolled,
+  }: Props = $props()
 
   const COLUMN_CHARS = 16
-  const LEVEL_CHARS = 2
   const GAP_CHARS = 2
   const PADDING_PX = 16
   const NARROW_PX = 640
+  const PHONE_PX = 480
 
   let list: VirtualList
   let width = $state(900)
@@ -43,27 +65,42 @@
   )
   const timeChars = $derived(spansDays ? 15 : 12)
   const lower = $derived(searched.map((text) => text.toLowerCase()))
-  const shownColumns = $derived(width < NARROW_PX ? [] : columns)
-  const grid = $derived(
-    `${LEVEL_CHARS}ch ${timeChars}ch ${shownColumns.map(() => `${COLUMN_CHARS}ch`).join(' ')} minmax(0, 1fr)`,
-  )
+  /** A phone has no room for columns beside the line, and a narrow panel only for the chosen ones. */
+  const shownColumns = $derived.by(() => {
+    if (width >= NARROW_PX || mode === 'none') return columns
+    return innerWidth < 720 ? [] : columns.filter((name) => name !== 'service_name')
+  })
+  /** Without columns, a row would be empty without its line. */
+  const shownMode = $derived(mode === 'none' && shownColumns.length === 0 ? 'message' : mode)
+  const levelChars = $derived(width < PHONE_PX ? 1 : 5)
+  const grid = $derived.by(() => {
+    const cells = shownColumns.map(() => (shownMode === 'none' ? 'minmax(0, 1fr)' : `${COLUMN_CHARS}ch`))
+    return `${levelChars}ch ${timeChars}ch ${cells.join(' ')} ${shownMode === 'none' ? '' : 'minmax(0, 1fr)'}`
+  })
   const textChars = $derived.by(() => {
-    const others = LEVEL_CHARS + timeChars + 2 * GAP_CHARS + shownColumns.length * (COLUMN_CHARS + GAP_CHARS)
+    const others = levelChars + timeChars + 2 * GAP_CHARS + shownColumns.length * (COLUMN_CHARS + GAP_CHARS)
     return Math.max(10, Math.floor((width - PADDING_PX) / charPx - others + 1e-3))
   })
   const starts = $derived.by(() => {
-    if (!wrap) return undefined
+    if (!wrap || shownMode === 'none') return undefined
     const result = new Uint32Array(lines.length + 1)
-    lines.forEach((line, at) => (result[at + 1] = (result[at] ?? 0) + wrappedRows(rowText(line), textChars)))
+    lines.forEach((line, at) => {
+      const { message, pairs } = textOf(line)
+      result[at + 1] = (result[at] ?? 0) + wrappedRows(message + pairs, textChars)
+    })
     return result
   })
 
-  /** The text of a line, led by its exception, of which the text often says nothing. */
-  function rowText(line: Line): string {
-    const exception = exceptionOfLine(line)
-    const summary = exception ? exceptionText(exception) : ''
-    return line.shown.includes(summary) ? line.shown : [summary, line.shown].filter(Boolean).join(' · ')
-  }
+  /** Wrapping needs the texts of all lines again with each new page. */
+  const textOf = $derived.by(() => {
+    const [texts, how, listed] = [new WeakMap<Line, RowText>(), shownMode, shownColumns]
+    void hasLogFormats()
+    return (line: Line) => {
+      const text = texts.get(line) ?? rowText(line, how, listed)
+      texts.set(line, text)
+      return text
+    }
+  })
 
   function measure(element: HTMLElement): void {
     const canvas = document.createElement('canvas').getContext('2d')
@@ -96,16 +133,26 @@
   export const toTop = () => list.reveal(0)
 </script>
 
+{#snippet highlighted(text: string)}
+  {#each segments(text, lower) as part, at (at)}{#if part.marked}<mark>{part.text}</mark>{:else}{part.text}{/if}{/each}
+{/snippet}
+
 <div class="lines" class:wrap {@attach measure} style:--grid={grid}>
-  {#if shownColumns.length > 0}
+  {#if shownColumns.length > 0 || order}
     <div class="head">
-      <span></span><span>Time</span>
+      <span></span>
+      {#if order && sortByTime}<button onclick={sortByTime} aria-label="Sort by time">Time</button>
+      {:else}<span>Time</span>{/if}
       {#each shownColumns as column, position (position)}
-        <button onclick={() => sort(column)} title="Sort all lines by {column}" aria-label="Sort by {column}">
-          {column}
+        <button
+          onclick={() => sort(columnField(column, lines))}
+          title="Sort all lines by {column}"
+          aria-label="Sort by {column}"
+        >
+          {column}{order?.column !== column ? '' : order.descending ? ' ↓' : ' ↑'}
         </button>
       {/each}
-      <span>Line</span>
+      {#if shownMode !== 'none'}<span>Line</span>{/if}
     </div>
   {/if}
   <div class="body">
@@ -121,9 +168,11 @@
       {#snippet row(index)}
         {@const line = lines[index]}
         {#if line}
+          {@const implied = impliedLevel(line)}
+          {@const level = implied ?? line.level}
           <!-- svelte-ignore a11y_click_events_have_key_events -->
           <div
-            class="line {line.level}"
+            class="line {level}"
             class:open={line === opened}
             class:marked={line === marked}
             aria-current={line === marked || undefined}
@@ -134,8 +183,13 @@
             aria-rowindex={index + 1}
             onclick={(event) => onclick(event, line)}
           >
-            <span class="level level-{line.level}" role="gridcell" title={line.level}>
-              {line.level === 'unknown' ? '·' : line.level[0]?.toUpperCase()}
+            <span
+              class="level level-{level}"
+              class:implied
+              role="gridcell"
+              title={implied ? `${level}, by the format of the line` : level}
+            >
+              {level === 'unknown' ? '·' : level.slice(0, levelChars)}
             </span>
             <span class="time" role="gridcell" title={isoText(line.ms, route.zone)}>
               {spansDays ? dateTimeText(line.ms, route.zone) : clockText(line.ms, route.zone)}
@@ -143,13 +197,11 @@
             {#each shownColumns as column, position (position)}<span class="cell" role="gridcell">
                 {fieldValue(line, column)}
               </span>{/each}
-            <span class="text" role="gridcell">
-              {#if lower.length === 0}{rowText(
-                  line,
-                )}{:else}{#each segments(rowText(line), lower) as part, at (at)}{#if part.marked}<mark>
-                      {part.text}
-                    </mark>{:else}{part.text}{/if}{/each}{/if}
-            </span>
+            {#if shownMode !== 'none'}
+              {@const { message, pairs } = textOf(line)}
+              <!-- prettier-ignore -->
+              <span class="text" role="gridcell">{@render highlighted(message)}<span class="pairs">{@render highlighted(pairs)}</span></span>
+            {/if}
           </div>
         {/if}
       {/snippet}
@@ -229,22 +281,25 @@
     background: var(--mark);
     box-shadow: inset 3px 0 var(--warn);
   }
-  .marked > :is(.time, .cell, .level) {
+  .marked :is(.time, .cell, .level, .pairs) {
     color: inherit;
   }
   .level {
     font-weight: 700;
+    text-transform: uppercase;
   }
-  .time {
+  .implied {
+    font-weight: 400;
+    text-transform: none;
+  }
+  .time,
+  .pairs {
     color: var(--dim);
   }
   .cell,
   .text {
     overflow: hidden;
     text-overflow: ellipsis;
-  }
-  .cell {
-    color: var(--dim);
   }
   .text {
     unicode-bidi: plaintext;

@@ -21,9 +21,14 @@
   import {
     ALL_STREAMS,
     countQuery,
+    isFiltered,
     isWords,
+    LEVEL_FIELD,
+    orderOf,
     sortedBy,
     withLineFilter,
+    withoutSort,
+    withParser,
     withValue,
     wordsToQuery,
     type FieldName,
@@ -34,15 +39,17 @@
   import { loadPart } from '../../state/parts'
   import { go, open as openUrl, permanentAddress, route } from '../../state/route.svelte'
   import { rememberQuery } from '../../state/settings.svelte'
-  import { bytesText, countText, secondsText } from '../../state/units'
   import { copyTexts, copyWithTimes } from './copy'
   import FieldPanel from './FieldPanel.svelte'
+  import Footer from './Footer.svelte'
   import Histogram from './Histogram.svelte'
   import { nextMatch, searchedTexts } from './line'
   import { LineLoader } from './lines.svelte'
   import { closeContext, LinkedContext } from './linkedContext.svelte'
   import { followLinkedLine } from './linkedLine.svelte'
+  import { fieldOfLines, impliedLevels } from './listFields'
   import LogList from './LogList.svelte'
+  import type { LineMode } from './row'
   import { Tail } from './tail.svelte'
   import Toolbar from './Toolbar.svelte'
   import { traceLink } from './traceLink'
@@ -52,7 +59,6 @@
   let editor: Editor
   let list = $state<LogList>()
   let text = $state(route.get('q'))
-  let found = $state('')
   let isExplained = $state(false)
   let cursor = $state.raw<Line | undefined>()
   let selected = $state.raw(new Set<Line>())
@@ -67,6 +73,8 @@
   const isTable = $derived(isTableQuery(query))
   const isMetric = $derived(isTable || isMetricQuery(query))
   const wrap = $derived(route.get('wrap') === '1' || innerWidth < 720)
+  const mode = $derived((['raw', 'none'] as LineMode[]).find((one) => one === route.get('line')) ?? 'message')
+  const found = $derived(route.get('find'))
   const view = $derived(route.get('view'))
   const contextId = $derived(isMetric ? '' : route.get('context'))
   const isLive = $derived(route.get('live') === '1' && !isMetric && !contextId)
@@ -83,6 +91,14 @@
   const chosen = $derived(lines.filter((line) => selected.has(line)))
   const hasSeveralServices = $derived(lines.some((line) => line.labels.service_name !== lines[0]?.labels.service_name))
   const columns = $derived((route.get('cols') || (hasSeveralServices ? 'service_name' : '')).split(',').filter(Boolean))
+  const implied = $derived(impliedLevels(lines))
+  /** Implied levels need a scan of all lines, so they count unasked only where most lines have one. */
+  const levelParser = $derived(
+    implied.share >= 0.5 && !isFiltered(parsed.last, LEVEL_FIELD) ? implied.field.parser : undefined,
+  )
+  const levelField = $derived<FieldName>(
+    levelParser ? { ...LEVEL_FIELD, origin: 'line', parser: levelParser } : LEVEL_FIELD,
+  )
   const openId = $derived(route.get('open'))
   const opened = $derived(openId ? findLine(lines, openId) : undefined)
   const searched = $derived([...searchedTexts(parsed.last), ...(found ? [found] : [])])
@@ -135,7 +151,7 @@
   }
 
   const keep = (field: FieldName, value: string, kept: boolean) =>
-    parsed.use((syntax) => run(withValue(syntax, field, value, kept)))
+    parsed.use((syntax) => run(withValue(syntax, fieldOfLines(field, lines), value, kept)))
   const toggleColumn = (name: string) =>
     go(
       // A lone comma keeps the default column from coming back.
@@ -226,6 +242,7 @@
         run: () => copyWithTimes(chosen.length > 0 || !cursor ? chosen : [cursor]),
       },
       { keys: 'w', label: 'wrap long lines', run: () => go({ wrap: !wrap }, { replace: true }) },
+      { keys: 'r', label: 'raw lines', run: () => go({ line: mode === 'raw' ? null : 'raw' }, { replace: true }) },
       { keys: 'l', label: 'live', run: () => go({ live: !isLive, open: null, context: null }) },
       { keys: 'Space', label: 'pause and resume', run: () => (tail?.paused ? resume() : tail?.pause()) },
       { keys: 'd', label: 'compare', run: () => toggleView('differs') },
@@ -242,13 +259,16 @@
     {lines}
     {wrap}
     {columns}
+    {mode}
     {searched}
     {opened}
     {cursor}
     marked={context?.marked}
     {selected}
     {pick}
-    sort={(column) => parsed.use((syntax) => run(sortedBy(syntax, column)))}
+    order={context ? undefined : orderOf(parsed.last)}
+    sort={(field) => parsed.use((syntax) => run(sortedBy(syntax, field)))}
+    sortByTime={() => parsed.use((syntax) => run(withoutSort(syntax)))}
     onend={() => void loader.more()}
     onscrolled={(atTop) => !atTop && tail?.pause()}
   />
@@ -315,10 +335,21 @@
       {/await}
     </section>
   {:else if isEditorDrawn}
-    <FieldPanel {query} {columns} {keep} {run} {toggleColumn} />
+    <FieldPanel
+      {query}
+      {columns}
+      {levelField}
+      {keep}
+      {run}
+      {toggleColumn}
+      readLevels={implied.share > 0 && !levelParser
+        ? () => parsed.use((syntax) => run(withParser(syntax, implied.field)))
+        : undefined}
+    />
     <section>
       <Histogram
         {query}
+        {levelField}
         onselect={view === 'differs'
           ? ({ startMs, endMs }) => go({ vs: `${Math.round(startMs)}-${Math.round(endMs)}` })
           : undefined}
@@ -328,13 +359,14 @@
         {lines}
         {total}
         {wrap}
+        {columns}
+        {mode}
         {view}
         {partial}
         {tail}
         isCut={loader.isCut}
         warnings={page?.warnings ?? []}
-        infos={page?.infos ?? []}
-        bind:found
+        bind:found={() => found, (find) => go({ find }, { replace: true })}
         {find}
         cursorAt={cursor ? lines.indexOf(cursor) : -1}
         {toggleView}
@@ -373,17 +405,7 @@
       {toggleColumn}
     />
   {/if}
-  <footer>
-    {#if page && !isMetric && !isLive}
-      <span>{bytesText(page.cost.bytes)} scanned in {secondsText(page.cost.seconds)}</span>
-      <button onclick={() => (isExplained = true)}>explain</button>
-    {/if}
-    <span class="gap"></span>
-    <span class="keys">
-      <kbd>j</kbd> <kbd>k</kbd> move · <kbd>Enter</kbd> open · <kbd>x</kbd> trace · <kbd>?</kbd> all shortcuts
-    </span>
-    {#if total !== undefined}<span class="hidden" role="status">{countText(total, 'line')}</span>{/if}
-  </footer>
+  <Footer cost={isMetric || isLive ? undefined : page?.cost} {total} explain={() => (isExplained = true)} />
 </div>
 {#if isExplained}
   {#await loadPart(() => import('./Explain.svelte')) then part}
@@ -396,7 +418,7 @@
     --detail: clamp(420px, 36vw, 680px);
     height: 100%;
     display: grid;
-    grid-template: auto auto minmax(0, 1fr) 24px / 236px minmax(0, 1fr);
+    grid-template: auto auto minmax(0, 1fr) auto / 236px minmax(0, 1fr);
   }
   .logs.stack {
     --detail: clamp(420px, 56vw, 1000px);
@@ -441,26 +463,6 @@
   .waiting {
     opacity: 0.6;
   }
-  footer {
-    grid-row: 4;
-    grid-column: 1 / -1;
-    display: flex;
-    align-items: center;
-    gap: 8px;
-    padding: 0 12px;
-    border-top: 1px solid var(--line);
-    color: var(--dim);
-    font-size: 11px;
-    white-space: nowrap;
-    overflow: hidden;
-  }
-  footer button {
-    padding: 0;
-    border: 0;
-    background: none;
-    color: var(--leaf);
-    cursor: pointer;
-  }
   @media (max-width: 1440px) {
     .logs.opened {
       grid-template-columns: minmax(0, 1fr) var(--detail);
@@ -474,8 +476,7 @@
     .logs.opened {
       grid-template-columns: minmax(0, 1fr);
     }
-    .logs > :global(aside[aria-label='Fields']),
-    .keys {
+    .logs > :global(aside[aria-label='Fields']) {
       display: none;
     }
     .logs > :global(aside[aria-label='Line']) {

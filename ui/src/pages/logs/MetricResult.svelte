@@ -6,7 +6,7 @@
   import ErrorBox from '../../components/ErrorBox.svelte'
   import SeriesView from '../../components/SeriesView.svelte'
   import Waiting from '../../components/Waiting.svelte'
-  import { describeQuery } from '../../language/builder/describe'
+  import { countsEvents, describeQuery } from '../../language/builder/describe'
   import { query as ask } from '../../api/query.svelte'
   import { gridOf } from '../../state/grid'
   import { route } from '../../state/route.svelte'
@@ -41,6 +41,7 @@
       times={answer.data.times}
       {series}
       format={unitFormat(unit)}
+      isCount={countsEvents(parsed.last)}
     />{/if}
 </div>
 

@@ -18,7 +18,7 @@
   const order = $derived(orderOf(parsed.last) ?? { column: table?.statistics[0], descending: true })
 
   const sort = (column: string, descending: boolean) =>
-    parsed.use((syntax) => run(sortedBy(syntax, column, descending)))
+    parsed.use((syntax) => run(sortedBy(syntax, { name: column, origin: 'label' }, descending)))
   const showLines = (by: string[], values: string[]) => parsed.use((syntax) => run(linesOfRow(syntax, by, values)))
 
   const fileColumns = ({ by, statistics, rows }: LogTable) => [

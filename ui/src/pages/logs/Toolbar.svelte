@@ -18,6 +18,7 @@
   import { countText, fullCount } from '../../state/units'
   import type { Format } from './download'
   import { allLines } from './lines.svelte'
+  import { LINE_FIELD, type LineMode } from './row'
   import type { Tail } from './tail.svelte'
 
   interface Props {
@@ -27,10 +28,11 @@
     /** Whether the query may have more lines than `lines`. */
     isCut: boolean
     wrap: boolean
+    columns: string[]
+    mode: LineMode
     view: string
     partial: boolean
     warnings: string[]
-    infos: string[]
     tail: Tail | undefined
     found: string
     cursorAt: number
@@ -44,10 +46,11 @@
     total,
     isCut,
     wrap,
+    columns,
+    mode,
     view,
     partial,
     warnings,
-    infos,
     tail,
     found = $bindable(),
     cursorAt,
@@ -94,9 +97,19 @@
     }
   }
 
+  const toggleMode = (next: LineMode) => go({ line: mode === next ? null : next }, { replace: true })
+  /** Without a choice, a panel has the same columns as the page. */
+  const panelOptions = $derived({
+    ...(route.get('cols') && { displayedFields: mode === 'none' ? columns : [...columns, LINE_FIELD] }),
+    ...(route.get('wrap') && { wrapLogMessage: true }),
+    ...(isOldestFirst && { sortOrder: 'Ascending' }),
+  })
+
   const actions = $derived([
     view !== 'differs' && { title: 'Compare', hint: 'Compares two selections  d', run: () => toggleView('differs') },
     { title: 'Wrap', hint: 'Wrap long lines  w', isOn: wrap, run: () => go({ wrap: !wrap }, { replace: true }) },
+    { title: 'Raw lines', hint: 'Lines as they were written  r', isOn: mode === 'raw', run: () => toggleMode('raw') },
+    columns.length > 0 && { title: 'Only columns', isOn: mode === 'none', run: () => toggleMode('none') },
     { title: 'Oldest first', isOn: isOldestFirst, run: () => go({ order: isOldestFirst ? null : 'oldest' }) },
     {
       title: 'Fetch debug data',
@@ -142,7 +155,6 @@
       >
         {warning}
       </span>{/each}
-    {#each infos as info, at (at)}<span class="dim cut" title={info}>{info}</span>{/each}
   {/if}
   <span class="gap"></span>
   <span class="find">
@@ -178,7 +190,7 @@
   {/if}
   <AlertWhen {query} language="logql" />
   <ActionMenu {actions} small>
-    <AddToDashboard queries={[query]} language="logql" />
+    <AddToDashboard queries={[query]} language="logql" options={panelOptions} />
     <PinButton selection={{ logs: [query] }} />
   </ActionMenu>
 </div>

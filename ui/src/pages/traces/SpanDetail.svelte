@@ -20,9 +20,10 @@
     /** Time on the critical path that no child covers. */
     selfMs: number
     lines: Line[]
+    traceLines: Line[]
     close: () => void
   }
-  let { span, traceId, selfMs, lines, close }: Props = $props()
+  let { span, traceId, selfMs, lines, traceLines, close }: Props = $props()
 
   const MARGIN_MS = 60_000
 
@@ -31,8 +32,11 @@
   const exception = $derived(exceptionOfSpan(span, lines))
   const times = $derived({ from: Math.round(span.startMs - MARGIN_MS), to: Math.round(span.endMs + MARGIN_MS) })
   /** A collector of files may give the service another name than its spans have. */
-  const linesQuery = (line?: Line) =>
-    traceLinesQuery([traceId], `{service_name=${quoted(line?.labels.service_name ?? span.service)}}`)
+  function linesQuery(line?: Line): string {
+    const service = line?.labels.service_name ?? span.service
+    const isNamed = traceLines.some(({ labels }) => labels.service_name === service)
+    return traceLinesQuery([traceId], isNamed ? `{service_name=${quoted(service)}}` : undefined)
+  }
   const logsUrl = $derived(href('logs', { q: linesQuery(lines[0]), ...times }))
   const similarUrl = $derived(
     href('traces', {

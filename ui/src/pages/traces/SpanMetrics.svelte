@@ -9,7 +9,7 @@
   import ErrorBox from '../../components/ErrorBox.svelte'
   import SeriesView from '../../components/SeriesView.svelte'
   import Waiting from '../../components/Waiting.svelte'
-  import { describeQuery } from '../../language/builder/describe'
+  import { countsEvents, describeQuery } from '../../language/builder/describe'
   import { gridOf } from '../../state/grid'
   import { route } from '../../state/route.svelte'
   import { niceStep } from '../../state/time'
@@ -39,7 +39,13 @@
   <Waiting query={answer} />
   {#if answer.error}<ErrorBox error={answer.error} retry={() => answer.again()} />
   {:else if answer.data && series.length > 0}
-    <SeriesView label="Values over time" times={answer.data.times} {series} format={unitFormat(unit)} />
+    <SeriesView
+      label="Values over time"
+      times={answer.data.times}
+      {series}
+      format={unitFormat(unit)}
+      isCount={countsEvents(parsed.last)}
+    />
   {:else if answer.data}<p class="dim" role="status">No spans in this range.</p>{/if}
 </section>
 

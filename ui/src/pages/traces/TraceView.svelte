@@ -31,11 +31,13 @@
   const MARGIN_MS = 60_000
   const NARROW_PX = 720
   /** Parameters that end with the trace. */
-  const CLOSED = { id: null, span: null, find: null }
+  const CLOSED = { id: null, span: null, find: null, errors: null }
 
   let waterfall = $state<Waterfall>()
-  let showCritical = $state(true)
-  let onlyErrors = $state(false)
+  const showCritical = $derived(route.get('critical') !== '0')
+  const onlyErrors = $derived(route.get('errors') === '1')
+  const toggleCritical = () => go({ critical: showCritical ? '0' : null }, { replace: true })
+  const toggleErrors = () => go({ errors: !onlyErrors }, { replace: true })
 
   const trace = ask((signal) => fetchTrace(id, signal))
   const tree = $derived(trace.data && trace.data.spans.length > 0 ? treeOf(trace.data.spans) : undefined)
@@ -72,8 +74,7 @@
 
   function showMatch(match: SpanNode | undefined): void {
     if (!match) return
-    onlyErrors = false
-    choose(match.span.id)
+    go({ errors: null, span: match.span.id }, { replace: true })
     // The match may be chosen already, and yet be folded or scrolled away.
     void tick().then(() => waterfall?.revealChosen())
   }
@@ -98,8 +99,8 @@
         label: 'close the span, then the trace',
         run: () => (chosen ? choose(null) : go(CLOSED)),
       },
-      { keys: 'c', label: 'critical path', run: () => (showCritical = !showCritical) },
-      { keys: 'e', label: 'only errors', run: () => (onlyErrors = !onlyErrors) },
+      { keys: 'c', label: 'critical path', run: toggleCritical },
+      { keys: 'e', label: 'only errors', run: toggleErrors },
     ]),
   )
 </script>
@@ -127,7 +128,7 @@
     <button
       class="button small quiet"
       aria-pressed={showCritical}
-      onclick={() => (showCritical = !showCritical)}
+      onclick={toggleCritical}
       title="The spans that determine the duration of the trace  c"
     >
       Critical path
@@ -135,7 +136,7 @@
     {#if errors > 0}<button
         class="button small quiet"
         aria-pressed={onlyErrors}
-        onclick={() => (onlyErrors = !onlyErrors)}
+        onclick={toggleErrors}
         title="Only failed spans and their ancestors  e"
       >
         Errors
@@ -197,6 +198,7 @@
           traceId={id}
           selfMs={chosen.critical.reduce((sum, [from, to]) => sum + to - from, 0)}
           lines={linesBySpan.get(chosen.span.id) ?? []}
+          traceLines={lines.data ?? []}
           close={() => choose(null)}
         />
       {/if}

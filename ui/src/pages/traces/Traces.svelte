@@ -5,7 +5,7 @@
   import { ParsedQuery } from '../../api/parsedQuery'
   import { session } from '../../api/session.svelte'
   import { parseQuery } from '../../api/syntax'
-  import { fetchSearchCost, fetchSpanSeries, searchTraces, type FoundTrace } from '../../api/tempo'
+  import { fetchSearchCost, fetchSpanSeries, searchTraces } from '../../api/tempo'
   import { searchWords } from '../../api/wordSearch.svelte'
   import AddToDashboard from '../../components/AddToDashboard.svelte'
   import AlertWhen from '../../components/AlertWhen.svelte'
@@ -18,6 +18,7 @@
   import type { HeatmapData } from '../../components/chartOptions'
   import Heatmap, { type Box } from '../../components/Heatmap.svelte'
   import NoData from '../../components/NoData.svelte'
+  import QueryNotes from '../../components/QueryNotes.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import { traceqlSteps } from '../../language/explainTraceql'
   import { withSpanValue } from '../../language/builder/traceql'
@@ -29,6 +30,7 @@
     spansetOf,
     withCondition,
     withConditions,
+    withTraceDuration,
     wordsToSpanExceptionQuery,
     wordsToTraceQuery,
   } from '../../language/traceql'
@@ -40,18 +42,19 @@
   import { bytesText, countText, fullCount, secondsText } from '../../state/units'
   import Differs from './Differs.svelte'
   import { withEmptyRows } from './durationRows'
+  import { findSlowest, type TraceList } from './slowest'
   import SpanFields from './SpanFields.svelte'
   import SpanMetrics from './SpanMetrics.svelte'
   import TraceView from './TraceView.svelte'
 
   const PAGE = 100
   const COLUMNS = 120
+  const SORTED = ['startMs', 'service', 'name', 'durationMs', 'spans', 'errors'] as const
 
   let editor = $state<Editor>()
   let text = $state(route.get('q'))
   let cursor = $state(0)
   let isExplained = $state(false)
-  let order = $state<{ column: keyof FoundTrace; descending: boolean }>({ column: 'startMs', descending: true })
 
   const query = $derived.by(() => {
     const asked = route.get('q').trim()
@@ -65,10 +68,27 @@
     return startMs && endMs ? { startMs, endMs, low: low ?? 0, high: high || Infinity } : undefined
   })
 
-  const traces = ask((signal) =>
-    route.get('id') || isMetric ? undefined : searchTraces(query, route.range, limit, { signal, urgent: true }),
-  )
+  /** The parameter `order` names a column, with `-asc` for the ascending order. */
+  const order = $derived.by(() => {
+    const [name, direction] = route.get('order').split('-')
+    return { column: SORTED.find((one) => one === name) ?? 'startMs', descending: direction !== 'asc' }
+  })
+  const isSlowest = $derived(order.column === 'durationMs' && order.descending)
+
+  const traces = ask((signal) => (route.get('id') || isMetric ? undefined : loadTraces(signal)))
   const durations = ask((signal) => (route.get('id') || isMetric ? undefined : loadDurations(signal)))
+
+  async function loadTraces(signal: AbortSignal): Promise<TraceList> {
+    const [asked, { range }, options] = [query, route, { signal, urgent: true }]
+    const search = async (minMs: number, count: number) =>
+      searchTraces(
+        minMs > 0 ? withTraceDuration(await parseQuery(asked, 'traceql'), minMs) : asked,
+        range,
+        count,
+        options,
+      )
+    return isSlowest ? findSlowest(search, limit) : { traces: await search(0, limit), mayLackSlower: false }
+  }
 
   async function loadDurations(signal: AbortSignal): Promise<HeatmapData> {
     const { range } = route
@@ -89,7 +109,7 @@
     }
   }
   const sorted = $derived(
-    (traces.data ?? []).toSorted((a, b) => {
+    (traces.data?.traces ?? []).toSorted((a, b) => {
       const [left, right] = [a[order.column], b[order.column]]
       const difference =
         typeof left === 'number' && typeof right === 'number' ? left - right : String(left).localeCompare(String(right))
@@ -125,8 +145,10 @@
     return `${countText(count, 'trace')} with ${countText(spans, 'span')} scanned, ${bytesText(bytes)}.`
   }
 
-  const sortBy = (column: keyof FoundTrace) =>
-    (order = { column, descending: order.column === column ? !order.descending : column !== 'name' })
+  function sortBy(column: (typeof SORTED)[number]): void {
+    const descending = order.column === column ? !order.descending : column !== 'name'
+    go({ order: descending ? column : `${column}-asc` })
+  }
 
   function zoomToBox(): void {
     if (!box) return
@@ -204,15 +226,32 @@
           />
         {/if}
       </figure>
+      <p class="legend dim">
+        {#if durations.data?.bounds.length}
+          Spans in a cell: 1 <i></i>
+          {fullCount(Math.max(...durations.data.counts.map((row) => Math.max(...row))))}
+        {/if}
+      </p>
       <div class="toolbar">
         <span role="status">
-          {#if traces.data}{traces.data.length >= limit
-              ? `Newest ${fullCount(limit)} traces`
-              : countText(traces.data.length, 'trace')}{/if}
+          {#if traces.data}{sorted.length >= limit
+              ? `${isSlowest ? 'Slowest' : 'Newest'} ${fullCount(limit)} traces`
+              : countText(sorted.length, 'trace')}{/if}
+          {#if traces.data?.mayLackSlower}<span class="level-warn">
+              The range may have slower ones. Choose a shorter range.
+            </span>{/if}
         </span>
-        {#if traces.data && traces.data.length >= limit}
+        {#if sorted.length >= limit}
           <button class="button small quiet" onclick={() => go({ limit: limit * 5 }, { replace: true })}>More</button>
         {/if}
+        <button
+          class="button small quiet"
+          aria-pressed={isSlowest}
+          title="The slowest traces of the whole range"
+          onclick={() => go({ order: isSlowest ? null : 'durationMs' })}
+        >
+          Slowest
+        </button>
         <span class="gap"></span>
         {#if box}
           <button class="button small" onclick={zoomToBox}>Only these spans</button>
@@ -288,7 +327,6 @@
             <h2>No traces</h2>
             <NoData kind="traces" />
             <p>Nothing matches <code>{query}</code> in this range.</p>
-            <p>For a trace that pauses for over an hour, the range must include the matching span.</p>
             <NewestData kind="traces" />
             {#if spansetOf(parsed.last) !== '{ }'}<button class="button" onclick={() => run('')}>
                 Show all traces
@@ -297,6 +335,7 @@
         {/if}
       </div>
     </section>
+    <QueryNotes />
   </div>
   {#if isExplained}
     <ExplainSteps
@@ -312,7 +351,7 @@
   .traces {
     height: 100%;
     display: grid;
-    grid-template: auto minmax(0, 1fr) / 236px minmax(0, 1fr);
+    grid-template: auto minmax(0, 1fr) auto / 236px minmax(0, 1fr);
   }
   form {
     grid-column: 1 / -1;
@@ -333,6 +372,17 @@
   figure {
     height: 150px;
     padding: 4px 12px 0 8px;
+  }
+  .legend {
+    min-height: 18px;
+    padding: 0 12px;
+    font-size: 11px;
+  }
+  .legend i {
+    display: inline-block;
+    width: 64px;
+    height: 8px;
+    background: linear-gradient(to right, color-mix(in srgb, var(--leaf) 18%, transparent), var(--leaf));
   }
   .toolbar {
     display: flex;

@@ -11,6 +11,7 @@
   import { searchedTexts } from '../../logs/line'
   import LineDetail from '../../logs/LineDetail.svelte'
   import LogList from '../../logs/LogList.svelte'
+  import { LINE_FIELD } from '../../logs/row'
   import type { PanelLine } from '../queries'
   import type { PanelProps } from './kinds'
 
@@ -31,7 +32,10 @@
   })
   const cursor = $derived(lines.find(({ id }) => id === cursorId))
   const hasServices = $derived(lines.some(({ labels }) => labels.service_name !== lines[0]?.labels.service_name))
-  let columns = $derived(hasServices ? ['service_name'] : [])
+  const displayed = $derived([panel.options?.displayedFields].flat().filter((name) => typeof name === 'string'))
+  let columns = $derived(
+    displayed.length > 0 ? displayed.filter((name) => name !== LINE_FIELD) : hasServices ? ['service_name'] : [],
+  )
 
   const inLogs = (params: Record<string, string>) =>
     href('logs', { from: Math.floor(range.startMs), to: Math.ceil(range.endMs), ...params })
@@ -59,6 +63,7 @@
       bind:this={list}
       {lines}
       {columns}
+      mode={displayed.length > 0 && !displayed.includes(LINE_FIELD) ? 'none' : 'message'}
       {cursor}
       wrap={panel.options?.wrapLogMessage === true || innerWidth < 720}
       searched={trees.data?.flatMap(searchedTexts) ?? []}
@@ -66,7 +71,7 @@
         cursorId = id
         opened = cursor
       }}
-      sort={(column) => openEdited(queries[0] ?? '', (syntax) => sortedBy(syntax, column))}
+      sort={(field) => openEdited(queries[0] ?? '', (syntax) => sortedBy(syntax, field))}
     />
   </div>
 {/if}

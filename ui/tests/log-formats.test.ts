@@ -1,0 +1,125 @@
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import { expect, test } from 'vitest'
+import { pushSpans } from '../shop/push.ts'
+import { makeShop } from '../shop/shop.ts'
+import { violations } from './axe.ts'
+import { expectNoErrors, openPage, pushText, rangeBefore, startServer, thisMinute } from './harness.ts'
+import { button, countClicks } from './journey.ts'
+import { BINARY } from './server.ts'
+
+const ROUTES = ['cart', 'items', 'login', 'orders', 'pay', 'search', 'users']
+
+/** Ten requests of each route, of which one fails. Later routes are slower. */
+async function startNginx(): Promise<string> {
+  const { url } = await startServer()
+  const startMs = thisMinute() - 600_000
+  const lines = Array.from({ length: 70 }, (_, at): [number, string] => [
+    startMs + at * 5000,
+    `192.0.2.1 - - [04/Jan/2027:09:01:45 +0000] "GET /${ROUTES[at % 7]}/${at}?page=2 HTTP/1.1" ${at < 7 ? 503 : 200} 12 "-" "curl/8.5" 0.${(at % 7) + 1}00`,
+  ])
+  await pushText(url, { service_name: 'nginx' }, lines)
+  return url
+}
+
+const trefoil = (url: string, ...args: string[]) => promisify(execFile)(BINARY, [...args, '--addr', url])
+
+test('the five slowest routes of a plain nginx log take at most five clicks', async () => {
+  const page = await openPage(`${await startNginx()}/ui/logs`, { bypassCSP: true })
+  const clicks = await countClicks(page)
+  await page.getByRole('button', { name: /^duration_s \d/ }).click()
+  await page.getByRole('img', { name: 'Percentiles of duration_s over time' }).waitFor()
+  expect(await violations(page)).toEqual([])
+  await button(page, 'Highest duration_s by route').click()
+  const rows = page.getByRole('table', { name: 'Statistics' }).locator('tbody tr')
+  await expect
+    .poll(async () => (await rows.allInnerTexts()).slice(0, 5).map((row) => row.split(/\s+/).slice(0, 2).join(' ')))
+    .toEqual(['/users/{id} 0.7', '/search/{id} 0.6', '/pay/{id} 0.5', '/orders/{id} 0.4', '/login/{id} 0.3'])
+  expect(await clicks()).toBeLessThanOrEqual(5)
+  await button(rows.first(), 'lines').click()
+  await expect.poll(() => page.getByRole('grid', { name: 'Log lines' }).getAttribute('aria-rowcount')).toBe('10')
+  expectNoErrors(page)
+})
+
+test('an access log has levels, its errors are counted as bars, and its columns reach a dashboard', async () => {
+  const url = await startNginx()
+  const page = await openPage(`${url}/ui/logs`)
+  const rows = page.getByRole('grid', { name: 'Log lines' }).getByRole('row')
+  const firstRow = async () => (await rows.first().innerText()).replace(/\s*[\d:]{8}\.\d+/, '').replace(/\s+/g, ' ')
+  await expect
+    .poll(firstRow)
+    .toBe('info GET /users/69?page=2 200 duration_s=0.700 client=192.0.2.1 bytes=12 user_agent=curl/8.5')
+  await expect
+    .poll(() => page.getByRole('list', { name: 'Levels in the chart' }).getByRole('listitem').allInnerTexts())
+    .toEqual(['error 7', 'info 63'])
+  await page.getByRole('button', { name: /^Keep only error/ }).click()
+  await expect.poll(() => rows.count()).toBe(7)
+
+  await button(page, 'Show route as a column').click()
+  for (const name of ['More actions', 'Only columns']) await button(page, name).click()
+  await expect.poll(firstRow).toBe('ERROR /users/{id}')
+  const view = page.url()
+  for (const name of ['More actions', 'Add to dashboard', 'Create a dashboard']) await button(page, name).click()
+  await page.getByRole('link', { name: 'Added. Open the dashboard' }).click()
+  await page.getByRole('region', { name: 'Error logs' }).getByRole('row').first().waitFor()
+  await expect.poll(firstRow).toBe('ERROR /users/{id}')
+
+  await page.goto(view)
+  await page.getByLabel('Show', { exact: true }).selectOption('Number of lines')
+  await page.getByRole('row', { name: /^Number of error logs 0 0 \d \S+ 7 / }).waitFor()
+  expectNoErrors(page)
+})
+
+test('a share names both of its sides, and a filter can change sides', async () => {
+  const { url } = await startServer()
+  await pushText(url, { service_name: 'shop' }, [[thisMinute() - 60_000, 'level=error route=/pay']])
+  const q = '{service_name="shop"} | detected_level="error" | logfmt | route="/pay"'
+  const page = await openPage(`${url}/ui/logs?${new URLSearchParams({ q })}`)
+  await button(page, 'Ratio or formula').click()
+  await page.getByRole('heading', { name: 'Share of error logs of shop among those with route /pay' }).waitFor()
+  for (const name of ['with route /pay', 'with level error'])
+    await button(page.getByRole('group', { name: 'Share' }), name).click()
+  await page
+    .getByRole('heading', { name: 'Share of logs of shop with route /pay among those with level error' })
+    .waitFor()
+  expectNoErrors(page)
+})
+
+test('the server names the stages of a format, and warns of a sort that has no effect', async () => {
+  const url = await startNginx()
+  const selector = '{service_name="nginx"}'
+  const stage = /^route +string +7 +(.*)$/m.exec((await trefoil(url, 'fields', selector)).stdout)?.[1]
+  const sorted = await trefoil(url, 'query', `${selector} ${stage} | route="/pay/{id}" | sort by (status)`, '-o', 'raw')
+  expect([sorted.stdout.trim().split('\n').length, sorted.stderr.includes('not sorted')]).toEqual([10, false])
+  expect((await trefoil(url, 'query', `${selector} | sort by (status)`)).stderr).toContain('not sorted by status')
+
+  const hasStatus = async (headers: Record<string, string>) =>
+    (await (await fetch(`${url}/loki/api/v1/detected_fields?query=${selector}`, { headers })).text()).includes(
+      '"status"',
+    )
+  const grafana = { 'User-Agent': 'Grafana/12.0.0' }
+  const drilldown = { ...grafana, 'X-Query-Tags': 'Source=grafana-lokiexplore-app' }
+  expect(await Promise.all([{}, grafana, drilldown].map(hasStatus))).toEqual([false, true, false])
+})
+
+test('Traces lists the slowest of the whole range, and a search shows its notes', async () => {
+  const { url } = await startServer()
+  const endMs = thisMinute() - 60_000
+  const incident = { startMs: endMs - 600_000, endMs: endMs - 480_000 }
+  const { spans } = makeShop({ startMs: endMs - 600_000, endMs, rate: 30, incident })
+  await pushSpans(url, spans)
+  const roots = spans.filter(({ parentId }) => !parentId).sort((a, b) => b.endMs - b.startMs - (a.endMs - a.startMs))
+  const slowest = roots.slice(0, 3).map(({ traceId }) => expect.stringContaining(traceId.replace(/^0+/, '')) as string)
+  for (const q of ['', '{ kind = server } || { status = error } | count() > 0']) {
+    const page = await openPage(
+      `${url}/ui/traces?limit=3&${rangeBefore(endMs + 60_000, 15)}&${new URLSearchParams({ q })}`,
+    )
+    await button(page, 'Duration').click()
+    await page.getByText('Slowest 3 traces').waitFor()
+    const links = page.locator('tbody a')
+    await expect.poll(() => links.evaluateAll((all) => all.map((link) => link.getAttribute('href')))).toEqual(slowest)
+    await page.getByRole('note').getByText('the search covers spans that start from').waitFor()
+    expectNoErrors(page)
+  }
+  expect((await trefoil(url, 'traces', '{ name = "none" }')).stderr).toContain('note: the search covers spans')
+})
