@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-a4564914b296";
+pub const VERSION: &str = "v-7da1aaf63977";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
@@ -51,12 +51,14 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("OpenServerNotice.js", include_bytes!("files/OpenServerNotice.js")),
     ("PageBuilder.js", include_bytes!("files/PageBuilder.js")),
     ("Patterns.js", include_bytes!("files/Patterns.js")),
+    ("Percentiles.js", include_bytes!("files/Percentiles.js")),
     ("Picker.js", include_bytes!("files/Picker.js")),
     ("PinButton.js", include_bytes!("files/PinButton.js")),
     ("PinDialog.js", include_bytes!("files/PinDialog.js")),
     ("PinsDisabled.js", include_bytes!("files/PinsDisabled.js")),
     ("Prompt.js", include_bytes!("files/Prompt.js")),
     ("QueryBuilder.js", include_bytes!("files/QueryBuilder.js")),
+    ("QueryNotes.js", include_bytes!("files/QueryNotes.js")),
     ("ReceiverEditor.js", include_bytes!("files/ReceiverEditor.js")),
     ("Restriction.js", include_bytes!("files/Restriction.js")),
     ("ResultHeading.js", include_bytes!("files/ResultHeading.js")),
@@ -81,7 +83,6 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("Traces.js", include_bytes!("files/Traces.js")),
     ("Usage.js", include_bytes!("files/Usage.js")),
     ("UserMenu.js", include_bytes!("files/UserMenu.js")),
-    ("ValueCounts.js", include_bytes!("files/ValueCounts.js")),
     ("VirtualList.js", include_bytes!("files/VirtualList.js")),
     ("Waiting.js", include_bytes!("files/Waiting.js")),
     ("account.js", include_bytes!("files/account.js")),

@@ -1,1 +1,1 @@
-import{An as e,Kn as t,Mn as n,ir as r}from"./app.js";import i from"./AddData.js";var a=n(`<div class="page svelte-13jd5av"><!></div>`);function o(n){var o=a(),s=t(o);i(s,{}),r(o),e(n,o)}export{o as default};
+import{In as e,Pn as t,Xn as n,cr as r}from"./app.js";import i from"./AddData.js";var a=e(`<div class="page svelte-13jd5av"><!></div>`);function o(e){var o=a(),s=n(o);i(s,{}),r(o),t(e,o)}export{o as default};

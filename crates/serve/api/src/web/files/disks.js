@@ -1,1 +1,1 @@
-import{K as e}from"./app.js";var t=t=>e(`cluster/disks`,{},{signal:t});export{t};
+import{Y as e}from"./app.js";var t=t=>e(`cluster/disks`,{},{signal:t});export{t};

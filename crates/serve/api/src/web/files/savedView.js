@@ -1,1 +1,1 @@
-import{G as e,I as t,Mt as n,kt as r}from"./app.js";import{i}from"./documents.js";async function a(a){try{let{content:e}=await i(`view`,a);r(`${n}ui/${e.address}`)}catch(n){t.show(`The view could not be opened: ${e(n).message}`)}}export{a as t};
+import{It as e,J as t,Nt as n,z as r}from"./app.js";import{i}from"./documents.js";async function a(a){try{let{content:t}=await i(`view`,a);n(`${e}ui/${t.address}`)}catch(e){r.show(`The view could not be opened: ${t(e).message}`)}}export{a as t};
