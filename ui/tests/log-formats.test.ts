@@ -51,8 +51,8 @@ test('an access log has levels, its errors are counted as bars, and its columns 
     .toBe('info GET /users/69?page=2 200 duration_s=0.700 client=192.0.2.1 bytes=12 user_agent=curl/8.5')
   await expect
     .poll(() => page.getByRole('list', { name: 'Levels in the chart' }).getByRole('listitem').allInnerTexts())
-    .toEqual(['error 7', 'info 63'])
-  await page.getByRole('button', { name: /^Keep only error/ }).click()
+    .toEqual(['error', 'info'])
+  await page.getByRole('button', { name: /^Keep only error 7$/ }).click()
   await expect.poll(() => rows.count()).toBe(7)
 
   await button(page, 'Show route as a column').click()

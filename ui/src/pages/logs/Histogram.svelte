@@ -8,7 +8,7 @@
   import { query as ask } from '../../api/query.svelte'
   import { route } from '../../state/route.svelte'
   import { niceStep, type TimeRange } from '../../state/time'
-  import { fullCount, shortCount } from '../../state/units'
+  import { shortCount } from '../../state/units'
 
   interface Props {
     query: string
@@ -61,11 +61,8 @@
   {/if}
 </figure>
 <ul aria-label="Levels in the chart">
-  {#each chart?.series ?? [] as { name, colour, values } (name)}
-    <li>
-      <i style:background="var({colour})"></i>{name}
-      <b>{fullCount(values.reduce((sum: number, value) => sum + (value ?? 0), 0))}</b>
-    </li>
+  {#each chart?.series ?? [] as { name, colour } (name)}
+    <li><i style:background="var({colour})"></i>{name}</li>
   {/each}
 </ul>
 
