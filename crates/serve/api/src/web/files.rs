@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-7da1aaf63977";
+pub const VERSION: &str = "v-60a5e1a76bf1";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
