@@ -1,11 +1,12 @@
-//! Dashboards from files of the operator. Their names in the API begin with `file-`.
+//! Dashboards from files of the operator. Their names in the API begin with `file-`. A subdirectory is a folder.
 
-use crate::entry::Entry;
+use crate::entry::{Entry, Summary};
+use crate::json::Json;
 use crate::memory::leased;
 use crate::provisioned::ReadOnlyEntries;
 use base::{ByteBudget, Result};
 use bytes::Bytes;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -15,9 +16,13 @@ use tokio::time::Instant;
 
 const PREFIX: &str = "file-";
 const EXTENSION: &str = "json";
+/// Stands for `/` in the name of a dashboard, which is one segment of a URL.
+const SEPARATOR: &str = ":";
 
-/// Maximum number of files that are listed.
+/// Maximum number of dashboards that are listed.
 const FILES_MAX: usize = 1000;
+/// Maximum number of files and directories that a scan looks at.
+const VISITS_MAX: usize = 20_000;
 
 /// A directory with dashboards.
 pub struct Files {
@@ -31,7 +36,23 @@ struct Scan {
     began: Instant,
     /// States by name, with `None` for a link that leads nowhere. A file is parsed again when its state differs.
     states: HashMap<String, Option<FileState>>,
+    listing: Listing,
     entries: Arc<ReadOnlyEntries>,
+}
+
+#[derive(Default)]
+struct Listing {
+    /// Files by the names of their dashboards.
+    files: BTreeMap<String, ListedFile>,
+    /// Why files are left out.
+    problems: Vec<String>,
+}
+
+#[derive(Clone)]
+struct ListedFile {
+    path: PathBuf,
+    /// The subdirectory, such as `shop/databases`; empty at the top level.
+    folder: String,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -59,14 +80,18 @@ impl Files {
         if self.directory.as_os_str().is_empty() {
             return Arc::default();
         }
+        self.recent_scan(age).await.entries.clone()
+    }
+
+    async fn recent_scan(&self, age: Duration) -> Arc<Scan> {
         let called = Instant::now();
         let mut known = self.scan.lock().await;
         if let Some(scan) = known.as_ref().filter(|scan| scan.began + age > called) {
-            return scan.entries.clone();
+            return scan.clone();
         }
         let (directory, before) = (self.directory.clone(), known.clone());
         let scan = task::run_blocking(move || scan(&directory, before.as_deref())).await;
-        known.insert(Arc::new(scan)).entries.clone()
+        known.insert(Arc::new(scan)).clone()
     }
 
     /// Content of a dashboard that [`Files::entries`] names; `None` for any other name.
@@ -77,22 +102,99 @@ impl Files {
         // A name with a separator could leave the directory.
         let stem = name.strip_prefix(PREFIX).filter(|stem| !stem.contains(['/', '\\', '\0']));
         let Some(stem) = stem.filter(|_| !self.directory.as_os_str().is_empty()) else { return Ok(None) };
-        let (path, memory) = (self.directory.join(format!("{stem}.{EXTENSION}")), memory.clone());
+        let file = if stem.contains(SEPARATOR) {
+            self.recent_scan(super::FILES_AGE_MAX).await.listing.files.get(name).cloned()
+        } else {
+            Some(ListedFile {
+                path: self.directory.join(format!("{stem}.{EXTENSION}")),
+                folder: String::new(),
+            })
+        };
+        let (Some(ListedFile { path, folder }), memory) = (file, memory.clone()) else { return Ok(None) };
         task::run_blocking(move || {
             let lease = memory.lease(fs::metadata(&path).map_or(0, |metadata| metadata.len()))?;
-            Ok(base::text_file::read_bytes(path).ok().map(|content| leased(content.into(), lease)))
+            let content = base::text_file::read_bytes(path).ok();
+            Ok(content.map(|content| leased(in_folder(content, &folder).into(), lease)))
         })
         .await
     }
 }
 
+/// Writes `folder` into a dashboard that names none. Permissions are checked on the content, so the entry alone would not do.
+fn in_folder(content: Vec<u8>, folder: &str) -> Vec<u8> {
+    if folder.is_empty() {
+        return content;
+    }
+    let document = Json::of(&content);
+    if !Summary::of(document).folder.is_empty() {
+        return content;
+    }
+    document.edit(&[], &[("folder", &Json::quote(folder))]).into_bytes()
+}
+
+/// Finds the dashboards level by level, so that a limit or a clash of names leaves out the deeper ones.
+fn list(directory: &Path) -> Listing {
+    let (mut listing, mut seen, mut visits) = (Listing::default(), HashSet::new(), 0);
+    let mut waiting = VecDeque::from([(directory.to_owned(), String::new())]);
+    while let Some((directory, folder)) = waiting.pop_front() {
+        // Links can form a cycle.
+        if fs::canonicalize(&directory).is_ok_and(|real| !seen.insert(real)) {
+            continue;
+        }
+        let mut paths: Vec<_> = match fs::read_dir(&directory) {
+            Ok(files) => files.flatten().take(VISITS_MAX + 1).map(|file| file.path()).collect(),
+            Err(error) => {
+                listing.problems.push(format!("{} cannot be read: {error}", directory.display()));
+                continue;
+            }
+        };
+        paths.sort();
+        for path in paths {
+            visits += 1;
+            let is_dashboard = path.extension().is_some_and(|end| end == EXTENSION);
+            if visits > VISITS_MAX || is_dashboard && listing.files.len() == FILES_MAX {
+                listing.problems.push(format!(
+                    "there are more than {FILES_MAX} dashboards or {VISITS_MAX} files, from {} on; remove some",
+                    path.display()
+                ));
+                return listing;
+            }
+            let Some(own) = path.file_name().and_then(|name| name.to_str()) else { continue };
+            let relative = if folder.is_empty() { own.to_owned() } else { format!("{folder}/{own}") };
+            if path.is_dir() {
+                // Hidden directories are those of git, and the versions of a mounted ConfigMap.
+                if !own.starts_with('.') {
+                    waiting.push_back((path, relative));
+                }
+            } else if is_dashboard {
+                listing.add(&relative, ListedFile { path, folder: folder.clone() });
+            }
+        }
+    }
+    listing
+}
+
+impl Listing {
+    fn add(&mut self, relative: &str, file: ListedFile) {
+        let stem = relative.rsplit_once('.').map_or(relative, |(stem, _)| stem);
+        let name = format!("{PREFIX}{}", stem.replace('/', SEPARATOR));
+        if self.files.contains_key(&name) {
+            return self.problems.push(format!("{relative} would have the name {name} too; rename it"));
+        }
+        self.files.insert(name, file);
+    }
+}
+
 fn scan(directory: &Path, before: Option<&Scan>) -> Scan {
-    let (began, mut states) = (Instant::now(), HashMap::new());
-    let files = fs::read_dir(directory).into_iter().flatten().flatten().take(FILES_MAX);
-    let entries = files.filter_map(|file| {
-        let path = Some(file.path()).filter(|path| path.extension().is_some_and(|end| end == EXTENSION))?;
-        let name = format!("{PREFIX}{}", path.file_stem()?.to_str()?);
-        let state = fs::metadata(&path).ok().map(|file| FileState::of(&file));
+    let (began, mut states, listing) = (Instant::now(), HashMap::new(), list(directory));
+    if before.is_none_or(|before| before.listing.problems != listing.problems) {
+        for problem in &listing.problems {
+            tracing::warn!(%problem, "dashboards of trefoil.dashboards_directory are left out");
+        }
+    }
+    let entries = listing.files.iter().filter_map(|(name, ListedFile { path, folder })| {
+        let name = name.clone();
+        let state = fs::metadata(path).ok().map(|file| FileState::of(&file));
         let unchanged = before.filter(|before| before.states.get(&name) == Some(&state));
         if state.is_none() {
             if unchanged.is_none() {
@@ -104,13 +206,17 @@ fn scan(directory: &Path, before: Option<&Scan>) -> Scan {
         let entry = match unchanged.and_then(|before| before.entries.by_name.get(&name)) {
             // A file that could not be read is tried again.
             Some(entry) if entry.bytes > 0 => entry.clone(),
-            known => Arc::new(Entry::new(&name, 0, &read_and_report(&path, known.is_none()))),
+            known => {
+                let content = read_and_report(path, known.is_none());
+                let bytes = content.len() as u64;
+                Arc::new(Entry { bytes, ..Entry::new(&name, 0, &in_folder(content, folder)) })
+            }
         };
         states.insert(name, state);
         Some(entry)
     });
     let entries = Arc::new(entries.collect());
-    Scan { began, states, entries }
+    Scan { began, states, listing, entries }
 }
 
 /// Returns the content of a file. Logs the file's name if it has changed and is not valid JSON.

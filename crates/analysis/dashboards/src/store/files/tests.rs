@@ -1,4 +1,4 @@
-use super::scan;
+use super::{Files, scan};
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 
@@ -28,4 +28,37 @@ fn a_dangling_link_is_not_listed() {
     let directory = tempfile::tempdir().unwrap();
     std::os::unix::fs::symlink("missing", directory.path().join("a.json")).unwrap();
     assert!(scan(directory.path(), None).entries.by_name.is_empty());
+}
+
+#[tokio::test]
+async fn subdirectories_are_folders() {
+    let directory = tempfile::tempdir().unwrap();
+    let files = [
+        ("a.json", "{}"),
+        ("shop/a.json", "{}"),
+        ("shop/databases/a.json", r#"{"title":"A"}"#),
+        ("shop/own.json", r#"{"folder":"other"}"#),
+        ("..data/a.json", "{}"),
+    ];
+    for (name, content) in files {
+        let path = directory.path().join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, content).unwrap();
+    }
+    std::os::unix::fs::symlink("..", directory.path().join("shop/cycle")).unwrap();
+    let entries = scan(directory.path(), None).entries;
+    let folders: Vec<_> = entries.by_name.iter().map(|(name, one)| (&**name, &*one.summary.folder)).collect();
+    let expected = [
+        ("file-a", ""),
+        ("file-shop:a", "shop"),
+        ("file-shop:databases:a", "shop/databases"),
+        ("file-shop:own", "other"),
+    ];
+    assert_eq!(folders, expected);
+
+    let (files, memory) =
+        (Files::new(directory.path().to_str().unwrap()), base::ByteBudget::unbounded("test"));
+    let content = files.read("file-shop:databases:a", &memory).await.unwrap().unwrap();
+    assert_eq!(content, r#"{"title":"A","folder":"shop/databases"}"#);
+    assert_eq!(files.read("file-..data:a", &memory).await.unwrap(), None);
 }
