@@ -17,7 +17,18 @@
     threeDigits,
   } from '../../state/units'
   import Disks from './Disks.svelte'
-  import { KEPT, quantile, rate, ratesBy, STORED_SAMPLES, sumBy, sumOf, type Finding, type Reading } from './readings'
+  import {
+    ingestRate,
+    KEPT,
+    quantile,
+    rate,
+    ratesBy,
+    STORED_SAMPLES,
+    sumBy,
+    sumOf,
+    type Finding,
+    type Reading,
+  } from './readings'
 
   interface Props {
     readings: Reading[]
@@ -44,7 +55,7 @@
       const history = ratesBy(readings, one.name)
       // Bars keep their width while the history grows.
       const missing = new Array<null>(Math.max(0, KEPT - 1 - history.length)).fill(null)
-      return { ...one, now: rate(readings, one.name), history: [...missing, ...history] }
+      return { ...one, now: ingestRate(readings, one.name), history: [...missing, ...history] }
     }),
   )
   const latency = $derived(

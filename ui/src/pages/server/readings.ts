@@ -44,6 +44,18 @@ export function rate(readings: Reading[], name: string): number | undefined {
   return before && after && before !== after ? growth(before, after, name) : undefined
 }
 
+/** Scrapes and batches may be a minute apart. */
+const INGEST_WINDOW_MS = 60_000
+
+/** Growth per second over the last minute. It is undefined while a counter that has grown before may only be between two batches. */
+export function ingestRate(readings: Reading[], name: string): number | undefined {
+  const after = readings.at(-1)
+  if (!after || readings.length < 2) return undefined
+  const before = readings.findLast(({ ms }) => ms <= after.ms - INGEST_WINDOW_MS)
+  const found = growth(before ?? readings[0] ?? after, after, name)
+  return found === 0 && !before && sumOf(after.samples, name) > 0 ? undefined : found
+}
+
 /** Growth per second between all neighbouring readings. */
 export const ratesBy = (readings: Reading[], name: string): number[] =>
   readings.slice(1).map((after, at) => growth(readings[at] ?? after, after, name))
