@@ -28,9 +28,9 @@ test('a legend isolates a series, and the full view has its last value, mean and
   await expect.poll(drawn).toEqual(['a', 'b', 'c'])
 
   await button(panel, 'More: Load').click()
-  expect(await panel.getByRole('link', { name: 'Alert when…' }).getAttribute('href')).toContain(
-    'new=promql&q=vector(1)',
-  )
+  expect(
+    await panel.getByRole('group', { name: 'Query B' }).getByRole('link', { name: 'Alert when…' }).getAttribute('href'),
+  ).toContain('new=promql&q=vector(2)')
   await button(panel, 'Full view').click()
   const full = page.getByRole('dialog', { name: 'Full view' })
   await full.getByRole('row', { name: 'Series Last * Mean Max' }).waitFor()
@@ -38,7 +38,12 @@ test('a legend isolates a series, and the full view has its last value, mean and
   expect(await violations(page)).toEqual([])
   await expect.poll(drawn).toEqual(['a', 'b', 'c'])
   expect(await full.locator('.chart-tooltip').count()).toBe(1)
+  await button(full, 'b').click()
+  await page.reload()
+  await full.getByRole('button', { name: 'a', exact: true, pressed: false }).waitFor()
+  await expect.poll(drawn).toEqual(['b'])
   await page.keyboard.press('Escape')
   await full.waitFor({ state: 'detached' })
+  await expect.poll(drawn).toEqual(['b'])
   expectNoErrors(page)
 })

@@ -181,6 +181,7 @@ test('intervals and units', async () => {
   expect(withIntervals('rate(a[$__rate_interval])', 300, 86_400)).toBe('rate(a[315s])')
   expect(unitOf(await promql('histogram_quantile(0.95, sum by (le) (rate(took_seconds_bucket[5m])))'))).toBe('s')
   expect(unitOf(await promql('rate(sent_bytes_total[5m])'))).toBe('Bps')
+  expect(unitOf(await promql('histogram_quantile(0.95, rate(traces_spanmetrics_latency_bucket[5m]))'))).toBe('s')
   expect(unitOf(await promql('memory_bytes'))).toBe('bytes')
   expect(unitOf(await promql('a_seconds / b_seconds'))).toBeUndefined()
 })

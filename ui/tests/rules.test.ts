@@ -248,3 +248,23 @@ test('many alerts are grouped and filtered by a label, and many rules are listed
   await expect.poll(() => page.locator(CARDS).count()).toBe(30)
   expectNoErrors(page)
 })
+
+test('5,000 alerts are listed a hundred at a time, whether they have one name or many', async () => {
+  const server = await startServer()
+  const endsAt = new Date(Date.now() + 3_600_000).toISOString()
+  const alerts = Array.from({ length: 5000 }, (_, at) => ({
+    labels: { alertname: at < 2500 ? 'PodDown' : `Check${at}`, pod: `pod-${at}` },
+    endsAt,
+  }))
+  const request = { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(alerts) }
+  expect((await fetch(`${server.url}/alertmanager/api/v2/alerts`, request)).status).toBe(200)
+
+  const page = await openPage(`${server.url}/ui/alerts?alert=posted/PodDown`)
+  const card = page.locator('[aria-label="Rule PodDown"]')
+  await card.getByText('Show 100 more of 2,500').click()
+  await expect.poll(() => card.locator('li').count()).toBe(200)
+  expect(await page.locator(CARDS).count()).toBeLessThanOrEqual(101)
+  await page.getByLabel('Filter by label').fill('pod=pod-4999')
+  await expect.poll(() => page.locator(CARDS).allInnerTexts()).toEqual([expect.stringContaining('Check4999')])
+  expectNoErrors(page)
+})

@@ -110,7 +110,9 @@ test('a built-in dashboard shows an outage of two minutes and the same present v
   }
   await page.route(/min_over_time/, (route) => route.fulfill({ status: 422, body: 'too many samples' }))
   await page.reload()
-  await panelOf(page, 'Reachable')
+  // The URL keeps the full view.
+  await page
+    .getByRole('dialog', { name: 'Full view' })
     .getByTitle(/may skip peaks.*too many samples/)
     .waitFor()
   expectNoErrors(page)

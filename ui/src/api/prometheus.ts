@@ -3,6 +3,7 @@
 import type { PromNode } from '../language/explainPromql'
 import { withRange } from '../language/promql'
 import type { TimeRange } from '../state/time'
+import { addWarnings } from './answerNotes'
 import { getJson, type Params, type RequestOptions } from './client'
 import { frameOf, numberOf, type Frame, type Histogram, type Labels, type MatrixEntry } from './series'
 
@@ -43,7 +44,9 @@ async function evaluate<T>(
   { scrapeS, onwindows, ...options }: MetricOptions,
 ): Promise<T> {
   const all = { ...params, scrape_interval: scrapeS || undefined }
-  const { data } = await getJson<Answer<T & { windows?: Windows | null }>>(API + path, all, options)
+  const answer = await getJson<Answer<T & { windows?: Windows | null }>>(API + path, all, options)
+  const { data, warnings = [], infos = [] } = answer
+  addWarnings(options.signal, [...warnings, ...infos])
   if (data.windows) onwindows?.(data.windows)
   return data
 }

@@ -3,11 +3,17 @@
   import { server } from '../api/info.svelte'
   import { session } from '../api/session.svelte'
   import type { Language } from '../language/complete'
+  import { factParams, type QueryFacts } from '../state/described'
   import { href } from '../state/route.svelte'
 
-  let { query, language, isSmall = true }: { query: string; language: Language; isSmall?: boolean } = $props()
+  interface Props {
+    query: string
+    language: Language
+    facts?: QueryFacts
+  }
+  let { query, language, facts = {} }: Props = $props()
 </script>
 
 {#if server.has('alerts') && session.can('rules')}
-  <a class="button quiet" class:small={isSmall} href={href('alerts', { new: language, q: query })}>Alert when…</a>
+  <a class="button quiet small" href={href('alerts', { new: language, q: query, ...factParams(facts) })}>Alert when…</a>
 {/if}

@@ -120,7 +120,8 @@ export function unitOf(syntax: Syntax): string | undefined {
 export function unitOfMetric(metric: string, isRate = false): string | undefined {
   const plain = metric.replace(/_(total|bucket|sum|count)$/, '')
   if (/_count$/.test(metric) || (isRate && /_bucket$/.test(metric))) return isRate ? 'reqps' : undefined
-  if (/_seconds$/.test(plain)) return isRate ? undefined : 's'
+  // Tempo's name for the durations of spans has no unit.
+  if (/_seconds$|^traces_spanmetrics_latency$/.test(plain)) return isRate ? undefined : 's'
   if (/_milliseconds$/.test(plain)) return isRate ? undefined : 'ms'
   if (/_bytes$/.test(plain)) return isRate ? 'Bps' : 'bytes'
   if (/_ratio$/.test(plain)) return 'percentunit'

@@ -9,11 +9,11 @@
   import Icon from '../../components/Icon.svelte'
   import AlertOffers from '../../components/integrations/AlertOffers.svelte'
   import Waiting from '../../components/Waiting.svelte'
+  import { factParams, linkedFacts } from '../../state/described'
   import { notice } from '../../state/notice.svelte'
   import { query as ask } from '../../api/query.svelte'
   import { go, href, route } from '../../state/route.svelte'
   import Acknowledge from './Acknowledge.svelte'
-  import { withCausesFirst } from './causes'
   import ListSection from './ListSection.svelte'
   import Manager from './Manager.svelte'
   import Noise from './Noise.svelte'
@@ -184,8 +184,12 @@
     {#if filter.fault}<p class="level-warn problem" role="status">{filter.fault}</p>{/if}
     {#each sections as section (section.key)}
       {@const hasOpenCard = section.rules.some(({ key }) => key === route.get('alert'))}
-      <ListSection {section} isOpenAtFirst={cards.length <= OPEN_CARDS_MAX || sections.length === 1 || hasOpenCard}>
-        {#each withCausesFirst(section.rules, notable) as { found, isEffect } (found.key)}
+      <ListSection
+        {section}
+        managed={notable}
+        isOpenAtFirst={cards.length <= OPEN_CARDS_MAX || sections.length === 1 || hasOpenCard}
+      >
+        {#snippet card({ found, isEffect })}
           <RuleCard
             {found}
             title={titles.get(found.key) ?? ''}
@@ -199,7 +203,7 @@
             changed={() => groups.again()}
             silenced={() => silences.again()}
           />
-        {/each}
+        {/snippet}
       </ListSection>
     {:else}
       {#if groups.data}
@@ -259,10 +263,14 @@
     config={config.data}
     query={route.get('q')}
     language={(['promql', 'logql', 'traceql'] as const).find((one) => one === route.get('new'))}
+    facts={linkedFacts()}
     {draft}
     close={(savedKey) => {
       draft = undefined
-      go({ new: null, q: null, ...(savedKey && { view: 'all', alert: savedKey }) }, { replace: true })
+      go(
+        { new: null, q: null, ...factParams({}), ...(savedKey && { view: 'all', alert: savedKey }) },
+        { replace: true },
+      )
       config.again()
       if (!savedKey) return
       wanted = ''

@@ -1,18 +1,27 @@
 <!-- A rule group, or the alerts with one value of a label. Its cards exist only while it is open, because there can be thousands. -->
 <script lang="ts">
   import type { Snippet } from 'svelte'
+  import type { ManagedAlert } from '../../api/routing'
+  import { route } from '../../state/route.svelte'
   import { fullCount } from '../../state/units'
+  import { withCausesFirst, type PlacedRule } from './causes'
+  import MoreButton, { PAGE_LENGTH } from './MoreButton.svelte'
   import { alertsOf, type Section } from './sections'
 
   interface Props {
     section: Section
     /** Whether it is open until the user decides. */
     isOpenAtFirst: boolean
-    children: Snippet
+    managed: ManagedAlert[]
+    card: Snippet<[PlacedRule]>
   }
-  let { section, isOpenAtFirst, children }: Props = $props()
+  let { section, isOpenAtFirst, managed, card }: Props = $props()
 
   let choice = $state<boolean>()
+  let shown = $state(PAGE_LENGTH)
+  const cards = $derived(
+    withCausesFirst(section.rules, managed).filter(({ found }, at) => at < shown || found.key === route.get('alert')),
+  )
   const isOpen = $derived(choice ?? isOpenAtFirst)
   const alerts = $derived(alertsOf(section.rules))
   const count = (state: string) => alerts.filter((alert) => alert.state === state).length
@@ -29,7 +38,10 @@
     {#if failing > 0}<span class="level-error">{fullCount(failing)} with errors</span>{/if}
   </button>
 {/if}
-{#if isOpen || !section.title}{@render children()}{/if}
+{#if isOpen || !section.title}
+  {#each cards as one (one.found.key)}{@render card(one)}{/each}
+  <MoreButton bind:shown total={section.rules.length} />
+{/if}
 
 <style>
   button {

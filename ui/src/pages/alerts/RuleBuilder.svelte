@@ -25,11 +25,14 @@
   const title = $derived(isNew && syntax.text ? describeQuery(syntax).title.replace(/\{(?=\{)/g, '{ ') : '')
 
   const sentence = $derived.by(() => {
-    const { comparison, unit = '', firesWithoutData, firesByItself } = expression.parts ?? {}
+    const { unit } = expression
+    const { comparison, firesWithoutData, firesByItself } = expression.parts ?? {}
     if (!title || !comparison) return title
     const { operator, threshold } = comparison
     // The title says what is counted.
-    const limit = ['', '/s', 'lines', 'spans'].includes(unit) ? threshold : valueFormat(unit, threshold)(threshold)
+    const limit = ['', 'none', 'short', '/s', 'lines', 'spans'].includes(unit)
+      ? threshold
+      : valueFormat(unit, threshold)(threshold)
     return `${title} is ${COMPARISONS[operator]} ${limit}${firesWithoutData && !firesByItself ? ', or has no data' : ''}`
   })
 

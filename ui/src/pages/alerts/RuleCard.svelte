@@ -22,6 +22,7 @@
   import AlertValue from './AlertValue.svelte'
   import Annotations from './Annotations.svelte'
   import { HOUR_MS } from './lengths'
+  import MoreButton, { PAGE_LENGTH } from './MoreButton.svelte'
   import RuleChart from './RuleChart.svelte'
   import SentTo from '../../components/delivery/SentTo.svelte'
   import { endOf, equalMatchers } from './silence'
@@ -62,7 +63,11 @@
   const format = $derived(formatOfRule(rule))
   /** Alerts that notify stand above those that they inhibit. */
   const rank = ({ alert, silence }: JudgedAlert) => (silence ? 2 : Number(heldBackBy(alert.labels, managed) !== ''))
-  const alerts = $derived(judged(rule, silences).toSorted((a, b) => rank(a) - rank(b)))
+  const alerts = $derived(
+    judged(rule, silences)
+      .map((one) => ({ ...one, rank: rank(one) }))
+      .sort((a, b) => a.rank - b.rank),
+  )
   const heldBack = $derived(alerts.map(({ alert }) => heldBackBy(alert.labels, managed)))
   const takers = $derived(alerts.map(({ alert }) => acknowledgedBy(alert.labels, managed)))
   /** The alert that notifies first: what is known about the others follows from it. */
@@ -77,7 +82,7 @@
       ? undefined
       : { source: group.source, namespace: group.file, name: group.name },
   )
-  const state = $derived.by(() => {
+  const stateText = $derived.by(() => {
     if (rule.type === 'recording') return 'recorded'
     if (definition && isPaused(definition)) return 'paused'
     if (mutedBy) return `silenced by ${mutedBy.createdBy} until ${dateTimeText(endOf(mutedBy), route.zone)}`
@@ -90,6 +95,7 @@
       .join(', ')
   })
 
+  let shown = $state(PAGE_LENGTH)
   let card: HTMLElement
   $effect(() => {
     if (isOpen) card.scrollIntoView({ block: 'nearest' })
@@ -152,7 +158,7 @@
       </span>
       <strong>{rule.name || 'Unnamed'}</strong>
       <span class="dim">
-        {state}{group ? '' : ' · posted to the Alertmanager'}
+        {stateText}{group ? '' : ' · posted to the Alertmanager'}
         {#if alerts[0]?.alert.activeAt}· {agoText(Date.parse(alerts[0].alert.activeAt), Date.now())}{/if}
       </span>
       {#if rule.health === 'err'}<span class="level-error cut" title={rule.lastError}>
@@ -238,7 +244,7 @@
   {/if}
   {#if alerts.length > 1 || isOpen || heldBack[0] || !group}
     <ul>
-      {#each isOpen ? alerts : alerts.slice(0, SHOWN_MAX) as { alert, silence }, at (at)}
+      {#each alerts.slice(0, isOpen ? shown : SHOWN_MAX) as { alert, silence }, at (at)}
         <li>
           <b class:level-error={alert.state === 'firing' && !silence}>{silence ? 'silenced' : alert.state}</b>
           {#if heldBack[at]}<span>inhibited by {heldBack[at]}</span>{/if}
@@ -271,7 +277,8 @@
         </li>
       {/each}
     </ul>
-    {#if !isOpen && alerts.length > SHOWN_MAX}
+    {#if isOpen && alerts.length > shown}<p><MoreButton bind:shown total={alerts.length} /></p>
+    {:else if !isOpen && alerts.length > SHOWN_MAX}
       <p>
         <button class="button quiet small" onclick={() => go({ alert: key }, { replace: true })}>
           {alerts.length - SHOWN_MAX} more

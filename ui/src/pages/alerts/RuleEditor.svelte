@@ -22,7 +22,9 @@
   import RuleFolderChoice from '../../components/RuleFolderChoice.svelte'
   import { withFixedWindow } from '../../language/windows'
   import type { Language } from '../../language/complete'
+  import type { QueryFacts } from '../../state/described'
   import { notice } from '../../state/notice.svelte'
+  import PanelNotes from './PanelNotes.svelte'
   import RuleBuilder from './RuleBuilder.svelte'
   import { route } from '../../state/route.svelte'
   import RuleChart from './RuleChart.svelte'
@@ -35,12 +37,14 @@
   import { DURATION } from '../../components/delivery/routing'
   import type { RuleDraft } from './suggestions'
   import TeamDestination from './TeamDestination.svelte'
-  import { unitOfRule } from './value'
+  import { UNIT_ANNOTATION, unitOfRule } from './value'
 
   interface Props {
     query: string
     /** Language of the page that the query comes from. */
     language?: Language | undefined
+    /** What that page knows about the query. */
+    facts?: QueryFacts
     config: ManagerConfig | undefined
     draft?: RuleDraft | undefined
     /** The rule to change or copy. */
@@ -49,7 +53,7 @@
     /** Gets the key of the rule if it was saved. */
     close: (savedKey?: string) => void
   }
-  let { query, language, config, draft, original, copy = false, close }: Props = $props()
+  let { query, language, facts = {}, config, draft, original, copy = false, close }: Props = $props()
 
   const SEVERITIES = ['critical', 'warning', 'info']
 
@@ -70,6 +74,7 @@
     description: oldDescription = '',
     runbook_url: oldRunbook = '',
     [WAIT_FOR_CAUSE]: oldWaits = '',
+    [UNIT_ANNOTATION]: oldUnit,
     ...otherAnnotations
   } = before?.annotations ?? {}
   // svelte-ignore state_referenced_locally
@@ -77,10 +82,13 @@
 
   const expression = untrack(() => {
     const known = original?.rule.condition?.language ?? language
-    return new RuleExpression({ query, language: known, isFromPage: language !== undefined }, changes !== undefined)
+    const first = { query, language: known, isFromPage: language !== undefined }
+    return new RuleExpression(first, changes !== undefined, oldUnit ?? facts.unit)
   })
   const { text, parts } = $derived(expression)
-  const unit = $derived(unitOfRule({ condition: parts, annotations: before?.annotations }))
+  const unit = $derived(
+    expression.unit || unitOfRule({ annotations: { ...before?.annotations, [UNIT_ANNOTATION]: '' } }),
+  )
   // svelte-ignore state_referenced_locally
   let name = $state(before ? (before.alert ?? before.record ?? '') : (draft?.name ?? ''))
 
@@ -150,6 +158,7 @@
         ...(description && { description }),
         ...(runbook && { runbook_url: runbook }),
         ...(waits && { [WAIT_FOR_CAUSE]: 'true' }),
+        ...(expression.unit !== (parts?.unit ?? '') && { [UNIT_ANNOTATION]: expression.unit }),
         ...pairsOf(annotationsText),
       },
     }
@@ -204,6 +213,7 @@
   </div>
   {#if expression.error && expression.error !== fault}<p class="level-error" role="status">{expression.error}</p>{/if}
   {#if !isRecorded}<RuleCondition {expression} {unit} />{/if}
+  <PanelNotes {facts} />
   {#if !changes}<RuleFolderChoice bind:folder />{/if}
   {#if policy}<Restriction selectors={policy.selectors} hidden={policy.hidden} />{/if}
   {#if policy && place && !isSamePolicy(policy, place)}<p class="level-warn">

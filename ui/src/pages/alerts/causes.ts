@@ -18,9 +18,10 @@ export function withCausesFirst(rules: ListedRule[], managed: ManagedAlert[]): P
   )
   const isHeld = (one: ListedRule) => Boolean(holders.get(one)?.length && holders.get(one)?.every(Boolean))
   const holdingNames = new Set([...holders.values()].flat())
+  const causes = rules.filter((one) => holdingNames.has(one.rule.name) && !isHeld(one))
   const tops = rules.filter((one) => {
     // Only a rule that notifies can be a cause here, so rules that hold back each other stay in the list.
-    const cause = isHeld(one) && rules.find((other) => holders.get(one)?.includes(other.rule.name) && !isHeld(other))
+    const cause = isHeld(one) && causes.find((other) => holders.get(one)?.includes(other.rule.name))
     if (cause) effects.set(cause, [...(effects.get(cause) ?? []), one])
     return !cause
   })

@@ -5,10 +5,23 @@ import { asApiError } from '../../api/client'
 import { splitRule, type RuleParts, type RuleText } from '../../api/ruleCondition'
 import { parseLeniently } from '../../api/syntax'
 import type { Language } from '../../language/joins'
-import { syntaxOf } from '../../language/syntax'
+import { edited, findAll, syntaxOf, type Syntax } from '../../language/syntax'
+import { unitFor } from './value'
 
 /** So long after the last key a typed text is split. */
 const TYPING_MS = 300
+
+/** A query without its matchers and windows, which select series but do not change the unit of their values. */
+function shapeOf(syntax: Syntax): string {
+  const parts = [
+    ...findAll(syntax, 'matcher').filter(({ text }) => !text.startsWith('__name__')),
+    ...findAll(syntax, 'window'),
+  ]
+  return edited(
+    syntax,
+    parts.map((part) => ({ ...part, text: '' })),
+  ).replace(/[\s{},]/g, '')
+}
 
 export class RuleExpression {
   text = $state('')
@@ -25,6 +38,9 @@ export class RuleExpression {
   isChanged = $state(false)
   /** Whether the first text has been split. */
   isReady = $state(false)
+  /** The unit of the values; empty if it is not known. */
+  unit = $state('')
+  #firstShape: string | undefined
   #base: RuleText
   #requests = 0
   #wasChosen = false
@@ -33,6 +49,8 @@ export class RuleExpression {
   constructor(
     first: RuleText,
     private readonly keepsLanguage: boolean,
+    /** The unit of the first query, as its page or its rule names it. */
+    private readonly firstUnit?: string,
   ) {
     this.#base = first
     this.text = first.query
@@ -88,6 +106,8 @@ export class RuleExpression {
       const syntax = await parseLeniently(parts?.source.text ?? '', parts?.source.language ?? 'promql')
       if (!isCurrent()) return
       this.syntax = syntax
+      this.#firstShape ??= shapeOf(syntax)
+      this.unit = unitFor(parts?.unit ?? '', shapeOf(syntax) === this.#firstShape ? this.firstUnit : undefined)
       if (isChosen || base.isFromPage) this.text = parts?.expr ?? ''
       this.#show(parts, comparison !== undefined)
     }

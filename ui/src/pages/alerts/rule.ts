@@ -16,19 +16,55 @@ export function withPause(rule: RuleDefinition, pause: boolean): RuleDefinition 
   return { ...rule, annotations: pause ? { ...annotations, [PAUSED]: 'true' } : annotations }
 }
 
-/** Whether the Alertmanager's alert has these labels. It may know more, which the server adds to all alerts. */
-const hasLabels = (alert: ManagedAlert, labels: Labels) =>
-  Object.entries(labels).every(([name, value]) => (alert.labels[name] ?? '') === value)
+/** The Alertmanager's alerts, found without a search through thousands for each alert of a list. */
+class AlertIndex {
+  readonly byFingerprint: Map<string, ManagedAlert>
+  readonly #byNames = new Map<string, Map<string, ManagedAlert[]>>()
+
+  constructor(private readonly all: ManagedAlert[]) {
+    this.byFingerprint = new Map(all.map((one) => [one.fingerprint, one]))
+  }
+
+  /** The alerts with these labels. They may have more, which the server adds to all alerts. */
+  having(labels: Labels): ManagedAlert[] {
+    const names = Object.keys(labels)
+    const keyOf = (own: Labels) => JSON.stringify(names.map((name) => own[name] ?? ''))
+    const byValues = this.#byNames.get(names.join()) ?? groupBy(this.all, (one) => keyOf(one.labels))
+    this.#byNames.set(names.join(), byValues)
+    return byValues.get(keyOf(labels)) ?? []
+  }
+}
+
+export function groupBy<T>(items: T[], keyOf: (item: T) => string): Map<string, T[]> {
+  const groups = new Map<string, T[]>()
+  for (const item of items) {
+    const key = keyOf(item)
+    const group = groups.get(key) ?? []
+    groups.set(key, group)
+    group.push(item)
+  }
+  return groups
+}
+
+const indexes = new WeakMap<ManagedAlert[], AlertIndex>()
+
+function indexOf(all: ManagedAlert[]): AlertIndex {
+  const index = indexes.get(all) ?? new AlertIndex(all)
+  indexes.set(all, index)
+  return index
+}
 
 /** Name of the person who takes care of the alert with these labels; empty if nobody does. */
 export const acknowledgedBy = (labels: Labels, all: ManagedAlert[]): string =>
-  all.find((one) => one.acknowledgement && hasLabels(one, labels))?.acknowledgement?.by ?? ''
+  indexOf(all)
+    .having(labels)
+    .find((one) => one.acknowledgement)?.acknowledgement?.by ?? ''
 
 /** Labels of the alert that inhibits one with these labels; undefined if none does. */
 export function holderOf(labels: Labels, all: ManagedAlert[]): Labels | undefined {
-  const [holder] =
-    all.find((one) => one.status.inhibitedBy.length > 0 && hasLabels(one, labels))?.status.inhibitedBy ?? []
-  return holder === undefined ? undefined : (all.find((one) => one.fingerprint === holder)?.labels ?? {})
+  const index = indexOf(all)
+  const [holder] = index.having(labels).flatMap(({ status }) => status.inhibitedBy)
+  return holder === undefined ? undefined : (index.byFingerprint.get(holder)?.labels ?? {})
 }
 
 /** Name of the alert that inhibits one with these labels, such as `RequestsFail service=payment`; empty if none does. */

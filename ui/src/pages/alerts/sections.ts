@@ -3,7 +3,7 @@
 import { isMatch, type ListedRule } from '../../api/alertRules'
 import type { ActiveAlert, SilenceMatcher } from '../../api/alerts'
 import { labelsOf } from '../../components/delivery/routing'
-import { matchersOf } from './rule'
+import { groupBy, matchersOf } from './rule'
 import { equalMatchers } from './silence'
 
 export interface Section {
@@ -35,16 +35,6 @@ export function filtered(rules: ListedRule[], filter: SilenceMatcher[]): ListedR
     const alerts = alertsOf([found]).filter(({ labels }) => filter.every((one) => isMatch(one, labels)))
     return alerts.length > 0 ? [withAlerts(found, alerts)] : []
   })
-}
-
-function groupBy<T>(items: T[], keyOf: (item: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>()
-  for (const item of items) {
-    const group = groups.get(keyOf(item)) ?? []
-    groups.set(keyOf(item), group)
-    group.push(item)
-  }
-  return groups
 }
 
 /** One section for each value of the label `name`. Those with most alerts come first. */

@@ -6,11 +6,13 @@
   import Dialog from '../../components/Dialog.svelte'
   import { route } from '../../state/route.svelte'
   import type { TimeRange } from '../../state/time'
+  import { dependsOnData, isShownBy } from './conditions'
   import { copyPanel, movePanelTo, replacePanel } from './edits'
-  import { placed, widened, withHeights, type GridPlace, type PanelNeeds, type PlacedPanel } from './layout'
+  import { flowed, placed, widened, withHeights, type GridPlace, type PanelNeeds, type PlacedPanel } from './layout'
   import { sectionsOf, type Dashboard, type Panel, type Section } from './model'
   import PanelBox from './PanelBox.svelte'
   import type { Values } from './variables'
+  import { fullPanel, showFull } from './viewState'
 
   interface Props {
     dashboard: Dashboard
@@ -42,9 +44,15 @@
   }
   let drag = $state.raw<Drag | undefined>()
 
-  let fullKey = $state<string>()
+  let widthPx = $state(0)
 
-  const all = $derived(placed(section.panels, values, sectionKey))
+  /** A panel whose condition depends on its data stays mounted, because it must run its query. */
+  const all = $derived(
+    placed(section.panels, values, sectionKey).filter(
+      ({ panel: { trefoilCondition: condition }, values }) =>
+        edit || dependsOnData(condition) || isShownBy(condition, { values, range }),
+    ),
+  )
   const needs = $state<Record<string, PanelNeeds>>({})
   const isBuiltIn = $derived(!edit && dashboard.tags?.includes(INTEGRATION_TAG))
   /** They stay mounted, so that a refresh can bring them back. If all are empty, the range or the variables are the reason. */
@@ -52,15 +60,22 @@
     const absent = isBuiltIn ? all.filter(({ key }) => needs[key]?.absence) : []
     return absent.length < all.length ? absent : []
   })
+  const isHidden = (one: PlacedPanel) =>
+    folded.includes(one) ||
+    (!edit &&
+      needs[one.key]?.hasData !== undefined &&
+      !isShownBy(one.panel.trefoilCondition, { values: one.values, range, hasData: needs[one.key]?.hasData }))
   const places = $derived.by(() => {
-    const shown = folded.length > 0 ? widened(all.filter((one) => !folded.includes(one))) : all
+    const visible = all.filter((one) => !isHidden(one))
+    // The editor moves panels from their stored places, which are those on a wide screen.
+    const shown = folded.length > 0 ? widened(visible) : flowed(visible, edit ? 0 : widthPx)
     const heightOf = ({ key, place: { h } }: PlacedPanel) => {
       const needed = needs[key]?.height ?? h
       return route.isPrint && needed > h ? needed : isBuiltIn ? Math.min(h, needed) : h
     }
     return new Map(withHeights(shown, heightOf).map(({ key, place }) => [key, place]))
   })
-  const full = $derived(all.find(({ key }) => key === fullKey))
+  const full = $derived(all.find(({ key }) => key === fullPanel()))
   const targets = $derived(edit ? sectionsOf(dashboard).filter((one) => one.key !== section.key) : [])
 
   const actionsOf = (panel: Panel) =>
@@ -116,13 +131,13 @@
   }
 </script>
 
-<div class="grid" class:editing={edit !== undefined}>
+<div class="grid" class:editing={edit !== undefined} bind:clientWidth={widthPx}>
   {#each all as one (one.key)}
     {@const place = shownPlace(one)}
     <div
       class="place"
       class:tile={one.panel.type === 'stat' && place.h <= 3}
-      hidden={folded.includes(one)}
+      hidden={isHidden(one)}
       class:dragged={drag?.panel === one.panel}
       style:grid-column="{place.x + 1} / span {place.w}"
       style:--height="{place.h * CELL_PX}px"
@@ -132,11 +147,12 @@
         {dashboard}
         panel={one.panel}
         values={one.values}
+        viewKey={one.key}
         {range}
         {dashboards}
         {events}
         report={(found) => (needs[one.key] = found)}
-        actions={[{ title: 'Full view', run: () => (fullKey = one.key) }, ...actionsOf(one.panel)]}
+        actions={[{ title: 'Full view', run: () => showFull(one.key) }, ...actionsOf(one.panel)]}
       />
       {#if edit}
         <!-- svelte-ignore a11y_no_static_element_interactions -->
@@ -173,10 +189,19 @@
   </details>
 {/if}
 {#if full}
-  {@const close = () => (fullKey = undefined)}
+  {@const close = () => showFull(null)}
   <Dialog label="Full view" {close} full>
     <div class="full">
-      <PanelBox {dashboard} panel={full.panel} values={full.values} {range} {dashboards} {events} closeFull={close} />
+      <PanelBox
+        {dashboard}
+        panel={full.panel}
+        values={full.values}
+        viewKey={full.key}
+        {range}
+        {dashboards}
+        {events}
+        closeFull={close}
+      />
     </div>
   </Dialog>
 {/if}

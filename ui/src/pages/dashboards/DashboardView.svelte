@@ -8,51 +8,59 @@
   import { fetchIntegrations, isOfIntegration } from '../../api/integrations'
   import { session } from '../../api/session.svelte'
   import ActionMenu from '../../components/ActionMenu.svelte'
+  import Dialog from '../../components/Dialog.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
   import FiringAlerts from '../../components/FiringAlerts.svelte'
   import Icon from '../../components/Icon.svelte'
   import AlertOffers from '../../components/integrations/AlertOffers.svelte'
   import Menu from '../../components/Menu.svelte'
+  import QueryNotes from '../../components/QueryNotes.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import { addShortcuts } from '../../state/keys.svelte'
   import { download, notice } from '../../state/notice.svelte'
-  import { go, hrefHere, route } from '../../state/route.svelte'
+  import { go, href, route } from '../../state/route.svelte'
   import { dateTimeText, parseRefresh } from '../../state/time'
   import { BROWSER_ZONE, zoneOf } from '../../state/zone'
   import { withAlertThresholds } from './alertThresholds'
-  import DashboardGrid from './DashboardGrid.svelte'
   import DashboardLinks from './DashboardLinks.svelte'
   import DashboardSettings from './DashboardSettings.svelte'
   import { draftOf, keepDraft } from './drafts'
-  import { addPanel, addRow, movePanel, newPanel, replacePanel } from './edits'
+  import { addPanel, addRow, newPanel, replacePanel } from './edits'
   import { fetchEvents } from './events'
   import { canEditIn, foldersForPermissions } from './folders'
   import { History } from './history.svelte'
+  import ImportNotes from './ImportNotes.svelte'
   import KioskControls from './KioskControls.svelte'
   import {
     annotationsOf,
     dashboardOf,
     hasLinks,
-    sectionsOf,
+    isConverted,
+    relocated,
     variablesOf,
     type Dashboard,
     type Panel,
-    type Section,
   } from './model'
+  import { importNotes } from './notes'
   import PanelEditor from './PanelEditor.svelte'
+  import { PANEL_KINDS } from './panels/kinds'
   import { announce, whenComplete } from './print'
   import RestoreOffer from './RestoreOffer.svelte'
-  import SectionHeading from './SectionHeading.svelte'
+  import { CONVERSION_NOTE } from './schemaV2'
+  import { linkedText, Scopes } from './scopes'
+  import SectionList from './SectionList.svelte'
+  import { sectionTree } from './sectionTree'
   import VariableEditor from './VariableEditor.svelte'
-  import VariablePicker from './VariablePicker.svelte'
-  import { interpolate, repeatedValues, signalOf, withValue, type Values } from './variables'
-  import { loadVariables } from './variableValues'
+  import VariablePickers from './VariablePickers.svelte'
+  import type { Values } from './variables'
+  import { loadVariables, type Scope } from './variableValues'
   import VersionList from './VersionList.svelte'
+  import { isListed, toggleListed } from './viewState'
 
   interface Props {
     name: string
     /** Stores the dashboard under a name of its own, and opens it. Returns whether it was stored. */
-    saveCopy: (dashboard: Dashboard) => Promise<boolean>
+    saveCopy: (content: object) => Promise<boolean>
   }
   let { name, saveCopy }: Props = $props()
 
@@ -63,10 +71,9 @@
   if (draft) history.change(draft.dashboard, undefined)
   let version = $state(draft?.version ?? '')
   let hasConflict = $state(false)
-  let toggled = $state.raw(new Set<string>())
-  let hidden = $state.raw(new Set<string>())
-  let dialog = $state.raw<'settings' | 'variables' | 'versions' | undefined>()
-  let edited = $state.raw<{ panel: Panel; isNew: boolean } | undefined>()
+  const scopes = new Scopes()
+  let dialog = $state.raw<'settings' | 'variables' | 'versions' | 'notes' | undefined>()
+  let edited = $state.raw<{ panel: Panel; values: Values; isNew: boolean } | undefined>()
 
   const stored = ask((signal) => readDocument<object>('board', name, signal))
   const saved = $derived(stored.data && dashboardOf(stored.data.content))
@@ -88,25 +95,28 @@
   const folders = ask(foldersForPermissions)
   const canEdit = $derived(canEditIn(saved?.folder, folders.data ?? []))
   const isEditing = $derived(canEdit && stored.data?.version !== '' && route.get('edit') === '1')
-  /** Values of variables in the address, as text, so that other changes of the address repeat no query. */
-  const asked = $derived(JSON.stringify([...route.params].filter(([key]) => key.startsWith('var-'))))
+  const linked = $derived(linkedText())
   /** Only variables decide which values there are, so that other edits repeat no query. */
   const templating = $derived(dashboard && JSON.stringify([dashboard.templating, dashboard.__inputs]))
+  const paramOf = (variable: string) => `var-${variable}`
   const variables = ask((signal) => {
-    const chosen = JSON.parse(asked) as [string, string][]
-    const valuesOf = (variable: string) => chosen.flatMap(([key, value]) => (key === variable ? [value] : []))
-    void templating
-    const present = untrack(() => dashboard)
     const { range, zone } = route
-    return present && loadVariables(present, valuesOf, range, signal, zone).then((found) => ({ values: found, range }))
+    const [present, inputs] = [untrack(() => dashboard), [templating, range, zone]]
+    void linked
+    if (!present) return undefined
+    const load = (linked: Scope['linked'], before: Values | undefined) =>
+      loadVariables(present, linked, range, signal, { zone, before })
+    return scopes
+      .load({ key: '', variables: variablesOf(present), paramOf, inputs, load }, signal)
+      .then((found) => ({ values: found, range }))
   })
   // Panels get a new range together with its values. Otherwise the values would cancel the queries that the range has started.
   const values = $derived<Values>(variables.data?.values ?? new Map())
+  const range = $derived(variables.data?.range)
+  const hidden = $derived(new Set(route.all('hide')))
   const annotations = $derived(dashboard ? annotationsOf(dashboard) : [])
   const events = ask((signal) =>
-    dashboard && variables.data && annotations.length > 0
-      ? fetchEvents(dashboard, hidden, values, variables.data.range, signal)
-      : undefined,
+    dashboard && range && annotations.length > 0 ? fetchEvents(dashboard, hidden, values, range, signal) : undefined,
   )
 
   $effect(() => {
@@ -171,35 +181,17 @@
       : undefined,
   )
 
-  interface ShownSection {
-    section: Section
-    key: string
-    title: string
-    values: Values
-  }
-  const sections = $derived(
-    (dashboard ? sectionsOf(dashboard) : []).flatMap((section): ShownSection[] => {
-      const copies = section.repeat ? repeatedValues(values, section.repeat) : []
-      const shown = (own: Values, key: string) => ({
-        section,
-        key,
-        title: interpolate(section.title, own, 'text'),
-        values: own,
-      })
-      if (copies.length === 0) return [shown(values, section.key)]
-      return copies.map((value) => shown(withValue(values, section.repeat ?? '', value), `${section.key} ${value}`))
-    }),
+  const sections = $derived(dashboard ? sectionTree(dashboard) : [])
+  const content = $derived(stored.data?.content)
+  const isSchemaV2 = $derived(content !== undefined && isConverted(content))
+  /** Dashboards from files and from the API have passed no dialog of an import. */
+  const notes = $derived(
+    content && !isAutomatic && (!isLinked || dashboards.data)
+      ? importNotes(content, PANEL_KINDS, dashboards.data ?? [])
+      : [],
   )
-  const isClosed = ({ section, key }: ShownSection) =>
-    !route.isPrint && section.row !== undefined && section.collapsed !== toggled.has(key)
 
   const change = (next: Dashboard) => history.change(next, saved)
-
-  function toggle(key: string, all: Set<string>): Set<string> {
-    const next = new Set(all)
-    if (!next.delete(key)) next.add(key)
-    return next
-  }
 
   function finishEdit(panel: Panel): void {
     if (edited && dashboard)
@@ -237,19 +229,17 @@
   /** Adds the uid by which the API knows the dashboard, so that uploading the file updates it instead of making another. */
   function downloadJson(content: object): void {
     // Grafana and the API reject other uids, and a name can be longer or come from a file's name.
-    const file = !dashboard?.uid && /^[\w-]{1,40}$/.test(name) ? { ...content, uid: name } : content
+    const named = isConverted(content) ? relocated(content, { uid: name }) : { ...content, uid: name }
+    const file = !dashboard?.uid && /^[\w-]{1,40}$/.test(name) ? named : content
     download(`${name}.json`, JSON.stringify(file, null, 2), 'application/json')
   }
-
-  const isShown = (variable: { hide?: number; type: string }) =>
-    variable.hide !== 2 && variable.type !== 'constant' && variable.type !== 'datasource'
 </script>
 
 <div class="dashboard">
   <div class="toolbar">
     {#if !route.isPrint && !route.isKiosk}<a
         class="button quiet icon"
-        href={hrefHere({ dashboard: null, edit: null })}
+        href={href('dashboards')}
         aria-label="All dashboards"
         title="All dashboards"
       >
@@ -263,21 +253,12 @@
         onchange={(event) => change({ ...dashboard, title: event.currentTarget.value })}
       />
     {:else}<h2 title={dashboard?.description}>{dashboard?.title}</h2>{/if}
-    {#each dashboard ? variablesOf(dashboard) : [] as variable, at (at)}
-      {#if isShown(variable)}
-        <VariablePicker
-          state={values.get(variable.name)}
-          signal={signalOf(dashboard ?? {}, variable.datasource)}
-          {variable}
-          choose={(chosen) => go({ [`var-${variable.name}`]: chosen })}
-        />
-      {/if}
-    {/each}
+    {#if dashboard}<VariablePickers {dashboard} variables={variablesOf(dashboard)} {values} {paramOf} />{/if}
     {#each annotations as annotation (annotation)}
       {@const title = annotation.name ?? ''}
       {#if !annotation.hide}
         <label class="mark">
-          <input type="checkbox" checked={!hidden.has(title)} onchange={() => (hidden = toggle(title, hidden))} />
+          <input type="checkbox" checked={!isListed('hide', title)} onchange={() => toggleListed('hide', title)} />
           {title}
         </label>
       {/if}
@@ -313,7 +294,7 @@
             class="button quiet"
             onclick={() => {
               close()
-              edited = { panel: newPanel(dashboard), isNew: true }
+              edited = { panel: newPanel(dashboard), values, isNew: true }
             }}
           >
             Panel
@@ -334,12 +315,18 @@
       <button class="button quiet" onclick={stopEditing}>Cancel</button>
       <button class="button primary" onclick={() => save(version)}>Save</button>
     {:else if dashboard}
+      {#if notes.length > 0}
+        <button class="button quiet level-warn" onclick={() => (dialog = 'notes')}>⚠ {notes.length} unsupported</button>
+      {/if}
       <DashboardLinks {dashboard} dashboards={dashboards.data ?? []} {values} />
       {#if hasAlerts}<AlertOffers dashboard={name} changed={() => integrations.again()} />{/if}
       {#if canEdit && !isReadOnly}<button class="button" onclick={() => go({ edit: true }, { replace: true })}>
           Edit
         </button>
-      {:else if session.can('boards')}<button class="button" onclick={() => saveCopy(dashboard)}>
+      {:else if session.can('boards')}<button
+          class="button"
+          onclick={() => saveCopy((isSchemaV2 && content) || dashboard)}
+        >
           {isAutomatic ? 'Edit a copy' : 'Save a copy'}
         </button>{/if}
       <ActionMenu
@@ -347,10 +334,12 @@
           { title: 'Print or PDF', run: print },
           { title: 'Kiosk', hint: 'Hides the navigation', run: () => go({ kiosk: true }) },
           !isReadOnly && { title: 'Versions', run: () => (dialog = 'versions') },
-          { title: 'Download as JSON for Grafana', run: () => downloadJson(stored.data?.content ?? dashboard) },
+          !isAutomatic && { title: 'Unsupported parts', run: () => (dialog = 'notes') },
+          { title: 'Download as JSON for Grafana', run: () => downloadJson(content ?? dashboard) },
         ]}
       />
     {/if}
+    {#if isEditing && isSchemaV2}<p class="conflict level-warn" role="note">{CONVERSION_NOTE}</p>{/if}
     {#if hasConflict && dashboard}
       <p class="row wrap conflict" role="alert">
         <span class="level-warn">Somebody else has changed this dashboard since you opened it.</span>
@@ -361,38 +350,25 @@
     {/if}
   </div>
   <Waiting query={variables} />
+  <QueryNotes />
   {#if stored.error}<ErrorBox error={stored.error} retry={() => stored.again()} />{/if}
   {#if isMissing}<RestoreOffer {name} restored={() => stored.again()} />{/if}
   {#if alerts.some(({ state }) => state !== 'offered')}
     <div class="health"><FiringAlerts names={alerts.map((alert) => alert.name)} /></div>
   {/if}
-  {#if variables.data && dashboard}
-    {#each sections as shown (shown.key)}
-      {@const closed = isClosed(shown)}
-      {#if shown.section.row}
-        <SectionHeading
-          {dashboard}
-          section={shown.section}
-          title={shown.title}
-          isOpen={!closed}
-          toggle={() => (toggled = toggle(shown.key, toggled))}
-          change={isEditing ? change : undefined}
-        />
-      {/if}
-      {#if !closed}
-        <DashboardGrid
-          {dashboard}
-          section={shown.section}
-          sectionKey={shown.key}
-          values={shown.values}
-          range={variables.data.range}
-          dashboards={dashboards.data ?? []}
-          events={events.data?.events ?? []}
-          edit={isEditing ? (panel) => (edited = { panel, isNew: false }) : undefined}
-          move={(panel, place) => change(movePanel(dashboard, shown.section.key, panel, place))}
-          {change}
-        />
-      {/if}
+  {#if range && dashboard}
+    {#if sections.length > 0}
+      <SectionList
+        {dashboard}
+        nodes={sections}
+        {values}
+        {range}
+        {scopes}
+        dashboards={dashboards.data ?? []}
+        events={events.data?.events ?? []}
+        edit={isEditing ? (panel, values) => (edited = { panel, values, isNew: false }) : undefined}
+        {change}
+      />
     {:else}
       <p class="empty">
         This dashboard has no panels yet. {#if !isEditing && !isReadOnly && canEdit}<button
@@ -402,19 +378,27 @@
             Add panels
           </button>{/if}
       </p>
-    {/each}
+    {/if}
   {/if}
 </div>
 {#if dashboard}
   {#if edited}<PanelEditor
       {dashboard}
       panel={edited.panel}
-      {values}
+      values={edited.values}
       done={finishEdit}
       close={() => (edited = undefined)}
     />{/if}
   {#if dialog === 'settings'}<DashboardSettings {dashboard} {change} close={() => (dialog = undefined)} />{/if}
   {#if dialog === 'variables'}<VariableEditor {dashboard} {change} close={() => (dialog = undefined)} />{/if}
+  {#if dialog === 'notes' && content}
+    <Dialog label="Unsupported parts" close={() => (dialog = undefined)} wide>
+      <div class="notes">
+        <h2>Unsupported parts</h2>
+        <ImportNotes {notes} {content} />
+      </div>
+    </Dialog>
+  {/if}
   {#if dialog === 'versions'}<VersionList
       {name}
       folder={saved?.folder}
@@ -457,6 +441,11 @@
   }
   .conflict {
     width: 100%;
+  }
+  .notes {
+    display: grid;
+    gap: 8px;
+    padding: 16px 20px;
   }
   .mark {
     display: flex;

@@ -14,8 +14,9 @@
   import { EMPTY_DASHBOARD } from './edits'
   import FolderChoice from './FolderChoice.svelte'
   import { canEditIn, uidOf, unusedName, writableFolder } from './folders'
+  import ImportNotes from './ImportNotes.svelte'
   import { dashboardAt } from './linkedDashboards'
-  import { dashboardOf, type Dashboard } from './model'
+  import { dashboardOf, relocated, type Dashboard } from './model'
   import { importNotes } from './notes'
   import { PANEL_KINDS } from './panels/kinds'
   import RestoreOffer from './RestoreOffer.svelte'
@@ -39,33 +40,34 @@
   let isImporting = $state(false)
   let fault = $state('')
   let deleted = $state('')
-  let imported = $state.raw<{ name: string; title: string; dashboard: Dashboard }[]>([])
+  let imported = $state.raw<{ name: string; title: string; content: unknown }[]>([])
   /** Whether the user has no dashboard yet. Those of integrations come by themselves. */
   const isBeginning = $derived(canCreate && imported.length === 0 && dashboards.data?.every(isOfIntegration))
-  const notesOf = (dashboard: Dashboard) =>
-    importNotes(dashboard, PANEL_KINDS, [...(dashboards.data ?? []), ...imported])
+  const notesOf = (content: unknown) => importNotes(content, PANEL_KINDS, [...(dashboards.data ?? []), ...imported])
   const nameOf = (title: string) => unusedName(title, 'dashboard', [...(dashboards.data ?? []), ...imported])
 
-  async function writeNew(name: string, dashboard: Dashboard): Promise<void> {
-    const content = { ...dashboard, folder: await writableFolder(dashboard.folder, folderPath) }
-    await writeDocument('board', name, content).catch((error: unknown) => {
+  async function writeNew(name: string, content: object): Promise<void> {
+    const { uid, folder: wanted } = dashboardOf(content)
+    const folder = await writableFolder(wanted, folderPath)
+    await writeDocument('board', name, relocated(content, { folder })).catch((error: unknown) => {
       // A dashboard that the user cannot see may have the same uid.
-      if (!content.uid || asApiError(error).status !== 403) throw error
-      return writeDocument('board', name, { ...content, uid: undefined })
+      if (!uid || asApiError(error).status !== 403) throw error
+      return writeDocument('board', name, relocated(content, { folder, uid: undefined }))
     })
   }
 
   async function store(text: string): Promise<void> {
-    const dashboard = dashboardOf(JSON.parse(text))
+    const content: unknown = JSON.parse(text)
+    const dashboard = dashboardOf(content)
     const title = dashboard.title || 'Untitled'
     // Two dashboards with one uid could not be told apart by links and by programs.
     const taken = dashboards.data?.find((entry) => uidOf(entry) === dashboard.uid)
     const canReplace = taken && !taken.readOnly && canEditIn(taken.folder, folders.data ?? [])
     const replaces = canReplace && confirm(`“${taken.title}” has the same uid. Replace it? Cancel imports a copy.`)
     const name = replaces ? taken.name : nameOf(title)
-    if (replaces) await writeDocument('board', name, { ...dashboard, title, folder: taken.folder })
-    else await writeNew(name, { ...dashboard, title, ...(taken && { uid: undefined }) })
-    imported = [...imported, { name, title, dashboard }]
+    if (replaces) await writeDocument('board', name, relocated(content, { title, folder: taken.folder }))
+    else await writeNew(name, relocated(content, { title, ...(taken && { uid: undefined }) }))
+    imported = [...imported, { name, title, content }]
   }
 
   async function importAll(texts: string[]): Promise<void> {
@@ -81,7 +83,7 @@
     dashboards.again()
     pasted = ''
     const [only] = imported
-    if (imported.length === 1 && only && notesOf(only.dashboard).length === 0 && !fault) go({ dashboard: only.name })
+    if (imported.length === 1 && only && notesOf(only.content).length === 0 && !fault) go({ dashboard: only.name })
   }
 
   async function importFiles(files: FileList | null | undefined): Promise<void> {
@@ -98,17 +100,13 @@
     }
   }
 
-  async function copyDashboard(dashboard: Dashboard): Promise<boolean> {
+  async function copyDashboard(content: object): Promise<boolean> {
+    const dashboard = dashboardOf(content)
     const title = `${dashboard.title ?? 'Dashboard'} (copy)`
     try {
       const name = unusedName(title, 'dashboard', await listDocuments('board'))
-      await writeNew(name, {
-        ...dashboard,
-        title,
-        uid: undefined,
-        metadata: undefined,
-        tags: dashboard.tags?.filter((tag) => tag !== INTEGRATION_TAG),
-      })
+      const tags = dashboard.tags?.filter((tag) => tag !== INTEGRATION_TAG)
+      await writeNew(name, relocated(content, { title, uid: undefined, metadata: undefined, tags }))
       notice.show(`You are editing the copy “${title}”. The original stays unchanged.`)
       go({ dashboard: name, edit: true })
       return true
@@ -171,12 +169,9 @@
       <p class="fault" role="alert">No dashboard that you can see has the uid “{linkedUid}”.</p>
     {/if}
     {#each imported as entry, at (at)}
-      {@const notes = notesOf(entry.dashboard)}
       <div class="note">
         <strong>Imported: <a href={href('dashboards', { dashboard: entry.name })}>{entry.title}</a></strong>
-        {#if notes.length > 0}<ul>
-            {#each notes as note, at (at)}<li>{note}</li>{/each}
-          </ul>{:else}<p>All panels and variables are supported.</p>{/if}
+        <ImportNotes notes={notesOf(entry.content)} content={entry.content} />
       </div>
     {/each}
     {#if isBeginning}{@render cards()}{/if}
@@ -255,10 +250,6 @@
     padding: 8px 12px;
     border-left: 3px solid var(--leaf);
     background: var(--card);
-  }
-  .note ul {
-    list-style: disc;
-    padding-left: 20px;
   }
   .fault {
     padding: 8px 12px;

@@ -14,7 +14,6 @@
   import { download } from '../../state/notice.svelte'
   import { href, route } from '../../state/route.svelte'
   import type { TimeRange } from '../../state/time'
-  import { secondsText } from '../../state/units'
   import { fetchBlindHints } from './blindHints'
   import { isTooEarly, METRICS_EXIST, whyEmpty } from './emptiness'
   import { panelTable } from './exports'
@@ -24,7 +23,9 @@
   import { targetText, type Dashboard, type Panel } from './model'
   import { modernized, SINGLE_VALUES } from './older'
   import { fetchPanel, queryOf, withRefIds } from './panelData'
+  import { describe, exploreUrl, memoryHours, withUnit } from './panelFacts'
   import PanelInspector from './PanelInspector.svelte'
+  import PanelMarks from './PanelMarks.svelte'
   import PanelMenu from './PanelMenu.svelte'
   import { pointsAcross, relativeText } from './panelTimes'
   import { PANEL_KINDS, type PanelProps } from './panels/kinds'
@@ -33,12 +34,15 @@
   import RelatedLinks from './RelatedLinks.svelte'
   import type { ShownColumn } from './settings'
   import { interpolate, type Values } from './variables'
+  import { isolatedSeries, isolateSeries } from './viewState'
   import { skipsSamples, worstOf } from './worstValues'
 
   interface Props {
     dashboard: Dashboard
     panel: Panel
     values: Values
+    /** Names the panel in the URL. The editor's preview has none. */
+    viewKey?: string
     /** The range for which `values` were found. */
     range: TimeRange
     dashboards: DocumentEntry[]
@@ -53,6 +57,7 @@
     dashboard,
     panel: stored,
     values,
+    viewKey,
     range: dashboardRange,
     dashboards,
     events,
@@ -73,6 +78,7 @@
   /** A folded panel keeps its last width, and with it its query. */
   let widthPx = $state(0)
   let tablePx = $state(0)
+  let ownIsolated = $state.raw<string[]>([])
   let isInspected = $state(false)
   let related = $state.raw<{ series: PanelSeries[]; first: number; range: TimeRange }>()
   const isWanted = $derived((isSeen || route.isPrint) && widthPx > 0)
@@ -98,7 +104,19 @@
         })),
     ),
   )
-  const queries = $derived(sent.data?.map((query) => ({ ...query, url: href(query.signal, { q: query.text }) })) ?? [])
+  const queries = $derived(sent.data ?? [])
+  const hours = $derived(memoryHours(dashboardRange.endMs - dashboardRange.startMs))
+  const lasting = ask(() => {
+    const targets = isWanted ? withRefIds(panel.targets ?? []).filter(targetText) : []
+    return Promise.all(targets.map((target) => describe(dashboard, panel, target, values, hours)))
+  })
+  const described = $derived(lasting.data?.map((query) => withUnit(query, panel, frames)) ?? [])
+  /** Other changes of the URL must not draw the chart again. */
+  const isolatedText = $derived(JSON.stringify(viewKey === undefined ? ownIsolated : isolatedSeries(viewKey)))
+  const isolated = $derived(JSON.parse(isolatedText) as string[])
+  const isolate = (series: string[]) =>
+    viewKey === undefined ? (ownIsolated = series) : isolateSeries(viewKey, series)
+  const warnings = $derived([...(answer.data?.notes ?? []), ...(answer.data?.warnings ?? [])])
   const alerted = $derived(queries.find(({ isHidden }) => !isHidden))
   const hasValues = $derived(frames.some((frame) => frame.columns.some((column) => column.values.length > 0)))
   const isEmpty = $derived(
@@ -154,13 +172,15 @@
   }
 
   const worst = $derived(hasValues && !answer.data?.notes.length ? worstOf(panel, range, stepS) : undefined)
+  const isSampled = $derived(hasValues && queries.some((query) => !query.isHidden && skipsSamples(panel, query, stepS)))
 
   $effect(() => {
     // A present value whose samples have stopped is news, and must stay in view.
     const hasStopped = panel.trefoilValue === 'current' && reason.data?.startsWith(METRICS_EXIST)
     const absence = isEmpty && reason.data && !isEarly && !hasStopped && !hint && !answer.error ? noValue : ''
     const height = tablePx > 0 && !isEmpty ? Math.ceil((tablePx + AROUND_TABLE_PX) / GRID_ROW_PX) : undefined
-    untrack(() => report?.({ absence, height }))
+    const hasData = answer.data && !answer.error ? hasValues || lines.length > 0 : undefined
+    untrack(() => report?.({ absence, height, hasData }))
   })
   // A double click zooms out, and begins with a click.
   $effect(() => {
@@ -235,35 +255,16 @@
 >
   {#if title || queries.length > 0 || actions.length > 0 || closeFull}
     <header class:floating={!title && !closeFull}>
-      {#if title && queries[0]}<a
+      {#if title && described[0]}<a
           class="cut"
-          href={queries[0].url}
+          href={exploreUrl(described[0])}
           title={description ? `${title}\n${description}` : title}
         >
           {title}
         </a>
       {:else if title}<h3 class="cut" title={description}>{title}</h3>{/if}
       {#if times}<span class="dim times cut">{times}</span>{/if}
-      {#if worst}
-        <span
-          class="dim worst cut"
-          title="Each point is the {worst.kind} of values {secondsText(
-            worst.resolutionS,
-          )} apart. The last point is the value at the end of the range."
-        >
-          {worst.kind} per {secondsText(stepS)}
-        </span>
-      {:else if hasValues && queries.some((query) => !query.isHidden && skipsSamples(panel, query, stepS))}
-        <span
-          class="dim worst cut"
-          title="An outage or a peak between two points may not show. Zoom in, or edit a time series and choose Display → Each step shows."
-        >
-          sampled every {secondsText(stepS)}
-        </span>
-      {/if}
-      {#if answer.error}<span class="level-error" title={answer.error.message}>!</span>{/if}
-      {#if answer.data?.notes.length}<span class="level-warn" title={answer.data.notes.join('\n')}>!</span>{/if}
-      {#if hint}<span class="level-warn" title={hint}>!</span>{/if}
+      <PanelMarks {stepS} {worst} {isSampled} error={answer.error?.message} {warnings} {hint} />
       <span class="gap"></span>
       {#if closeFull && asks}
         <button class="button small close" aria-pressed={isInspected} onclick={() => (isInspected = !isInspected)}>
@@ -271,7 +272,7 @@
         </button>
       {/if}
       <span class="more">
-        <PanelMenu title={title || panel.type} {links} {queries} {alerted} actions={allActions} />
+        <PanelMenu title={title || panel.type} {links} queries={described} actions={allActions} />
       </span>
       {#if closeFull}
         <button class="button quiet icon close" aria-label="Close" title="Close  Esc" onclick={closeFull}>
@@ -281,7 +282,11 @@
     </header>
   {/if}
   <div class="body" class:waiting={answer.isAwaited && frames.length > 0}>
-    {#if isInspected}<PanelInspector {queries} {stepS} table={panelTable(panel, frames, lines)} />
+    {#if isInspected}<PanelInspector
+        queries={queries.map(({ signal, text }) => ({ text, url: href(signal, { q: text }) }))}
+        {stepS}
+        table={panelTable(panel, frames, lines)}
+      />
     {:else if !kind}
       <div class="unknown">
         <p>
@@ -289,14 +294,14 @@
             ? 'The panel has these queries:'
             : ''}
         </p>
-        {#each queries as query, at (at)}<a class="mono" href={query.url}>{query.text}</a>{/each}
+        {#each described as query, at (at)}<a class="mono" href={exploreUrl(query)}>{query.text}</a>{/each}
       </div>
     {:else if answer.error && frames.length === 0}
       <p class="fault">{answer.error.message}</p>
     {:else if isEmpty}
       <p class="none dim" title={hint || reason.data}>
         <span>{isEarly ? 'Waiting for samples' : noValue}</span><small class:level-warn={hint}>
-          {hint || answer.data?.notes.join(' ') || reason.data}
+          {hint || warnings.join(' ') || reason.data}
         </small>
       </p>
     {:else if answer.data || !asks}
@@ -312,6 +317,8 @@
           {events}
           marks={marks.data ?? []}
           {linksOf}
+          {isolated}
+          {isolate}
           pick={showRelated}
           measured={(px) => (tablePx = px)}
           isFull={closeFull !== undefined}
@@ -331,6 +338,9 @@
     >
       {hint}
     </p>{/if}
+  {#if closeFull}
+    {#each warnings as note, at (at)}<p class="hint dim" role="note">{note}</p>{/each}
+  {/if}
   {#if related}<RelatedLinks {...related} close={() => (related = undefined)} />{/if}
 </section>
 
@@ -379,10 +389,6 @@
     color: var(--ink);
     font-size: 12px;
     font-weight: 600;
-  }
-  .worst {
-    flex: 1000 1 0;
-    font-size: 11px;
   }
   .times {
     flex: none;

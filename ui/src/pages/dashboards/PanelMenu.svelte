@@ -5,28 +5,35 @@
   import Menu from '../../components/Menu.svelte'
   import { LANGUAGES } from '../../language/resource'
   import type { ShownLink } from './links'
-  import type { PanelQuery } from './panelData'
+  import { exploreUrl, type DescribedQuery } from './panelFacts'
 
   interface Props {
     title: string
     links: ShownLink[]
-    queries: { text: string; url: string }[]
-    /** The query from which a rule begins. */
-    alerted: PanelQuery | undefined
+    queries: DescribedQuery[]
     actions: { title: string; run: () => unknown }[]
   }
-  let { title, links, queries, alerted, actions }: Props = $props()
+  let { title, links, queries, actions }: Props = $props()
 </script>
 
 <Menu label="More: {title}" quiet small floating>
   {#snippet button()}<Icon name="more" size={14} />{/snippet}
   {#snippet children(close)}
-    <div>
+    <div class="entries">
       {#each links as link (link)}
-        <a href={link.url} target={link.isOutside ? '_blank' : undefined} rel="noopener">{link.title}</a>
+        <a class="link" href={link.url} target={link.isOutside ? '_blank' : undefined} rel="noopener">{link.title}</a>
       {/each}
-      {#each queries as query, at (at)}<a class="mono cut" href={query.url}>{query.text}</a>{/each}
-      {#if alerted}<AlertWhen query={alerted.text} language={LANGUAGES[alerted.signal]} isSmall={false} />{/if}
+      {#each queries as query, at (at)}
+        <div class="query" role="group" aria-label="Query {query.refId}">
+          <span class="mono dim cut" title={query.text}>{query.text}</span>
+          <a class="button quiet small" href={exploreUrl(query)}>Explore</a>
+          {#if !query.isHidden}<AlertWhen
+              query={query.text}
+              language={LANGUAGES[query.signal]}
+              facts={query.facts}
+            />{/if}
+        </div>
+      {/each}
       {#each actions as action, at (at)}
         <button
           class="button quiet"
@@ -43,11 +50,21 @@
 </Menu>
 
 <style>
-  div {
+  .entries {
     display: grid;
+    grid-template-columns: minmax(0, 1fr);
     width: min(420px, 80vw);
   }
-  a {
+  .link {
     padding: 2px 6px;
+  }
+  .query {
+    display: flex;
+    align-items: center;
+    padding: 2px 0 2px 10px;
+    white-space: nowrap;
+  }
+  .query span {
+    flex: 1;
   }
 </style>

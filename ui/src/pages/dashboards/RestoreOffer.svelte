@@ -5,7 +5,7 @@
   import { query as ask } from '../../api/query.svelte'
   import { session } from '../../api/session.svelte'
   import { uidOf } from './folders'
-  import { dashboardOf } from './model'
+  import { dashboardOf, relocated } from './model'
 
   let { name, restored }: { name: string; restored: () => void } = $props()
 
@@ -21,7 +21,7 @@
     // The folder decides who sees the dashboard.
     if (isHomeless && !confirm('Its folder no longer exists. Restore the dashboard outside of folders?')) return
     // Version 0 fails if somebody has taken the name since.
-    await writeDocument('board', name, isHomeless ? { ...dashboard, folder: undefined } : content, '"0"')
+    await writeDocument('board', name, isHomeless ? relocated(content, { folder: undefined }) : content, '"0"')
     restored()
   }
 </script>

@@ -32,6 +32,8 @@
     custom: 'a, b, name : value',
     interval: '1m, 5m, 1h',
   }
+  /** Stands for all values of a label, whose list can be too long for a query. */
+  const ANY_VALUE = '.+'
   const SORTS = ['unsorted', 'by name', 'by name, descending', 'by number', 'by number, descending']
 
   const all = $derived(variablesOf(dashboard))
@@ -42,6 +44,14 @@
 
   const update = (changes: Partial<Variable>) =>
     store(all.map((one, at) => (at === opened ? { ...one, ...changes } : one)))
+
+  /** Once the query or the regex narrows a variable, *All* must mean only the values that are left. */
+  const narrow = (changes: Partial<Variable>) =>
+    update({ ...changes, ...(variable?.allValue === ANY_VALUE && { allValue: '' }) })
+
+  /** The stored value of a text box would win over its new default. */
+  const setQuery = (query: string) =>
+    narrow({ query, definition: query, ...(variable?.type === 'textbox' && { current: {} }) })
 
   function rename(from: string, to: string): void {
     if (!/^\w+$/.test(to)) return
@@ -69,15 +79,8 @@
 
   function addLabel({ value, type }: { value: string; type: string }): void {
     const query = `label_values(${value})`
-    // Without a pattern for All, an alert from a panel would watch only the values of today.
-    add(value.replace(/\W/g, '_'), {
-      query,
-      datasource: { type },
-      multi: true,
-      includeAll: true,
-      allValue: '.+',
-      sort: 1,
-    })
+    const choices = { multi: true, includeAll: true, allValue: ANY_VALUE }
+    add(value.replace(/\W/g, '_'), { query, datasource: { type }, ...choices, sort: 1 })
   }
 
   function move(distance: -1 | 1): void {
@@ -166,7 +169,7 @@
               class="input mono"
               value={queryText(variable)}
               placeholder={HINTS[variable.type] ?? ''}
-              onchange={(event) => update({ query: event.currentTarget.value, definition: event.currentTarget.value })}
+              onchange={(event) => setQuery(event.currentTarget.value)}
             />
           </label>
         {/if}
@@ -176,7 +179,7 @@
               Regex <input
                 class="input mono"
                 value={variable.regex ?? ''}
-                onchange={(event) => update({ regex: event.currentTarget.value })}
+                onchange={(event) => narrow({ regex: event.currentTarget.value })}
               />
             </label>
             <label>
@@ -205,6 +208,16 @@
               onchange={(event) => update({ includeAll: event.currentTarget.checked })}
             /> Include “All” option
           </label>
+          {#if variable.includeAll}
+            <label>
+              Custom value for “All” <input
+                class="input mono"
+                value={variable.allValue ?? ''}
+                placeholder="none: the variable’s own values"
+                onchange={(event) => update({ allValue: event.currentTarget.value })}
+              />
+            </label>
+          {/if}
         {/if}
         <label class="check">
           <input

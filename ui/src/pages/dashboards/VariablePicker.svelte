@@ -4,6 +4,7 @@
   import Menu from '../../components/Menu.svelte'
   import FilterPicker from './FilterPicker.svelte'
   import type { Variable } from './model'
+  import { unofferedValues } from './variableChoice'
   import { ALL, type SignalKind, type VariableState } from './variables'
 
   interface Props {
@@ -21,9 +22,10 @@
   const title = $derived(variable.label || variable.name)
   const chosen = $derived(current?.chosen ?? [])
   const text = (value: string) => (value === ALL ? 'all' : (current?.texts?.get(value) ?? value))
+  const unoffered = $derived(current ? unofferedValues(current) : [])
   const options = $derived(
-    [...(variable.includeAll ? [ALL] : []), ...(current?.options ?? [])].filter((one) =>
-      text(one).toLowerCase().includes(wanted.toLowerCase()),
+    [...(variable.includeAll ? [ALL] : []), ...(variable.multi ? unoffered : []), ...(current?.options ?? [])].filter(
+      (one) => text(one).toLowerCase().includes(wanted.toLowerCase()),
     ),
   )
 
@@ -70,6 +72,11 @@
         </ul>
       {/snippet}
     </Menu>
+    {#if unoffered.length > 0}
+      <span class="level-warn cut value" role="note" title="The query of {title} does not give {unoffered.join(', ')}.">
+        ⚠ not among its values
+      </span>
+    {/if}
   {/if}
 </div>
 

@@ -8,7 +8,7 @@
   import { route } from '../../state/route.svelte'
   import { agoText, dateTimeText } from '../../state/time'
   import { changesBetween } from './changes'
-  import { dashboardOf } from './model'
+  import { dashboardOf, relocated } from './model'
 
   interface Props {
     name: string
@@ -38,7 +38,7 @@
       const content = await readVersion(name, version)
       const old = dashboardOf(content)
       // The folder decides who sees the dashboard, so it is not restored.
-      await writeDocument('board', name, old.folder === folder ? content : { ...old, folder })
+      await writeDocument('board', name, old.folder === folder ? content : relocated(content, { folder }))
       notice.show(`Version ${version} was restored.`)
       restored()
     } catch (error) {

@@ -27,6 +27,6 @@ export const withBuiltIns = (values: Values, { title, uid }: Dashboard, range: T
     entryOf('__to', (format) => timeText(range.endMs, format, zone)),
     entryOf('__dashboard', (format, field) => {
       const text = (field === 'uid' ? uid : title) ?? ''
-      return format === 'percentencode' ? encodeURIComponent(text) : text
+      return format === 'percentencode' || format === 'address' ? encodeURIComponent(text) : text
     }),
   ])

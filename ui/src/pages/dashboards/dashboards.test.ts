@@ -37,6 +37,11 @@ test('variables in queries', () => {
   expect(filtered(['up{host="h1"} 1', 'up{host="h2"} 1'], '/.*host="([^"]*)".*/')).toEqual(['h1', 'h2'])
 })
 
+test('All of a variable without values selects nothing', () => {
+  const variable = { name: 'host', type: 'query', includeAll: true }
+  expect(interpolate('$host', new Map([['host', { variable, options: [], chosen: [ALL], error: '' }]]))).toBe('()')
+})
+
 test('the kind of a data source is enough', () => {
   const dashboard = {
     __inputs: [{ name: 'DS_X', pluginId: 'loki' }],

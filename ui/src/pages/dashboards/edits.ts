@@ -2,6 +2,7 @@
 
 import { below, joined, moved, type GridPlace } from './layout'
 import { panelsOf, sectionsOf, type Dashboard, type Panel, type Section } from './model'
+import { depthOf } from './sectionTree'
 import { renameReferences } from './variables'
 
 const nextId = (dashboard: Dashboard): number => Math.max(0, ...panelsOf(dashboard).map((panel) => panel.id ?? 0)) + 1
@@ -35,7 +36,11 @@ export function replacePanel(dashboard: Dashboard, panel: Panel, others: Panel[]
 export const movePanel = (dashboard: Dashboard, key: string, panel: Panel, place: GridPlace): Dashboard =>
   changeSection(dashboard, key, (section) => {
     const top = Math.min(...section.panels.map((one) => one.gridPos?.y ?? 0))
-    const panels = section.panels.map((one) => ({ ...one, gridPos: { ...placeOf(one), y: placeOf(one).y - top } }))
+    // An automatic grid would undo the move.
+    const panels = section.panels.map(({ trefoilFlow: _flow, ...one }) => ({
+      ...one,
+      gridPos: { ...placeOf(one), y: placeOf(one).y - top },
+    }))
     const own = panels[section.panels.indexOf(panel)]
     return own ? { ...section, panels: moved(panels, own, { ...place, y: place.y - top }) } : section
   })
@@ -96,15 +101,36 @@ export const renameRow = (dashboard: Dashboard, key: string, title: string): Das
     section.row ? { ...section, title, row: { ...section.row, title } } : section,
   )
 
-/** Removes a heading. Its panels stay with the section above it, or go with it. */
+/** The section at a position with the rows and tabs within it. */
+function blockAt(sections: Section[], at: number): Section[] {
+  const [first, ...rest] = at < 0 ? [] : sections.slice(at)
+  if (!first) return []
+  const end = rest.findIndex((section) => depthOf(section) <= depthOf(first))
+  return [first, ...(end < 0 ? rest : rest.slice(0, end))]
+}
+
+const raised = (section: Section): Section =>
+  section.row?.trefoilSection
+    ? {
+        ...section,
+        row: { ...section.row, trefoilSection: { ...section.row.trefoilSection, depth: depthOf(section) - 1 } },
+      }
+    : section
+
+/** Removes a heading. Its panels and rows stay with the section above it, or go with it. */
 export function removeRow(dashboard: Dashboard, key: string, keepsPanels: boolean): Dashboard {
   const sections: Section[] = []
-  for (const section of sectionsOf(dashboard)) {
+  const all = sectionsOf(dashboard)
+  const block = blockAt(
+    all,
+    all.findIndex((section) => section.key === key),
+  )
+  for (const section of all) {
+    if (!keepsPanels && block.includes(section)) continue
     if (section.key !== key) {
-      sections.push(section)
+      sections.push(block.includes(section) ? raised(section) : section)
       continue
     }
-    if (!keepsPanels) continue
     const above = sections.at(-1)
     if (!above) {
       sections.push({ key: 'top', title: '', collapsed: false, repeat: undefined, panels: section.panels })
@@ -124,10 +150,17 @@ export function removeRow(dashboard: Dashboard, key: string, keepsPanels: boolea
 export function moveRow(dashboard: Dashboard, key: string, distance: -1 | 1): Dashboard {
   const sections = sectionsOf(dashboard)
   const at = sections.findIndex((section) => section.key === key)
-  const [section, other] = [sections[at], sections[at + distance]]
-  if (!section || !other?.row) return dashboard
-  sections[at] = other
-  sections[at + distance] = section
+  const own = blockAt(sections, at)
+  const [section] = own
+  if (!section) return dashboard
+  const otherAt =
+    distance > 0
+      ? at + own.length
+      : sections.findLastIndex((one, index) => index < at && depthOf(one) <= depthOf(section))
+  const other = blockAt(sections, otherAt)
+  if (!other[0]?.row || depthOf(other[0]) !== depthOf(section)) return dashboard
+  const swapped = distance > 0 ? [...other, ...own] : [...own, ...other]
+  sections.splice(Math.min(at, otherAt), swapped.length, ...swapped)
   return withSections(dashboard, sections)
 }
 
@@ -146,7 +179,7 @@ export function renameVariable(dashboard: Dashboard, from: string, to: string): 
   const renamed = JSON.parse(JSON.stringify(dashboard), (key, value: unknown) => {
     // In `renamePattern`, `$1` is a group of a regular expression.
     if (typeof value !== 'string' || key === 'renamePattern') return value
-    return key === 'repeat' && value === from ? to : renameReferences(value, from, to)
+    return (key === 'repeat' || key === 'variable') && value === from ? to : renameReferences(value, from, to)
   }) as Dashboard
   for (const variable of renamed.templating?.list ?? []) if (variable.name === from) variable.name = to
   return renamed

@@ -25,11 +25,13 @@ export async function makeFolder(title: string, others: DocumentEntry[], parent?
 
 const DEPTH_MAX = 10
 
-/** The titles of a folder and its ancestors, the outermost first. */
+/** The titles of a folder and its ancestors, the outermost first. A provisioned dashboard has the path of its directory as `uid`. */
 export function folderTitles(uid: string | undefined, folders: DocumentEntry[], depth = 0): string[] {
   if (!uid) return []
   const folder = folders.find((one) => uidOf(one) === uid)
-  return folder && depth <= DEPTH_MAX ? [...folderTitles(folder.folder, folders, depth + 1), folder.title] : [uid]
+  return folder && depth <= DEPTH_MAX
+    ? [...folderTitles(folder.folder, folders, depth + 1), folder.title]
+    : uid.split('/')
 }
 
 /** Whether the user may change the dashboards in the folder `uid`. */
@@ -46,8 +48,8 @@ export async function writableFolder(
   path = session.folders('boards')[0],
 ): Promise<string | undefined> {
   const folders = await foldersForPermissions()
-  if (!path || canEditIn(wanted, folders)) return wanted
   const uids = folders.map(uidOf)
+  if (!path || (canEditIn(wanted, folders) && (!wanted || uids.includes(wanted)))) return wanted
   const end = path.lastIndexOf('/')
   const uidAt = (titles: string) => uids.find((uid) => `${folderTitles(uid, folders).join('/')}/` === titles)
   return uidAt(`${path}/`) ?? makeFolder(path.slice(end + 1), folders, uidAt(path.slice(0, end + 1)))

@@ -76,10 +76,10 @@ const BUILT_IN = /^__(from|to|dashboard|auto|interval(_ms)?|rate_interval|range(
 const FORMAT =
   /\$\{\w+:(?!(?:csv|pipe|raw|json|glob|doublequote|singlequote|percentencode|regex|text|value|queryparam|date)\b)(\w+)/g
 
-const isSet = (value: unknown): boolean =>
+export const isSet = (value: unknown): boolean =>
   typeof value === 'object' && value !== null ? Object.keys(value).length > 0 : Boolean(value)
 
-function unknownNames(options: object, known: string): string[] {
+export function unknownNames(options: object, known: string): string[] {
   const names = known.split(/\s+/)
   // Old versions of Grafana exported keys such as `$$hashKey`.
   return Object.entries(options).flatMap(([name, value]) =>

@@ -50,7 +50,8 @@ export function placed(panels: Panel[], values: Values, sectionKey: string): Pla
     })
     shift += (Math.ceil(copies.length / perRow) - 1) * place.h
   })
-  return withoutGaps(result)
+  // The order of an automatic grid decides its places.
+  return panels.every(({ trefoilFlow }) => trefoilFlow) ? result : withoutGaps(result)
 }
 
 /** What a panel has found out about the room that it needs. */
@@ -59,11 +60,26 @@ export interface PanelNeeds {
   absence: string
   /** Grid rows in which all of a table fits. */
   height: number | undefined
+  /** Undefined until the panel has an answer. */
+  hasData: boolean | undefined
 }
 
 /** Gives tables the height of their content, and moves the panels below them. */
 export const withHeights = (panels: PlacedPanel[], heightOf: (panel: PlacedPanel) => number): PlacedPanel[] =>
   withoutGaps(panels.map((one) => ({ ...one, place: { ...one.place, h: heightOf(one) } })))
+
+/** Places the panels of an automatic grid one after the other, in as many columns as fit. Other grids stay as they are. */
+export function flowed(panels: PlacedPanel[], widthPx: number): PlacedPanel[] {
+  const flow = panels[0]?.panel.trefoilFlow
+  if (!flow || panels.some(({ panel }) => !panel.trefoilFlow)) return panels
+  const fitting = widthPx > 0 ? Math.floor(widthPx / flow.widthPxMin) : Infinity
+  const columns = Math.max(1, Math.min(flow.columnsMax, fitting, panels.length))
+  const edge = (column: number) => Math.round((column * COLUMNS) / columns)
+  return panels.map((one, at) => {
+    const [x, { h }] = [edge(at % columns), one.place]
+    return { ...one, place: { x, y: Math.floor(at / columns) * h, w: edge((at % columns) + 1) - x, h } }
+  })
+}
 
 /** Lets the panels of each row share its whole width. */
 export function widened(panels: PlacedPanel[]): PlacedPanel[] {

@@ -6,7 +6,7 @@ import type { Cell } from './frames'
 import { dashboardAt } from './linkedDashboards'
 import type { DashboardLink, Link } from './model'
 import type { ShownColumn, ShownFrame } from './settings'
-import { AUTO, chosenValues, interpolate, type Values, type VariableState } from './variables'
+import { interpolate, paramsOf, referencesIn, type Values } from './variables'
 
 export interface ShownLink {
   title: string
@@ -27,15 +27,23 @@ export interface LinkScope {
 
 const timeParams = () => `from=${encodeURIComponent(route.from)}&to=${encodeURIComponent(route.to)}`
 
-/** Values for another dashboard, which calculates an automatic interval itself. */
-const passedValues = (state: VariableState): string[] => chosenValues({ ...state, autoValue: AUTO })
+/** The variables that a link passes on. A constant belongs to its dashboard. */
+const passedVariables = (values: Values) =>
+  [...values].filter(
+    ([, { variable, chosen }]) => chosen.length > 0 && variable.type !== 'constant' && !variable.skipUrlSync,
+  )
 
 const variableParams = (values: Values): string =>
-  [...values]
-    .flatMap(([name, state]) =>
-      passedValues(state).map((value) => `var-${encodeURIComponent(name)}=${encodeURIComponent(value)}`),
-    )
+  passedVariables(values)
+    .map(([name, state]) => paramsOf(name, state))
     .join('&')
+
+/** Lets `var-host=$host` pass on the choice itself, which may be *All* or several values. */
+const withChoices = (address: string, values: Values): string =>
+  address.replace(/\bvar-(\w+)=(\$\w+|\$\{\w+\})(?=&|#|$)/g, (whole, name: string, reference: string) => {
+    const state = values.get(referencesIn(reference)[0] ?? '')
+    return state && !state.builtIn ? paramsOf(name, state) : whole
+  })
 
 /** The part of a value that a name such as `__field.labels.pod` means; undefined for other names. */
 function partOf(name: string, { frame, column, row = 0, text }: LinkScope): Cell | undefined {
@@ -75,7 +83,9 @@ function filled(text: string, scope: LinkScope, isAddress: boolean): string {
       return part === undefined ? whole : encoded(part)
     },
   )
-  return interpolate(own, scope.values, isAddress ? 'percentencode' : 'text')
+  return isAddress
+    ? interpolate(withChoices(own, scope.values), scope.values, 'address')
+    : interpolate(own, scope.values, 'text')
 }
 
 /** Address of the dashboard that a link of Grafana names; undefined if it is not here. */
@@ -113,7 +123,7 @@ export function sisterDashboards(link: DashboardLink, dashboards: DocumentEntry[
     .filter((dashboard) => tags.every((tag) => dashboard.tags?.includes(tag)))
     .map((dashboard) => {
       const chosen = link.includeVars
-        ? [...values].map(([name, state]): [string, string[]] => [`var-${name}`, passedValues(state)])
+        ? passedVariables(values).map(([name, state]): [string, string[]] => [`var-${name}`, state.chosen])
         : []
       return {
         title: dashboard.title,

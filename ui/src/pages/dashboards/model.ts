@@ -118,6 +118,38 @@ export interface Transformation {
   options?: Record<string, unknown>
 }
 
+/** A condition on a variable, on whether a panel has data, or on the greatest length of the time range. */
+export interface Condition {
+  type: 'variable' | 'data' | 'range'
+  variable?: string
+  /** `equals`, `notEquals`, `matches` or `notMatches` */
+  operator?: string
+  value: unknown
+}
+
+export interface ConditionGroup {
+  /** Whether the part is hidden, not shown, while the conditions are met. */
+  hides: boolean
+  needsAll: boolean
+  items: Condition[]
+}
+
+/** What a row or a tab of schema v2 has beyond a classic row. */
+export interface SectionSettings {
+  /** Number of the rows and tabs around it. */
+  depth: number
+  isTab?: boolean
+  hidesHeading?: boolean
+  variables?: Variable[]
+  condition?: ConditionGroup
+}
+
+/** The columns of an automatic grid, which its panels fill one after the other. */
+export interface Flow {
+  columnsMax: number
+  widthPxMin: number
+}
+
 export interface Panel {
   id?: number
   type: string
@@ -145,6 +177,10 @@ export interface Panel {
   hideTimeOverride?: boolean
   /** What built-in panels show: the extreme value of each step, or the present one with the shortest window. */
   trefoilValue?: 'min' | 'max' | 'current' | null | undefined
+  /** Parts of schema v2 that the classic schema lacks. */
+  trefoilSection?: SectionSettings
+  trefoilCondition?: ConditionGroup
+  trefoilFlow?: Flow | undefined
   libraryPanel?: { uid?: string; name?: string }
   /** Settings of the older panels `graph`, `singlestat` and `text`. */
   format?: string
@@ -181,6 +217,8 @@ export interface Variable {
   allValue?: string | null
   current?: VariableOption
   options?: VariableOption[]
+  /** Whether links leave the variable out. */
+  skipUrlSync?: boolean
   hide?: number
   sort?: number
   datasource?: Datasource | string | null
@@ -291,11 +329,18 @@ function withLibraryPanels(dashboard: Dashboard): Dashboard {
   return Array.isArray(dashboard.panels) ? { ...dashboard, panels: dashboard.panels.map(resolved) } : dashboard
 }
 
-/** The document in an export, which may be wrapped. */
-export function dashboardOf(content: unknown): Dashboard {
+const FOLDER_ANNOTATION = 'grafana.app/folder'
+
+/** The dashboard in an export, which may be wrapped. */
+export function unwrapped(content: unknown): Record<string, unknown> {
   if (content === null || typeof content !== 'object') throw new Error('A dashboard must be a JSON object.')
   const outer = content as Record<string, unknown>
-  const inner = (outer.dashboard ?? outer.spec ?? outer) as Record<string, unknown>
+  return (outer.dashboard ?? outer.spec ?? outer) as Record<string, unknown>
+}
+
+/** The dashboard of an export in the classic form. */
+export function dashboardOf(content: unknown): Dashboard {
+  const [inner, outer] = [unwrapped(content), content as Record<string, unknown>]
   const isNew = isSchemaV2(inner)
   if (!isNew && !Array.isArray(inner.panels) && !Array.isArray(inner.rows))
     throw new Error('This JSON is not a Grafana dashboard: it has no panels.')
@@ -306,10 +351,28 @@ export function dashboardOf(content: unknown): Dashboard {
     annotations?: Record<string, string>
     labels?: object
   }
-  const folder = annotations?.['grafana.app/folder']
+  const folder = annotations?.[FOLDER_ANNOTATION] ?? (outer.folder as string | undefined)
   return outer.spec
     ? { ...dashboard, ...(name && { uid: name }), ...(folder && { folder }), ...(labels && { metadata: { labels } }) }
     : dashboard
+}
+
+/** Whether saving the result of `dashboardOf` would change the schema of the document. */
+export const isConverted = (content: unknown): boolean => isSchemaV2(unwrapped(content))
+
+/** The document to store for an export with another title, uid or folder. One of schema v2 stays as it is otherwise. */
+export function relocated(
+  content: unknown,
+  changes: Pick<Dashboard, 'title' | 'uid' | 'folder' | 'tags' | 'metadata'>,
+): object {
+  const changed = { ...dashboardOf(content), ...changes }
+  if (!isConverted(content)) return changed
+  const { title, uid, folder } = changed
+  const outer = content as { spec?: object; metadata?: { annotations?: object } }
+  if (!outer.spec) return { ...unwrapped(content), title, uid, folder }
+  const annotations = { ...outer.metadata?.annotations, [FOLDER_ANNOTATION]: folder }
+  const metadata = { ...outer.metadata, name: uid, labels: changed.metadata?.labels, annotations }
+  return { ...outer, folder: undefined, metadata, spec: { ...outer.spec, title } }
 }
 
 /** Returns the threshold steps if they are a list. grafanalib writes an empty string where there are none. */
@@ -377,6 +440,12 @@ export function variablesOf(dashboard: Dashboard): Variable[] {
   const all = dashboard.templating?.list ?? []
   return all.filter((variable, at) => all.findIndex((other) => other.name === variable.name) === at)
 }
+
+/** The variables of the dashboard and of all its rows and tabs. */
+export const allVariablesOf = (dashboard: Dashboard): Variable[] => [
+  ...variablesOf(dashboard),
+  ...panelsOf(dashboard).flatMap((row) => row.trefoilSection?.variables ?? []),
+]
 
 export const annotationQuery = (annotation: Annotation): string =>
   annotation.expr ?? annotation.target?.expr ?? annotation.query ?? annotation.target?.query ?? ''

@@ -3,17 +3,19 @@
 import { ignoredInPanel, ignoredInVariable } from './ignoredOptions'
 import { missingDashboards, type StoredDashboard } from './linkedDashboards'
 import {
+  allVariablesOf,
   annotationQuery,
   annotationsOf,
+  dashboardOf,
   LIBRARY_PANEL,
   panelsOf,
-  variablesOf,
   type Dashboard,
   type Datasource,
   type Panel,
 } from './model'
 import { modernized } from './older'
 import { isTransformation } from './transform'
+import { unreadNotes } from './unreadKeys'
 import { signalOf, sourceTypeOf, isOwnSource } from './variables'
 
 const VARIABLES = new Set(['query', 'datasource', 'custom', 'interval', 'constant', 'textbox', 'adhoc'])
@@ -46,7 +48,7 @@ function foreignType(dashboard: Dashboard, source: Datasource | string | null | 
 }
 
 function variableNotes(dashboard: Dashboard): string[] {
-  const variables = variablesOf(dashboard)
+  const variables = allVariablesOf(dashboard)
   const strange = variables
     .filter(({ type }) => !VARIABLES.has(type))
     .map(({ name, type }) => `The variable ${name} has the unsupported type ${type} and keeps its stored value.`)
@@ -64,10 +66,11 @@ function variableNotes(dashboard: Dashboard): string[] {
 
 /** `drawn` has the kinds of panels that are drawn, `dashboards` all that are here. */
 export function importNotes(
-  dashboard: Dashboard,
+  content: unknown,
   drawn: ReadonlyMap<string, unknown>,
   dashboards: StoredDashboard[],
 ): string[] {
+  const dashboard = dashboardOf(content)
   const [kinds, sources, transformations, others] = [new Missing(), new Missing(), new Missing(), new Missing()]
   const foreign = (source: Datasource | string | null | undefined) => foreignType(dashboard, source)
   for (const stored of panelsOf(dashboard)) {
@@ -112,6 +115,7 @@ export function importNotes(
     ...variableNotes(dashboard),
     ...marks,
     ...written,
+    ...unreadNotes(content),
     ...(missing.length > 0 ? [`Links to ${listed(missing)} appear as soon as these dashboards are imported.`] : []),
   ]
   return [...new Set(all)]

@@ -1,5 +1,6 @@
 // Runs the queries of a panel and brings the answers into tables.
 
+import { warningsOf } from '../../api/answerNotes'
 import { ApiError } from '../../api/client'
 import { parseQuery } from '../../api/syntax'
 import { withLogFilters } from '../../language/logql'
@@ -34,6 +35,8 @@ export interface PanelData {
   range: TimeRange
   /** Parts that are left out, in words. */
   notes: string[]
+  /** Warnings of the server about the result. */
+  warnings: string[]
   /** Queries without data at the end of the range. */
   silent: SilentQuery[]
 }
@@ -153,5 +156,6 @@ export async function fetchPanel(
     range,
     silent: answers.flatMap((answer) => answer.silent),
     notes: [...notes],
+    warnings: warningsOf(signal),
   }
 }

@@ -1,5 +1,11 @@
 import { expect, test } from 'vitest'
-import { dashboardOf, sectionsOf, variablesOf } from './model'
+import { isShownBy } from './conditions'
+import { moveRow, removeRow } from './edits'
+import { flowed, placed } from './layout'
+import { dashboardOf, relocated, sectionsOf, variablesOf, type Condition, type Dashboard } from './model'
+import { sectionTree, type SectionNode } from './sectionTree'
+import { unreadKeys, unreadNotes } from './unreadKeys'
+import { ALL } from './variables'
 
 const query = (group: string, expr: string) => ({
   kind: 'PanelQuery',
@@ -126,4 +132,76 @@ test('a dashboard of schema v2 has the panels, positions and variables of a clas
     expr: '{a="b"}',
     datasource: { type: 'loki' },
   })
+})
+
+const grid = (...names: string[]) => ({ kind: 'GridLayout', spec: { items: names.map((name) => item(name, 0, 0)) } })
+const rows = (...specs: object[]) => ({
+  kind: 'RowsLayout',
+  spec: { rows: specs.map((spec) => ({ kind: 'RowsLayoutRow', spec })) },
+})
+const NESTED = {
+  title: 'Nested',
+  cursorSync: 'Crosshair',
+  timeSettings: { from: 'now-1h', nowDelay: '1m', fiscalYearStartMonth: 0 },
+  elements: { one: panel(1, 'One', 'stat'), lost: panel(2, 'Lost', 'stat') },
+  layout: rows(
+    { title: 'A', future: true, layout: rows({ title: 'A1', layout: grid('one') }, { title: 'A2', layout: grid() }) },
+    { title: 'B', layout: { kind: 'CanvasLayout', spec: {} } },
+  ),
+}
+
+test('every key that is not read is named', () => {
+  expect(unreadNotes(NESTED)).toEqual([
+    'These keys are not read: CanvasLayout, RowsLayoutRow.future, timeSettings.nowDelay.',
+    'The layout has no place for these elements: lost.',
+  ])
+  expect(unreadKeys(NESTED)).toEqual(['cursorSync', 'options.a'])
+})
+
+test('a document of schema v2 is stored as it is, with or without its envelope', () => {
+  const changes = { title: 'Other', uid: 'u', folder: 'f' }
+  expect(relocated(NESTED, changes)).toEqual({ ...NESTED, ...changes })
+  const wrapped = relocated({ kind: 'Dashboard', metadata: { name: 'old' }, spec: NESTED }, changes)
+  expect(wrapped).toMatchObject({ kind: 'Dashboard', spec: { ...NESTED, title: 'Other' } })
+  for (const stored of [wrapped, relocated(NESTED, changes)]) expect(dashboardOf(stored)).toMatchObject(changes)
+})
+
+test('a row is moved and removed with the rows within it', () => {
+  const text = (nodes: SectionNode[]): string =>
+    nodes.map(({ section, children }) => section.title + (children.length > 0 ? `(${text(children)})` : '')).join(' ')
+  const outline = (dashboard: Dashboard) => text(sectionTree(dashboard))
+  const dashboard = dashboardOf(NESTED)
+  const [a = '', a1 = '', a2 = '', b = ''] = sectionsOf(dashboard).map(({ key }) => key)
+  expect(outline(dashboard)).toBe('A(A1 A2) B')
+  expect([moveRow(dashboard, a, 1), moveRow(dashboard, b, -1)].map(outline)).toEqual(['B A(A1 A2)', 'B A(A1 A2)'])
+  expect([moveRow(dashboard, a1, 1), moveRow(dashboard, a2, 1)].map(outline)).toEqual(['A(A2 A1) B', 'A(A1 A2) B'])
+  expect([removeRow(dashboard, a, false), removeRow(dashboard, a, true)].map(outline)).toEqual(['B', 'A1 A2 B'])
+})
+
+test('an automatic grid has as many columns as fit', () => {
+  const items = Array.from({ length: 3 }, () => ({ kind: 'AutoGridLayoutItem', spec: { element: { name: 'one' } } }))
+  const { panels = [] } = dashboardOf({ ...NESTED, layout: { kind: 'AutoGridLayout', spec: { items } } })
+  const places = (widthPx: number) =>
+    flowed(placed(panels, new Map(), ''), widthPx).map(({ place: { x, y, w } }) => `${x},${y},${w}`)
+  expect(places(1400)).toEqual(['0,0,8', '8,0,8', '16,0,8'])
+  expect(places(1000)).toEqual(['0,0,12', '12,0,12', '0,8,12'])
+})
+
+test.each<[Condition, boolean | undefined]>([
+  [{ type: 'variable', variable: 'all', operator: 'equals', value: 'b' }, true],
+  [{ type: 'variable', variable: 'all', operator: 'notMatches', value: '^a' }, false],
+  [{ type: 'variable', variable: 'none', operator: 'matches', value: '.+' }, false],
+  [{ type: 'variable', variable: 'failed', operator: 'matches', value: '.+' }, undefined],
+  [{ type: 'variable', variable: 'all', operator: 'matches', value: '(' }, undefined],
+  [{ type: 'range', value: '1h' }, true],
+  [{ type: 'range', value: '30m' }, false],
+  [{ type: 'data', value: true }, undefined],
+])('the condition %j is %s', (condition, expected) => {
+  const state = (name: string, options: string[], chosen: string[], error = '') =>
+    [name, { variable: { name, type: 'query' }, options, chosen, error }] as const
+  const values = new Map([state('all', ['a', 'b'], [ALL]), state('none', [], []), state('failed', [], [], 'down')])
+  const shown = [false, true].map((hides) =>
+    isShownBy({ hides, needsAll: true, items: [condition] }, { values, range: { startMs: 0, endMs: 3_600_000 } }),
+  )
+  expect(shown).toEqual([expected ?? true, !expected])
 })

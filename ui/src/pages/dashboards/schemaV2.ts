@@ -1,14 +1,32 @@
-// Dashboards of Grafana's schema v2 in the classic form: elements become panels, and the layout their positions.
+// Dashboards of Grafana's schema v2 in the classic form: elements become panels, and the layout their positions. Keys that begin with
+// `trefoil` hold what the classic schema lacks. `unreadKeys.ts` lists the keys that are read here.
 
-import type { Annotation, DashboardLink, Dashboard, Link, Panel, Target, Transformation, Variable } from './model'
+import type {
+  Annotation,
+  Condition,
+  ConditionGroup,
+  DashboardLink,
+  Dashboard,
+  Flow,
+  Link,
+  Panel,
+  SectionSettings,
+  Target,
+  Transformation,
+  Variable,
+} from './model'
 
 type Json = Record<string, unknown>
 
-const objectOf = (value: unknown): Json => (value && typeof value === 'object' ? (value as Json) : {})
-const listOf = (value: unknown): Json[] => (Array.isArray(value) ? (value as unknown[]).map(objectOf) : [])
+export const objectOf = (value: unknown): Json => (value && typeof value === 'object' ? (value as Json) : {})
+export const listOf = (value: unknown): Json[] => (Array.isArray(value) ? (value as unknown[]).map(objectOf) : [])
 const specOf = (value: unknown): Json => objectOf(objectOf(value).spec)
 /** Nothing, where an optional text is missing. */
 const textOf = (value: unknown): string | undefined => (typeof value === 'string' ? value : undefined)
+
+export const CONVERSION_NOTE =
+  'Saving converts this dashboard from schema v2 to the classic schema. Its tabs, conditions and variables of rows keep working here, ' +
+  'but not in Grafana. The original stays among the versions.'
 
 export const isSchemaV2 = (document: Json): boolean => 'elements' in document && 'layout' in document
 
@@ -21,6 +39,7 @@ function queryOf(kind: unknown, owner: Json = {}): Json {
 }
 
 function panelOf(element: unknown): Panel {
+  if (element === undefined) return { type: 'missing element' }
   const spec = specOf(element)
   if (objectOf(element).kind === 'LibraryPanel')
     return { id: Number(spec.id), type: 'library panel', title: textOf(spec.title) ?? '' }
@@ -49,9 +68,24 @@ function panelOf(element: unknown): Panel {
   }
 }
 
+const CONDITION_TYPES: Record<string, Condition['type']> = {
+  ConditionalRenderingVariable: 'variable',
+  ConditionalRenderingData: 'data',
+  ConditionalRenderingTimeRangeSize: 'range',
+}
+
+function conditionOf(group: unknown): ConditionGroup | undefined {
+  const { visibility, condition, items: all } = specOf(group)
+  const items = listOf(all).flatMap(({ kind, spec }): Condition[] => {
+    const type = CONDITION_TYPES[String(kind)]
+    return type ? [{ value: '', ...objectOf(spec), type }] : []
+  })
+  return items.length > 0 ? { hides: visibility === 'hide', needsAll: condition !== 'or', items } : undefined
+}
+
 const COLUMNS = 24
 const ROW_PX = 38
-const WIDTHS: Record<string, number> = { narrow: 4, standard: 3, wide: 2 }
+const WIDTHS_PX: Record<string, number> = { narrow: 192, standard: 448, wide: 768 }
 const HEIGHTS: Record<string, number> = { short: 5, standard: 8, tall: 13 }
 
 interface Placed {
@@ -60,54 +94,79 @@ interface Placed {
   y: number
 }
 
-/** Panels of a layout from row `y` on. Rows and tabs become rows. */
-function place(layout: unknown, elements: Json, y: number): Placed {
-  const { kind } = objectOf(layout)
-  const spec = specOf(layout)
-  const element = (item: Json) => panelOf(elements[String(objectOf(item.element).name)])
-  const repeated = (item: Json): Partial<Panel> => {
-    const { value, direction, maxPerRow } = objectOf(item.repeat)
-    return typeof value === 'string'
-      ? {
-          repeat: value,
-          repeatDirection: textOf(direction) ?? 'h',
-          ...(maxPerRow ? { maxPerRow: Number(maxPerRow) } : {}),
-        }
-      : {}
+/** The panel of an item of a grid, without its position. */
+function itemPanel(item: Json, elements: Json): Panel {
+  const { value, direction, maxPerRow } = objectOf(item.repeat)
+  const condition = conditionOf(item.conditionalRendering)
+  return {
+    ...panelOf(elements[String(objectOf(item.element).name)]),
+    ...(typeof value === 'string' && { repeat: value, repeatDirection: textOf(direction) ?? 'h' }),
+    ...(Boolean(maxPerRow) && { maxPerRow: Number(maxPerRow) }),
+    ...(condition && { trefoilCondition: condition }),
   }
-  if (kind === 'GridLayout') {
-    const items = listOf(spec.items).map(({ spec: item }) => objectOf(item))
-    const panels = items.map((item): Panel => {
-      const gridPos = { x: Number(item.x), y: y + Number(item.y), w: Number(item.width), h: Number(item.height) }
-      return { ...element(item), ...repeated(item), gridPos }
+}
+
+function placeGrid(spec: Json, elements: Json, top: number): Placed {
+  const panels = listOf(spec.items)
+    .map(specOf)
+    .map((item) => {
+      const { x = 0, y = 0, width = 12, height = 8 } = item
+      const gridPos = { x: Number(x), y: top + Number(y), w: Number(width), h: Number(height) }
+      return { ...itemPanel(item, elements), gridPos }
     })
-    return { panels, y: Math.max(y, ...panels.map(({ gridPos }) => (gridPos?.y ?? 0) + (gridPos?.h ?? 0))) }
+  return { panels, y: Math.max(top, ...panels.map(({ gridPos }) => gridPos.y + gridPos.h)) }
+}
+
+/** The positions are those on a wide screen. They count for the editor, and for Grafana after an edit. */
+function placeAutoGrid(spec: Json, elements: Json, top: number): Placed {
+  const items = listOf(spec.items).map(specOf)
+  const { maxColumnCount = 3, columnWidthMode = 'standard', columnWidth, rowHeightMode = 'standard', rowHeight } = spec
+  const trefoilFlow: Flow = {
+    columnsMax: Math.max(1, Math.min(COLUMNS, Number(maxColumnCount) || 1)),
+    widthPxMin: WIDTHS_PX[String(columnWidthMode)] ?? (Number(columnWidth) || 448),
   }
-  if (kind === 'AutoGridLayout') {
-    const items = listOf(spec.items).map(({ spec: item }) => objectOf(item))
-    const most = Number(spec.maxColumnCount ?? 3)
-    const columns = Math.max(1, Math.min(most, WIDTHS[String(spec.columnWidthMode)] ?? most, items.length))
-    const w = Math.floor(COLUMNS / columns)
-    const h = HEIGHTS[String(spec.rowHeightMode)] ?? Math.max(3, Math.round(Number(spec.rowHeight ?? 320) / ROW_PX))
-    const panels = items.map((item, at): Panel => ({
-      ...element(item),
-      ...repeated(item),
-      gridPos: { x: (at % columns) * w, y: y + Math.floor(at / columns) * h, w, h },
-    }))
-    return { panels, y: y + Math.ceil(items.length / columns) * h }
+  const columns = Math.max(1, Math.min(trefoilFlow.columnsMax, items.length))
+  const w = Math.floor(COLUMNS / columns)
+  const h = HEIGHTS[String(rowHeightMode)] ?? Math.max(3, Math.round((Number(rowHeight) || 320) / ROW_PX))
+  const panels = items.map((item, at) => ({
+    ...itemPanel(item, elements),
+    trefoilFlow,
+    gridPos: { x: (at % columns) * w, y: top + Math.floor(at / columns) * h, w, h },
+  }))
+  return { panels, y: top + Math.ceil(items.length / columns) * h }
+}
+
+function rowOf(part: Json, isTab: boolean, depth: number, y: number): Panel {
+  const [variables, condition] = [listOf(part.variables).map(variableOf), conditionOf(part.conditionalRendering)]
+  const repeat = textOf(objectOf(part.repeat).value)
+  const hidesHeading = part.hideHeader === true
+  const trefoilSection: SectionSettings = {
+    depth,
+    ...(isTab && { isTab }),
+    ...(hidesHeading && { hidesHeading }),
+    ...(variables.length > 0 && { variables }),
+    ...(condition && { condition }),
   }
+  return {
+    type: 'row',
+    title: textOf(part.title) ?? '',
+    collapsed: part.collapse === true && !hidesHeading,
+    gridPos: { x: 0, y, w: COLUMNS, h: 1 },
+    panels: [],
+    trefoilSection,
+    ...(repeat && { repeat }),
+  }
+}
+
+/** Panels of a layout from row `y` on. Rows and tabs become rows, each followed by those within it. */
+function place(layout: unknown, elements: Json, y: number, depth: number): Placed {
+  const [{ kind }, spec] = [objectOf(layout), specOf(layout)]
+  if (kind === 'GridLayout') return placeGrid(spec, elements, y)
+  if (kind === 'AutoGridLayout') return placeAutoGrid(spec, elements, y)
   const result: Placed = { panels: [], y }
-  for (const part of [...listOf(spec.rows), ...listOf(spec.tabs)]) {
-    const { title, collapse, hideHeader, layout: inner, repeat } = objectOf(part.spec)
-    const row: Panel = {
-      type: 'row',
-      title: hideHeader === true ? '' : (textOf(title) ?? ''),
-      collapsed: collapse === true,
-      gridPos: { x: 0, y: result.y, w: COLUMNS, h: 1 },
-      panels: [],
-      ...(textOf(objectOf(repeat).value) ? { repeat: String(objectOf(repeat).value) } : {}),
-    }
-    const below = place(inner, elements, result.y + 1)
+  for (const part of [...listOf(spec.rows), ...listOf(spec.tabs)].map(specOf)) {
+    const row = rowOf(part, kind === 'TabsLayout', depth, result.y)
+    const below = place(part.layout, elements, result.y + 1, depth + 1)
     // Panels of a closed row are part of it.
     if (row.collapsed && !below.panels.some((panel) => panel.type === 'row'))
       result.panels.push({ ...row, panels: below.panels })
@@ -135,7 +194,7 @@ const SORTS =
   )
 
 function variableOf(kind: Json): Variable {
-  const { query, hide, sort, pluginId, ...spec } = objectOf(kind.spec)
+  const { query, hide, sort, pluginId, enabledValue = 'true', disabledValue = 'false', ...spec } = objectOf(kind.spec)
   const type = VARIABLE_TYPES[String(kind.kind)] ?? String(kind.kind)
   const common = {
     ...spec,
@@ -145,7 +204,7 @@ function variableOf(kind: Json): Variable {
     sort: Math.max(0, SORTS.indexOf(String(sort))),
   }
   if (type === 'switch') {
-    const { current, enabledValue = 'true', disabledValue = 'false' } = spec
+    const { current } = spec
     const values = [enabledValue, disabledValue].map(String)
     return {
       ...common,
@@ -170,9 +229,11 @@ export function fromSchemaV2(document: Json): Dashboard {
   const time = objectOf(document.timeSettings)
   return {
     title: textOf(document.title) ?? '',
+    ...(textOf(document.uid) && { uid: String(document.uid) }),
+    ...(textOf(document.folder) && { folder: String(document.folder) }),
     description: textOf(document.description) ?? '',
     tags: Array.isArray(document.tags) ? (document.tags as string[]) : [],
-    panels: place(document.layout, objectOf(document.elements), 0).panels,
+    panels: place(document.layout, objectOf(document.elements), 0, 0).panels,
     templating: { list: listOf(document.variables).map(variableOf) },
     annotations: {
       list: listOf(document.annotations).map((one): Annotation => {

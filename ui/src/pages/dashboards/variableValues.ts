@@ -11,6 +11,7 @@ import type { Zone } from '../../state/zone'
 import { withBuiltIns } from './builtIns'
 import { variablesOf, type Dashboard, type Variable } from './model'
 import { attributeOf } from './traceSearch'
+import { asList, firstChoice, followingChoice, isSameList, withAutoName } from './variableChoice'
 import {
   ALL,
   AUTO,
@@ -24,33 +25,48 @@ import {
   sourceTypeOf,
   type SignalKind,
   type Values,
+  type VariableState,
 } from './variables'
 
 /** Most series or attribute values that a variable asks for. */
 const OPTIONS_MAX = 10_000
 const DAY_S = 86_400
 
-function sorted(values: string[], order: number | undefined): string[] {
-  if (!order) return values
-  const numeric = order === 3 || order === 4
-  const compare = (a: string, b: string) =>
-    numeric
-      ? Number(/\d+/.exec(a)?.[0] ?? 0) - Number(/\d+/.exec(b)?.[0] ?? 0)
-      : a.localeCompare(b, undefined, order >= 5 ? { sensitivity: 'base', numeric: order >= 7 } : {})
-  const result = values.toSorted(compare)
-  return order % 2 === 0 ? result.reverse() : result
+const NATURAL = new Intl.Collator(undefined, { sensitivity: 'accent', numeric: true })
+const numberIn = (text: string) => Number(/\d+/.exec(text)?.[0] ?? -1)
+const byCodes = (a: string, b: string) => Number(a > b) - Number(a < b)
+
+/** Grafana's orders by their numbers: each has an odd number, and the next one is its reverse. */
+const ORDERS: ((a: string, b: string) => number)[] = [
+  byCodes,
+  (a, b) => numberIn(a) - numberIn(b),
+  (a, b) => byCodes(a.toLowerCase(), b.toLowerCase()),
+  (a, b) => NATURAL.compare(a, b),
+]
+
+/** The values in the order of their texts. The first one is chosen by default. */
+function sorted(texts: Map<string, string>, order = 0): string[] {
+  const compare = ORDERS[Math.ceil(order / 2) - 1]
+  const values = (compare ? [...texts].sort(([, a], [, b]) => compare(a, b)) : [...texts]).map(([value]) => value)
+  return compare && order % 2 === 0 ? values.reverse() : values
+}
+
+/** The parts of a query such as `label_values(up{job="a"}, instance)`; undefined for other queries. */
+export function labelValuesOf(query: string): { selector: string; label: string } | undefined {
+  const [, selector = '', label] = /^\s*label_values\(\s*(?:(.*?)\s*,\s*)?([\w.:]+)\s*\)\s*$/s.exec(query) ?? []
+  return label === undefined ? undefined : { selector: /^\{\s*\}$/.test(selector) ? '' : selector, label }
 }
 
 async function queried(query: string, signal: SignalKind, range: TimeRange, abort: AbortSignal): Promise<string[]> {
-  const values = /^\s*label_values\(\s*(?:(.*?)\s*,\s*)?([\w.:]+)\s*\)\s*$/s.exec(query)
+  const values = labelValuesOf(query)
   if (values) {
-    const [, selector = '', label = ''] = values
+    const { selector, label } = values
     if (signal === 'traces') {
       const found = await fetchTagValues(attributeOf(label), range, selector, abort, OPTIONS_MAX)
       return found.map(({ value }) => value)
     }
     // Loki rejects a selector without matchers, and without a selector it looks at everything.
-    const match = /^\{\s*\}$/.test(selector) ? undefined : selector || undefined
+    const match = selector || undefined
     return signal === 'logs'
       ? fetchLabelValues(label, range, match, abort)
       : fetchMetricLabelValues(label, range, match, abort)
@@ -77,7 +93,7 @@ async function queried(query: string, signal: SignalKind, range: TimeRange, abor
 }
 
 /** Text of a variable's query, which newer versions wrap into an object. */
-function queryText(variable: Variable): string {
+export function queryText(variable: Variable): string {
   const { query } = variable
   if (typeof query === 'string') return query
   if (query === null || typeof query !== 'object') return variable.definition ?? ''
@@ -89,13 +105,7 @@ function queryText(variable: Variable): string {
   return variable.definition ?? ''
 }
 
-const asList = (value: string | string[] | undefined): string[] =>
-  value === undefined ? [] : Array.isArray(value) ? value : [value]
-
 const hasAuto = ({ type, auto }: Variable): boolean => type === 'interval' && auto === true
-
-/** Older dashboards add the name of the variable to `AUTO`. */
-const withAutoName = (value: string): string => (value.startsWith(AUTO) ? AUTO : value)
 
 /** Values in the document. */
 const storedOf = ({ options = [], current }: Variable): string[] => {
@@ -136,6 +146,12 @@ function filterText({ key, operator, value, values = [value] }: NonNullable<Vari
   return (ofMany ? [key, ofMany, ...values.map(escapedRegex)] : [key, operator, value]).join('|')
 }
 
+/** The regular expression of a variable between slashes; empty without one. Without slashes it must match a whole value. */
+export function regexOf({ regex }: Variable, values: Values): string {
+  const text = interpolate(regex ?? '', values, 'pattern')
+  return text === '' || text.startsWith('/') ? text : `/^${text}$/`
+}
+
 async function optionsOf(
   variable: Variable,
   dashboard: Dashboard,
@@ -153,8 +169,8 @@ async function optionsOf(
         (range.endMs - range.startMs) / 1000,
       )
       const found = await queried(text, signal, range, abort)
-      const texts = extracted(found, interpolate(variable.regex ?? '', values, 'pattern'))
-      return { values: sorted([...texts.keys()], variable.sort), texts }
+      const texts = extracted(found, regexOf(variable, values))
+      return { values: sorted(texts, variable.sort), texts }
     }
     case 'custom':
     case 'interval': {
@@ -167,8 +183,9 @@ async function optionsOf(
     case 'datasource':
       return { values: ['Trefoil'] }
     case 'constant':
-    case 'textbox':
       return { values: [interpolate(String(variable.query ?? ''), values)] }
+    case 'textbox':
+      return { values: [interpolate(String(asList(variable.current?.value)[0] || (variable.query ?? '')), values)] }
     case 'adhoc':
       return { values: (variable.filters ?? []).map(filterText) }
     default:
@@ -176,19 +193,17 @@ async function optionsOf(
   }
 }
 
-/** Chosen values: those of the address, else the stored ones, else the first. */
-function chosenOf(variable: Variable, options: string[], asked: string[]): string[] {
-  const wanted = (asked.length > 0 ? asked : asList(variable.current?.value)).map(withAutoName)
-  if (variable.type === 'textbox' || variable.type === 'adhoc') return asked.length > 0 ? asked : options
-  const known = wanted.filter((value) => options.includes(value) || (value === ALL && variable.includeAll))
-  if (known.length > 0) return variable.multi ? known : known.slice(0, 1)
-  if (asked.length > 0) return asked
-  return variable.includeAll && wanted.length === 0
-    ? [ALL]
-    : variable.includeAll && options.length === 0
-      ? [ALL]
-      : options.slice(0, 1)
-}
+const dependenciesOf = (variable: Variable): string[] =>
+  referencesIn([queryText(variable), variable.regex, variable.allValue].join(' '))
+
+/** The values that the options of a variable depend on, as a text. */
+const inputsText = (variable: Variable, values: Values): string =>
+  JSON.stringify(
+    dependenciesOf(variable).map((name) => {
+      const state = values.get(name)
+      return state?.chosen[0] === ALL ? [ALL, state.options] : state?.chosen
+    }),
+  )
 
 /** Orders variables so that each one follows those that it refers to. A cycle is cut where it closes. */
 function inDependencyOrder(variables: Variable[]): Variable[] {
@@ -197,8 +212,7 @@ function inDependencyOrder(variables: Variable[]): Variable[] {
     const variable = waiting.get(name)
     if (!variable) return []
     waiting.delete(name)
-    const texts = [queryText(variable), variable.regex, variable.allValue]
-    return [...referencesIn(texts.join(' ')).flatMap(visit), variable]
+    return [...dependenciesOf(variable).flatMap(visit), variable]
   }
   return variables.flatMap(({ name }) => visit(name))
 }
@@ -214,16 +228,37 @@ const inputsOf = ({ __inputs = [] }: Dashboard): Values =>
       ]),
   )
 
-/** Finds the values of all variables. */
-export async function loadVariables(
+/** Variables that are loaded together: those of a dashboard, or of one of its rows or tabs. */
+export interface Scope {
+  variables: Variable[]
+  /** The values of the scopes around this one. */
+  outer: Values
+  /** The values in the URL. */
+  linked: (name: string) => string[]
+  /** The last result for this scope, from which dependent variables go on. */
+  before?: Values | undefined
+}
+
+/** A variable follows those that it depends on, unless the URL has changed its value too. */
+function settled(state: Omit<VariableState, 'chosen'>, linked: string[], before: VariableState | undefined) {
+  const first = firstChoice(state, linked)
+  const follows = before && before.inputs !== state.inputs && isSameList(before.linked ?? [], linked)
+  if (!follows) return { ...state, chosen: first, linked }
+  // The choice is checked when the query works again.
+  if (state.error) return { ...state, chosen: before.chosen, linked, inputs: before.inputs }
+  const chosen = followingChoice(state, before)
+  return { ...state, chosen, linked: isSameList(chosen, first) ? linked : chosen }
+}
+
+/** Returns the outer values with those of the scope's variables. */
+export async function loadScope(
   dashboard: Dashboard,
-  asked: (name: string) => string[],
+  { variables, outer, linked, before }: Scope,
   range: TimeRange,
   abort: AbortSignal,
-  zone: Zone = 'UTC',
 ): Promise<Values> {
-  const values = withBuiltIns(inputsOf(dashboard), dashboard, range, zone)
-  for (const variable of inDependencyOrder(variablesOf(dashboard))) {
+  const values = new Map(outer)
+  for (const variable of inDependencyOrder(variables)) {
     let options: Options = { values: [] }
     let error = ''
     try {
@@ -232,14 +267,27 @@ export async function loadVariables(
       abort.throwIfAborted()
       error = reason instanceof Error ? reason.message : String(reason)
     }
-    values.set(variable.name, {
+    const state = {
       variable,
       options: [...new Set(options.values)],
       ...(options.texts && { texts: options.texts }),
       ...(hasAuto(variable) && { autoValue: autoInterval(variable, range) }),
-      chosen: chosenOf(variable, options.values, asked(`var-${variable.name}`)),
+      inputs: inputsText(variable, values),
       error,
-    })
+    }
+    values.set(variable.name, settled(state, linked(variable.name), before?.get(variable.name)))
   }
   return values
+}
+
+/** Finds the values of the dashboard's own variables. */
+export function loadVariables(
+  dashboard: Dashboard,
+  linked: Scope['linked'],
+  range: TimeRange,
+  abort: AbortSignal,
+  { zone = 'UTC', before }: { zone?: Zone; before?: Values | undefined } = {},
+): Promise<Values> {
+  const outer = withBuiltIns(inputsOf(dashboard), dashboard, range, zone)
+  return loadScope(dashboard, { variables: variablesOf(dashboard), outer, linked, before }, range, abort)
 }

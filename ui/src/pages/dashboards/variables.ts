@@ -19,6 +19,10 @@ export interface VariableState {
   /** Chosen values; one, unless the variable allows several. */
   chosen: string[]
   error: string
+  /** The values that the URL must have, so that it gives `chosen` when it is opened. */
+  linked?: string[]
+  /** The values that the options were found for, as a text. */
+  inputs?: string | undefined
   /** Duration that `AUTO` stands for. */
   autoValue?: string
   /** Gives the text of a built-in variable for a format such as `date:iso` and a field such as `uid`. */
@@ -70,22 +74,32 @@ export function signalOf(dashboard: Dashboard, ...sources: (Datasource | string 
   return 'metrics'
 }
 
-const FORMATS: Record<string, (values: string[]) => string> = {
+const percentEncoded = (text: string): string =>
+  encodeURIComponent(text).replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)
+
+/** The choice of a variable as parameters of a URL. *All* stays *All*, so that it has its meaning in the other dashboard. */
+export const paramsOf = (name: string, { chosen }: VariableState): string =>
+  (chosen.length > 0 ? chosen : ['']).map((value) => `var-${percentEncoded(name)}=${percentEncoded(value)}`).join('&')
+
+/** `isList` says whether the variable has a list, even if that holds one value. */
+const FORMATS: Record<string, (values: string[], isList: boolean) => string> = {
   csv: (values) => values.join(','),
   pipe: (values) => values.join('|'),
   raw: (values) => values.join(','),
-  json: (values) => JSON.stringify(values.length === 1 ? values[0] : values),
+  json: (values, isList) => (isList ? JSON.stringify(values) : values.join()),
   glob: (values) => (values.length > 1 ? `{${values.join(',')}}` : (values[0] ?? '')),
   doublequote: (values) => values.map((value) => JSON.stringify(value)).join(','),
   singlequote: (values) => values.map((value) => `'${value.replaceAll("'", "\\'")}'`).join(','),
-  percentencode: (values) => encodeURIComponent(values.join(',')),
+  percentencode: (values, isList) => percentEncoded(isList ? `{${values.join(',')}}` : values.join()),
+  // For a link that names no format.
+  address: (values) => percentEncoded(values.join(',')),
   // For the regular expression of another variable.
   pattern: (values) => `(?:${values.map(escapedRegex).join('|')})`,
 }
 
 function asRegex(values: string[]): string {
   const escaped = values.map(escapedRegex)
-  return escaped.length > 1 ? `(${escaped.join('|')})` : (escaped[0] ?? '')
+  return escaped.length === 1 ? escaped.join() : `(${escaped.join('|')})`
 }
 
 /** Escapes a text for a string with these quotes. Strings in backticks have no escapes. */
@@ -101,21 +115,22 @@ interface Place {
 
 function replacement(state: VariableState, format: string | undefined, all: Values, place: Place): string {
   const { quote, signal } = place
-  const { variable, options, chosen, texts } = state
+  const { variable, chosen, texts } = state
   const isAll = chosen[0] === ALL
-  const values = chosenValues(state)
+  const isList = isAll || variable.multi === true
+  // A single choice without options is the empty text.
+  const values = isList || chosen.length > 0 ? chosenValues(state) : ['']
   if (format === 'text') return isAll ? 'All' : values.map((value) => texts?.get(value) ?? value).join(' + ')
-  if (format === 'queryparam')
-    return chosen.map((value) => `var-${variable.name}=${encodeURIComponent(value)}`).join('&')
+  if (format === 'queryparam') return paramsOf(variable.name, state)
   if (isAll && variable.allValue) {
     // Without the variable itself, a cycle of references ends.
     const others = new Map([...all].filter(([name]) => name !== variable.name))
-    return replaced(variable.allValue, others, undefined, () => place)
+    const text = replaced(variable.allValue, others, undefined, () => place)
+    return format === 'percentencode' || format === 'address' ? percentEncoded(text) : text
   }
   if (format === 'regex') return escapedFor(quote, asRegex(values))
   const formatter = format ? FORMATS[format] : undefined
-  if (formatter) return formatter(values)
-  if (isAll && options.length === 0) return '.*'
+  if (formatter) return formatter(values, isList)
   if (variable.multi || variable.includeAll) return escapedFor(quote ?? '"', asRegex(values))
   // In LogQL and TraceQL, a value that someone has typed brings its own escapes, as in Grafana.
   return escapedFor(signal === 'metrics' || variable.type === 'query' ? quote : undefined, values[0] ?? '')
@@ -127,9 +142,13 @@ const REFERENCE = /\$\{(\w+)(?:\.([^:}]*))?(?::([^}]+))?\}|\$(\w+)|\[\[(\w+)(?::
 export const referencesIn = (text: string): string[] =>
   [...text.matchAll(REFERENCE)].map((found) => found[1] ?? found[4] ?? found[5] ?? '')
 
+/** Replaces each reference to a variable. */
+export const replaceReferences = (text: string, replace: (reference: string) => string): string =>
+  text.replace(REFERENCE, (reference) => replace(reference))
+
 /** Gives the references to a variable another name, and keeps their fields and formats. */
 export const renameReferences = (text: string, from: string, to: string): string =>
-  text.replace(REFERENCE, (whole) => (referencesIn(whole)[0] === from ? whole.replace(/\w+/, to) : whole))
+  replaceReferences(text, (whole) => (referencesIn(whole)[0] === from ? whole.replace(/\w+/, to) : whole))
 
 function replaced(
   text: string,

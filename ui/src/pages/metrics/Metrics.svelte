@@ -1,6 +1,7 @@
 <!-- Metrics: find one, run several queries, compare with an earlier time. -->
 <script lang="ts">
   import { untrack } from 'svelte'
+  import { warningsOf } from '../../api/answerNotes'
   import { askParser, ParsedQuery } from '../../api/parsedQuery'
   import {
     expandRateInterval,
@@ -26,6 +27,7 @@
   import NewestData from '../../components/NewestData.svelte'
   import NoData from '../../components/NoData.svelte'
   import PinButton from '../../components/PinButton.svelte'
+  import QueryNotes from '../../components/QueryNotes.svelte'
   import SeriesView, { type ShownSeries } from '../../components/SeriesView.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import {
@@ -46,6 +48,7 @@
   import { firstSelector } from '../../language/syntax'
   import { quoted } from '../../language/tokens'
   import { fetchGridFrame } from '../../api/gridSeries'
+  import { factParams, linkedFacts } from '../../state/described'
   import { earlierGrid, gridOf } from '../../state/grid'
   import { addShortcuts } from '../../state/keys.svelte'
   import { query as ask } from '../../api/query.svelte'
@@ -100,7 +103,7 @@
         return { now, before }
       }),
     )
-    return { frames }
+    return { frames, notes: warningsOf(signal) }
   }
   const hasHistograms = $derived(answer.data?.frames.some(({ now }) => now.hasHistograms) ?? false)
   const exemplars = ask((signal) => (queries[0] ? fetchTraceMarks(queries[0], route.range, signal) : undefined))
@@ -128,9 +131,12 @@
   const trees = askParser(() => Promise.all(queries.map((query) => parseLeniently(query, 'promql'))))
   const units = $derived(trees.error ? [] : (trees.data?.map((syntax) => describeQuery(syntax).unit) ?? []))
   /** Queries with different units share a plain axis. */
-  const unit = $derived(new Set(units).size === 1 && !hasHistograms ? units[0] : undefined)
+  const ownUnit = $derived(new Set(units).size === 1 && !hasHistograms ? units[0] : undefined)
+  /** A panel that has led here knows the unit better. */
+  const facts = $derived(linkedFacts())
+  const unit = $derived(facts.unit && facts.unit !== 'none' ? facts.unit : ownUnit)
   const format = $derived(unitFormat(unit))
-  const marks = $derived(unitOf(parsed.last) === 's' ? (exemplars.data ?? []) : [])
+  const marks = $derived((unitOf(parsed.last) ?? unit) === 's' ? (exemplars.data ?? []) : [])
 
   $effect(() => {
     const asked = queries
@@ -141,7 +147,7 @@
     const asked = texts.map((one) => one.trim()).filter(Boolean)
     for (const one of asked) rememberQuery('metrics', one)
     route.refresh()
-    go({ q: asked })
+    go({ q: asked, ...(asked.join() !== queries.join() && factParams({})) })
   }
 
   function setFirst(query: string): void {
@@ -259,7 +265,7 @@
         </button>
         <button class="button small quiet" onclick={() => (isExplained = true)}>Explain</button>
         <AddToDashboard {queries} language="promql" />
-        <AlertWhen query={queries[0] ?? ''} language="promql" />
+        <AlertWhen query={queries[0] ?? ''} language="promql" facts={{ ...facts, unit }} />
         <PinButton
           selection={{
             metrics: queries.map((query) =>
@@ -294,6 +300,7 @@
       </div>
       <Waiting query={answer} />
       {#if answer.error}<ErrorBox error={answer.error} retry={() => answer.again()} />{/if}
+      {#each answer.data?.notes ?? [] as note, at (at)}<p class="dim note" role="note">{note}</p>{/each}
       {#if hasHistograms}
         <p class="dim">
           The result has native histograms, so the chart shows their number of observations. Use
@@ -324,6 +331,7 @@
           </div>
         {/if}
       </div>
+      <QueryNotes />
     {:else}
       {@const cards = (names.data ?? []).filter(
         (name) => !/_(sum|count)$/.test(name) && name.toLowerCase().includes(wanted.toLowerCase()),
@@ -392,6 +400,9 @@
     gap: 4px;
     padding: 0 12px 4px;
     white-space: nowrap;
+  }
+  .note {
+    padding: 0 12px;
   }
   .result {
     flex: 1;

@@ -2,12 +2,14 @@
   import type { DocumentEntry } from '../../../api/documents'
   import { shownLink } from '../links'
   import type { Panel } from '../model'
-  import { interpolate, type Values } from '../variables'
+  import type { Values } from '../variables'
   import { textNodes, type TextNode } from './markdown'
 
   let { panel, values, dashboards }: { panel: Panel; values: Values; dashboards: DocumentEntry[] } = $props()
 
-  const content = $derived(interpolate(String(panel.options?.content ?? ''), values, 'text'))
+  const content = $derived(
+    textNodes(String(panel.options?.content ?? ''), String(panel.options?.mode ?? 'markdown'), values),
+  )
 </script>
 
 {#snippet tree(nodes: TextNode[])}
@@ -30,7 +32,7 @@
   {/each}
 {/snippet}
 
-<div class="prose">{@render tree(textNodes(content, String(panel.options?.mode ?? 'markdown')))}</div>
+<div class="prose">{@render tree(content)}</div>
 
 <style>
   .prose {

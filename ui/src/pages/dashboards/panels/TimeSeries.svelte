@@ -1,4 +1,5 @@
 <script lang="ts">
+  import { labelsText } from '../../../api/series'
   import Chart from '../../../components/Chart.svelte'
   import type { ChartSeries } from '../../../components/chartOptions'
   import { href, open } from '../../../state/route.svelte'
@@ -8,7 +9,7 @@
   import type { PanelProps } from './kinds'
   import { bridged, legendValue, shownSeries, type ShownSeries } from './series'
 
-  let { panel, frames, range, stepS, events, marks, pick, isFull = false }: PanelProps = $props()
+  let { panel, frames, range, stepS, events, marks, pick, isolated, isolate, isFull = false }: PanelProps = $props()
 
   interface LegendOptions {
     showLegend?: boolean
@@ -24,9 +25,6 @@
 
   const FULL_CALCULATIONS = ['lastNotNull', 'mean', 'max']
 
-  /** Keys of the series that the reader has chosen in the legend. They outlast a refresh. */
-  let chosen = $state.raw<string[]>([])
-
   const all = $derived(shownSeries(frames))
   const shown = $derived.by(() => {
     if (all.length <= SERIES_MAX) return all
@@ -36,10 +34,11 @@
     const largest = new Set(all.toSorted((a, b) => (sizes.get(b) ?? 0) - (sizes.get(a) ?? 0)).slice(0, SERIES_MAX))
     return all.filter((one) => largest.has(one))
   })
-  const keyOf = ({ name, column }: ShownSeries) => JSON.stringify([name, column.labels])
+  const keyOf = ({ name, column }: ShownSeries) =>
+    name + labelsText(Object.fromEntries(Object.entries(column.labels).sort()))
   /** The chosen series, or all if none of them is left. */
   const visible = $derived.by(() => {
-    const found = shown.filter((one) => chosen.includes(keyOf(one)))
+    const found = shown.filter((one) => isolated.includes(keyOf(one)))
     return found.length > 0 ? found : shown
   })
 
@@ -48,7 +47,7 @@
     const isAlone = visible.length === 1 && visible[0] === one
     const others = visible.filter((other) => other !== one)
     const next = isAlone ? [] : !adds ? [one] : visible.includes(one) ? others : [...others, one]
-    chosen = next.length === shown.length ? [] : next.map(keyOf)
+    isolate(next.length === shown.length ? [] : next.map(keyOf))
   }
 
   const settings = $derived(visible[0]?.column.settings ?? panel.fieldConfig?.defaults ?? {})

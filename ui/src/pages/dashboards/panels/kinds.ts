@@ -39,6 +39,9 @@ export interface PanelProps {
   marks: TraceMark[]
   /** Whether the panel fills the window. */
   isFull?: boolean
+  /** Keys of the series that the reader has chosen in the legend; none for all. */
+  isolated: string[]
+  isolate: (series: string[]) => void
   /** Gets the height of all rows of a table. */
   measured?: (px: number) => void
   /** Offers the logs and traces of a series around a time. */

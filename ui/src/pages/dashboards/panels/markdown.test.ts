@@ -23,3 +23,11 @@ test.each([
 test('the depth of elements is bounded', () => {
   expect(outline(textNodes('<b>'.repeat(10_000) + 'x', 'html'))).toBe('b('.repeat(31) + 'x' + ')'.repeat(31))
 })
+
+test.each(['markdown', 'html'])('the value of a variable stays text in %s', (mode) => {
+  const value = '<a href="https://a.test">**x**</a>'
+  const values = new Map([['a', { variable: { name: 'a', type: 'textbox' }, options: [], chosen: [value], error: '' }]])
+  expect(outline(textNodes('<p><b>$a</b><a href="/d/x?var-a=$a">$other</a></p>', mode, values))).toBe(
+    `p(b(${value})a /d/x?var-a=$a($other))`,
+  )
+})

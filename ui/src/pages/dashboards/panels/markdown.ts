@@ -1,6 +1,7 @@
 // Markdown and HTML of text panels as a tree of harmless elements. The browser never parses the text, so nothing in it can run.
 
 import { marked } from 'marked'
+import { interpolate, replaceReferences, type Values } from '../variables'
 
 export interface TextElement {
   tag: string
@@ -55,8 +56,11 @@ function attribute(attributes: string, name: string): string {
   return decoded(found?.[1] ?? found?.[2] ?? found?.[3] ?? '')
 }
 
-function elementOf(tag: string, attributes: string): TextElement {
-  const [href, start] = [attribute(attributes, 'href'), parseInt(attribute(attributes, 'start'))]
+/** Replaces the placeholders of variables in a text or an address. */
+type Fill = (text: string, isAddress: boolean) => string
+
+function elementOf(tag: string, attributes: string, fill: Fill): TextElement {
+  const [href, start] = [fill(attribute(attributes, 'href'), true), parseInt(attribute(attributes, 'start'))]
   const align = /align\s*[:=]["'\s]*(left|center|right)/i.exec(attributes)?.[1]
   return {
     tag,
@@ -68,11 +72,12 @@ function elementOf(tag: string, attributes: string): TextElement {
   }
 }
 
-function treeOf(html: string): TextNode[] {
+function treeOf(html: string, fill: Fill): TextNode[] {
   const root: TextElement = { tag: '', children: [] }
   const open = [root]
   let [at, dropped] = [0, '']
-  const add = (node: TextNode) => node !== '' && !dropped && open.at(-1)?.children.push(node)
+  const add = (node: TextNode) =>
+    node !== '' && !dropped && open.at(-1)?.children.push(typeof node === 'string' ? fill(node, false) : node)
   for (const found of html.matchAll(TAG)) {
     const [whole, slash, name = '', attributes = ''] = found
     const tag = name.toLowerCase()
@@ -90,7 +95,7 @@ function treeOf(html: string): TextNode[] {
       add(attribute(attributes, 'alt'))
     } else if (KEPT.has(tag) && open.length < DEPTH_MAX) {
       if (SELF_ENDING.has(tag) && open.at(-1)?.tag === tag) open.pop()
-      const element = elementOf(tag, attributes)
+      const element = elementOf(tag, attributes, fill)
       add(element)
       if (!EMPTY.has(tag)) open.push(element)
     }
@@ -99,12 +104,23 @@ function treeOf(html: string): TextNode[] {
   return root.children
 }
 
-/** Reads the content of a text panel in its mode: `markdown`, `html`, `code` or `text`. */
-export function textNodes(content: string, mode: string): TextNode[] {
-  const plain = [{ tag: 'pre', children: [content] }]
+/**
+ * Reads the content of a text panel in its mode: `markdown`, `html`, `code` or `text`. Variables are filled in after parsing, because
+ * anybody can write their values into a link or a label.
+ */
+export function textNodes(content: string, mode: string, values: Values = new Map()): TextNode[] {
+  const plain = [{ tag: 'pre', children: [interpolate(content, values, 'text')] }]
   if (mode === 'code' || mode === 'text') return plain
+  const references: string[] = []
+  const source = replaceReferences(content, (reference) => `trefoilvariable${references.push(reference) - 1}x`)
+  const fill: Fill = (text, isAddress) =>
+    text.replace(/trefoilvariable(\d+)x/g, (whole, at: string) => {
+      const reference = references[Number(at)] ?? whole
+      // A link to a dashboard encodes its variables itself.
+      return isAddress && text.startsWith('/') ? reference : interpolate(reference, values, 'text')
+    })
   try {
-    return treeOf(mode === 'html' ? content : marked.parse(content, { async: false }))
+    return treeOf(mode === 'html' ? source : marked.parse(source, { async: false }), fill)
   } catch {
     // Thousands of nested quotes exhaust the parser's stack.
     return plain

@@ -1,0 +1,31 @@
+<!-- Says what a dashboard of Grafana has that is not shown here. -->
+<script lang="ts">
+  import { unreadKeys } from './unreadKeys'
+
+  let { notes, content }: { notes: string[]; content: unknown } = $props()
+
+  const keys = $derived(unreadKeys(content))
+</script>
+
+{#if notes.length > 0}
+  <ul>
+    {#each notes as note, at (at)}<li>{note}</li>{/each}
+  </ul>
+{:else}<p>All panels and variables are supported.</p>{/if}
+{#if keys.length > 0}
+  <details>
+    <summary class="dim">Further keys that are kept but not read, mostly of appearance: {keys.length}</summary>
+    <p class="mono">{keys.join(', ')}</p>
+  </details>
+{/if}
+
+<style>
+  ul {
+    list-style: disc;
+    padding-left: 20px;
+  }
+  ul,
+  p {
+    overflow-wrap: anywhere;
+  }
+</style>

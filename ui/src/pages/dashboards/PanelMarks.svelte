@@ -1,0 +1,44 @@
+<!-- Marks beside the title of a panel, whose tooltips say what limits its result. -->
+<script lang="ts">
+  import { secondsText } from '../../state/units'
+  import type { worstOf } from './worstValues'
+
+  interface Props {
+    stepS: number
+    worst: ReturnType<typeof worstOf> | undefined
+    /** Whether samples between two points do not show. */
+    isSampled: boolean
+    error: string | undefined
+    warnings: string[]
+    hint: string
+  }
+  let { stepS, worst, isSampled, error, warnings, hint }: Props = $props()
+</script>
+
+{#if worst}
+  <span
+    class="dim worst cut"
+    title="Each point is the {worst.kind} of values {secondsText(
+      worst.resolutionS,
+    )} apart. The last point is the value at the end of the range."
+  >
+    {worst.kind} per {secondsText(stepS)}
+  </span>
+{:else if isSampled}
+  <span
+    class="dim worst cut"
+    title="An outage or a peak between two points may not show. Zoom in, or edit a time series and choose Display → Each step shows."
+  >
+    sampled every {secondsText(stepS)}
+  </span>
+{/if}
+{#if error}<span class="level-error" title={error}>!</span>{/if}
+{#if warnings.length > 0}<span class="level-warn" title={warnings.join('\n')}>!</span>{/if}
+{#if hint}<span class="level-warn" title={hint}>!</span>{/if}
+
+<style>
+  .worst {
+    flex: 1000 1 0;
+    font-size: 11px;
+  }
+</style>
