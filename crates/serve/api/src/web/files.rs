@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-60a5e1a76bf1";
+pub const VERSION: &str = "v-013aa11d1dd3";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
@@ -83,6 +83,7 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("Traces.js", include_bytes!("files/Traces.js")),
     ("Usage.js", include_bytes!("files/Usage.js")),
     ("UserMenu.js", include_bytes!("files/UserMenu.js")),
+    ("ValueCounts.js", include_bytes!("files/ValueCounts.js")),
     ("VirtualList.js", include_bytes!("files/VirtualList.js")),
     ("Waiting.js", include_bytes!("files/Waiting.js")),
     ("account.js", include_bytes!("files/account.js")),
@@ -96,6 +97,7 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("context.svelte.js", include_bytes!("files/context.svelte.js")),
     ("deployments.svelte.js", include_bytes!("files/deployments.svelte.js")),
     ("describe.js", include_bytes!("files/describe.js")),
+    ("described.js", include_bytes!("files/described.js")),
     ("disks.js", include_bytes!("files/disks.js")),
     ("documents.js", include_bytes!("files/documents.js")),
     ("download.js", include_bytes!("files/download.js")),
