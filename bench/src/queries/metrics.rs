@@ -54,6 +54,9 @@ pub const QUERIES: &[Query] = &[
     Query { name: "names of metrics", text: "__name__", kind: QueryKind::LabelValues, is_common: true },
 ];
 
+/// Reads every series, so it is too heavy for a dashboard.
+pub const COUNT_OF_ALL: Query = range("count of all series", "count({__name__!=\"\"})", false);
+
 impl Query {
     /// Answer over the 30 minutes before `end_seconds`, in steps of 15 s.
     pub async fn ask_recent(&self, server: &Server, end_seconds: i64) -> Result<Answer> {

@@ -120,6 +120,31 @@ pub const WIDE_QUERIES: &[Query] = &[
     },
 ];
 
+/// Searches for all failed traces of an hour, also in the spans of [`crate::shop::Traces::wide`].
+pub const HOUR_QUERIES: &[Query] = &[
+    Query {
+        name: "an hour's traces with errors in a service",
+        kind: QueryKind::FullSearch,
+        traceql: "{ resource.service.name = \"payment\" && status = error }",
+        logsql: Some("{\"resource_attr:service.name\"=\"payment\"} status_code:=2 | uniq by (trace_id)"),
+        matches: |counts| counts.failed,
+    },
+    Query {
+        name: "an hour's traces with more than two errors",
+        kind: QueryKind::FullSearch,
+        traceql: "{ status = error } | count() > 2",
+        logsql: Some("status_code:=2 | stats by (trace_id) count() errors | filter errors:>2"),
+        matches: |counts| counts.cascades,
+    },
+    Query {
+        name: "an hour's traces with errors below a service",
+        kind: QueryKind::FullSearch,
+        traceql: "{ resource.service.name = \"frontend\" } >> { resource.service.name = \"payment\" && status = error }",
+        logsql: None,
+        matches: |counts| counts.failed,
+    },
+];
+
 impl Query {
     /// Number of traces, series or values in a correct answer.
     pub fn expected(&self, counts: &SpanCounts) -> usize {

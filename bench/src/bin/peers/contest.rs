@@ -171,6 +171,26 @@ impl<'a> Contest<'a> {
         cache: Cache,
         ask: impl AsyncFn(&Server, usize) -> Result<()>,
     ) -> Result<()> {
+        self.measure_first(self.servers.len(), query, cache, ask).await
+    }
+
+    /// Like [`Contest::measure`], for a query that the peer lacks.
+    pub async fn measure_without_peer(
+        &mut self,
+        query: &str,
+        cache: Cache,
+        ask: impl AsyncFn(&Server, usize) -> Result<()>,
+    ) -> Result<()> {
+        self.measure_first(self.trefoils().count(), query, cache, ask).await
+    }
+
+    async fn measure_first(
+        &mut self,
+        servers: usize,
+        query: &str,
+        cache: Cache,
+        ask: impl AsyncFn(&Server, usize) -> Result<()>,
+    ) -> Result<()> {
         let (name, options) = (format!("{query}, {}", cache.name()), &self.run.options);
         if !self.wants(&name) {
             return Ok(());
@@ -181,8 +201,8 @@ impl<'a> Contest<'a> {
         };
         let (mut cpu_ms, mut wall_ms) = (Vec::new(), Vec::new());
         for round in rounds {
-            let mut costs = vec![Cost::default(); self.servers.len()];
-            for at in timing::turns(self.servers.len(), round) {
+            let mut costs = vec![Cost::default(); servers];
+            for at in timing::turns(servers, round) {
                 let server = &mut self.servers[at];
                 if cache == Cache::Cold {
                     timing::make_cold(server).await?;
@@ -198,7 +218,9 @@ impl<'a> Contest<'a> {
         let (cpu_ms, wall_ms) = (Figures::median(&cpu_ms), Figures::median(&wall_ms));
         let note = format!("wall time {:.1} ms, ratio {}", wall_ms.own, ratio_cell(wall_ms.ratio));
         self.row(&name, "ms CPU", cpu_ms, &note);
-        self.queries.push((query.to_owned(), cache, cpu_ms));
+        if servers == self.servers.len() {
+            self.queries.push((query.to_owned(), cache, cpu_ms));
+        }
         self.warm_queries += usize::from(cache == Cache::Warm);
         Ok(())
     }

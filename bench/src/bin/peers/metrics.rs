@@ -6,7 +6,7 @@ use crate::report::Table;
 use crate::timing::{Cache, check};
 use crate::{Run, drilldown};
 use anyhow::{Result, bail, ensure};
-use bench::queries::metrics::{Answer, QUERIES, Query, QueryKind, TOLERANCE, difference};
+use bench::queries::metrics::{Answer, COUNT_OF_ALL, QUERIES, Query, QueryKind, TOLERANCE, difference};
 use bench::scrapes::{Scrapes, compress};
 use bench::server::{Kind, Server};
 use model::Signal;
@@ -50,7 +50,7 @@ async fn measure_targets(run: &Run, data: DataSet, targets: usize) -> Result<()>
     }
     // VictoriaMetrics hides the newest samples.
     let range = (start, end - STEP_SECONDS);
-    for query in QUERIES {
+    for query in QUERIES.iter().chain([&COUNT_OF_ALL]) {
         let first = OnceCell::new();
         let ask = async |server: &Server, _| {
             let answer = since(query.ask(server, range, STEP_SECONDS).await?, end - (end - start) / 5);

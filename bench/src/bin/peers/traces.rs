@@ -6,10 +6,10 @@ use crate::ingest::SENDERS;
 use crate::report::Table;
 use crate::timing::{self, Cache, check};
 use crate::{Program, Run, drilldown};
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use base::unit::{HOUR_NS, SECOND_NS};
 use bench::object_store::ObjectStore;
-use bench::queries::traces::{QUERIES, QueryKind, WIDE_QUERIES, trace_size};
+use bench::queries::traces::{HOUR_QUERIES, QUERIES, QueryKind, WIDE_QUERIES, trace_size};
 use bench::server::{Kind, Server};
 use bench::shop::Traces;
 use bench::usage::files_below;
@@ -85,6 +85,21 @@ async fn measure_queries(
         }
         contest.summarize(group);
     }
+    for query in HOUR_QUERIES {
+        let ask = async |server: &Server, _| {
+            let found = query.ask(server, (end - HOUR_NS / SECOND_NS, end)).await?;
+            let found = found.context("the server lacks this query")?;
+            let expected = query.expected(&traces.counts) / (RANGE_NS / HOUR_NS) as usize;
+            // Failures are evenly spaced, but one may straddle the start of the hour.
+            ensure!(found.abs_diff(expected) <= 1, "the answer has {found} traces instead of {expected}");
+            Ok(())
+        };
+        match query.logsql {
+            Some(_) => contest.measure(query.name, cache, ask).await?,
+            None => contest.measure_without_peer(query.name, cache, ask).await?,
+        }
+    }
+    contest.summarize("searches for all traces of an hour");
     Ok(())
 }
 
