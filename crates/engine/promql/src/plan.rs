@@ -324,7 +324,7 @@ impl<'a> Planner<'a> {
 }
 
 /// Whether `call` is a function of a range selector whose result for a series depends only on that series.
-fn is_of_single_series(call: &Call) -> bool {
+pub fn is_of_single_series(call: &Call) -> bool {
     let is_range = |arg: &Expr| matches!(arg, Expr::Range(_));
     call.function != Function::AbsentOverTime
         && call.args.iter().any(is_range)

@@ -2,8 +2,8 @@
 //!
 //! A query is evaluated for one batch of steps after the other (`batches`). First the planned scans of a batch are read (`fetch`),
 //! without the samples that no step needs (`pruning`). Then the syntax tree is evaluated on the compute pool, for all steps of the
-//! batch at once (`evaluator`). Vector matching, grouping, quantiles and extrapolation are shared with LogQL
-//! ([`query_shared::eval`]).
+//! batch at once (`evaluator`), after its heavy leaves were evaluated on all threads (`parts`). Vector matching, grouping, quantiles
+//! and extrapolation are shared with LogQL ([`query_shared::eval`]).
 //!
 //! Like in Prometheus 3, functions such as `rate` drop the metric name only at the end of the query. So an aggregation
 //! over `rate(x[5m])` can still group by the name.
@@ -24,6 +24,7 @@ mod histogram_functions;
 mod info;
 mod join;
 mod label_functions;
+mod parts;
 mod pruning;
 mod range_functions;
 mod restoration;
@@ -126,6 +127,7 @@ impl MetricEngine {
                     selections: 0,
                 },
                 joined: joined.into(),
+                part_points: self.part_points,
                 annotations: Annotations::default(),
                 peak_samples: 0,
                 compute_time: Duration::ZERO,

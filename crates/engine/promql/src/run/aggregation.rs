@@ -3,6 +3,7 @@
 use super::evaluator::{Evaluator, Series};
 use super::sample::histogram::HistogramSum;
 use super::sample::{Annotation, AnnotationSink, Value, range};
+use super::streamed_aggregation::{grouping_of, is_streamed};
 use base::pool::check_cancelled;
 use base::{Error, Result};
 use model::LabelsBuilder;
@@ -12,7 +13,7 @@ use promql_syntax::span::Span;
 use query_shared::eval::aggregate::{aggregate_groups, group_labels, groups, nan_last, top_k};
 use query_shared::eval::kahan::{KahanMean, KahanSum};
 use query_shared::eval::quantile::quantile;
-use query_shared::eval::series::{METRIC_LABELS, METRIC_NAME};
+use query_shared::eval::series::METRIC_NAME;
 use query_shared::eval::window::Steps;
 use query_shared::go;
 use std::cell::RefCell;
@@ -24,10 +25,7 @@ impl Evaluator<'_> {
     /// [`base::ErrorKind::Invalid`] for a parameter that is not allowed.
     pub fn aggregation(&self, aggregation: &Aggregation, steps: &Steps) -> Result<Vec<Series>> {
         let op = aggregation.op;
-        let mut grouping = aggregation.grouping.clone();
-        if let Some(grouping) = grouping.as_mut().filter(|grouping| grouping.without) {
-            grouping.labels.extend(METRIC_LABELS.map(str::to_owned));
-        }
+        let grouping = grouping_of(aggregation);
         let grouping = grouping.as_ref();
         if op == AggregateOp::CountValues {
             return self.count_values(aggregation, grouping, steps);
@@ -37,8 +35,10 @@ impl Evaluator<'_> {
             None => Vec::new(),
         };
         let parameter_at = |step: u32| parameter.get(step as usize).copied().unwrap_or(f64::NAN);
-        if let Some(aggregated) = self.streamed_aggregation(aggregation, grouping, steps)? {
-            return Ok(aggregated);
+        if is_streamed(aggregation, self.data) {
+            let groups = self.partial_groups(aggregation, steps)?;
+            self.note_peak();
+            return Ok(groups.into_series());
         }
         let series = self.vector(&aggregation.inner, steps)?;
         let floats = |value: fn(&[f64]) -> f64| {

@@ -5,10 +5,11 @@
 //! selectors are evaluated for one shard of their series after the other.
 
 use super::annotations::Annotations;
-use super::evaluator::{Evaluator, Operand};
+use super::evaluator::Operand;
 use super::fetch::{SHORT_JOB_SAMPLES, SeriesFetcher, SeriesShard};
 use super::fetched_data::{FetchedData, ShardedResult};
 use super::join::JoinedAnswer;
+use super::parts::BatchInput;
 use super::sample_counts::SampleCounts;
 use super::series_collector::CollectedSeries;
 use super::subquery::SubquerySink;
@@ -20,7 +21,6 @@ use base::{Error, ErrorKind, Result};
 use model::BoxFuture;
 use promql_syntax::ast::Expr;
 use query_shared::eval::batches::{BatchBytes, StepBatches, has_room};
-use query_shared::eval::operand_memory::OperandMemory;
 use query_shared::eval::window::Steps;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -73,6 +73,8 @@ pub(super) struct QueryRun<'a> {
     pub query: Arc<MetricQuery>,
     pub fetcher: SeriesFetcher<'a>,
     pub joined: Arc<[JoinedAnswer]>,
+    /// See [`super::MetricEngine::with_part_points`].
+    pub part_points: u64,
     pub annotations: Annotations,
     /// Most samples that any batch has held.
     pub peak_samples: u64,
@@ -206,16 +208,23 @@ impl QueryRun<'_> {
     }
 
     async fn evaluate_tree(&mut self, evaluation: Evaluation, data: FetchedData) -> Result<Batch> {
-        let (query, memory) = (self.query.clone(), OperandMemory::new(self.fetcher.budget.lease(0)?));
-        let samples_max = self.fetcher.samples_max;
         let sample_steps = data.samples().saturating_mul(u64::from(evaluation.steps.count()));
         // Matching costs more for each sample than a function does. Nearly all rules are such small instant queries.
         let allows_operators = evaluation.steps.count() == 1 && data.samples() <= SHORT_JOB_SAMPLES;
         let is_short = is_simple(&evaluation.expr, allows_operators)
             && !data.has_sharded_calls()
             && sample_steps <= SHORT_JOB_SAMPLE_STEPS;
+        let input = BatchInput {
+            query: self.query.clone(),
+            data: Arc::new(data),
+            budget: self.fetcher.budget.clone(),
+            samples_max: self.fetcher.samples_max,
+        };
+        let started = Instant::now();
+        let leaves = input.heavy_leaves(&evaluation, self.part_points, self.fetcher.pool).await?;
+        self.compute_time += started.elapsed();
         let evaluate = move || {
-            let evaluator = Evaluator::new(&query, &evaluation, &data, memory, samples_max);
+            let (evaluator, data) = (input.evaluator(&evaluation)?.with_leaves(leaves), &input.data);
             let value = evaluator.evaluate(&evaluation)?;
             let points = data.sample_bytes() + evaluator.largest_result_bytes();
             let bytes = BatchBytes { labels: data.label_bytes(), points };

@@ -13,12 +13,19 @@ pub struct MetricEngine {
     pub(super) pool: Pool,
     memory: Option<ByteBudget>,
     pub(super) joins: Joins,
+    pub(super) part_points: u64,
 }
 
 impl MetricEngine {
     /// Creates an engine that reads from `select` and computes on `pool`.
     pub fn new(select: Arc<dyn Select>, pool: Pool) -> Self {
-        Self { select, pool, memory: None, joins: Joins::default() }
+        Self { select, pool, memory: None, joins: Joins::default(), part_points: super::parts::PART_POINTS }
+    }
+
+    /// Sets the samples and steps that one job evaluates, so that tests can divide small queries.
+    #[must_use]
+    pub fn with_part_points(self, part_points: u64) -> Self {
+        Self { part_points, ..self }
     }
 
     /// Lets the queries of the engine join others.

@@ -3,13 +3,14 @@
 use super::MetricSeries;
 use super::annotations::Annotations;
 use super::fetched_data::FetchedData;
+use super::fetched_series::FetchedSeries;
 use super::sample::Value;
 use super::sample_counts::SampleCounts;
 use super::series_collector::too_many_samples;
-use crate::plan::Evaluation;
+use crate::plan::{Evaluation, NodeId};
 use crate::query::MetricQuery;
 use base::pool::check_cancelled;
-use base::{Error, Result};
+use base::{Error, Lease, Result};
 use hashbrown::HashMap;
 use model::Labels;
 use promql_syntax::ast::{AggregateOp, Expr, Unary};
@@ -40,10 +41,23 @@ pub(super) enum Operand {
     Matrix(Vec<MetricSeries>),
 }
 
+/// The value of a node that was evaluated before its tree, with what its evaluation has counted.
+pub(super) struct Leaf<V> {
+    pub value: V,
+    pub annotations: Annotations,
+    pub counts: SampleCounts,
+    /// Points that count against the limit of samples.
+    pub points: u64,
+    pub lease: Lease,
+}
+
 /// Evaluator of one batch.
 pub(super) struct Evaluator<'a> {
     pub query: &'a MetricQuery,
     pub data: &'a FetchedData,
+    /// Positions of the stored series that are evaluated; `None` for all.
+    positions: Option<&'a [u32]>,
+    leaves: RefCell<Vec<(NodeId, Leaf<Vec<Series>>)>>,
     annotations: RefCell<Annotations>,
     memory: OperandMemory,
     /// Number of samples in memory, including intermediate results.
@@ -68,6 +82,8 @@ impl<'a> Evaluator<'a> {
         Self {
             query,
             data,
+            positions: None,
+            leaves: RefCell::default(),
             annotations: RefCell::default(),
             memory,
             samples: Cell::new(data.samples()),
@@ -76,6 +92,51 @@ impl<'a> Evaluator<'a> {
             counts: RefCell::new(SampleCounts::new(&evaluation.steps)),
             sees_resets: Cell::new(evaluation.sees_resets),
         }
+    }
+
+    /// Confines the evaluator of a single selector to the series at `positions` of its scan, in this order.
+    #[must_use]
+    pub fn only_for(self, positions: &'a [u32]) -> Self {
+        Self { positions: Some(positions), ..self }
+    }
+
+    /// Gives the evaluator the values of some nodes.
+    #[must_use]
+    pub fn with_leaves(self, leaves: Vec<(NodeId, Leaf<Vec<Series>>)>) -> Self {
+        Self { leaves: RefCell::new(leaves), ..self }
+    }
+
+    /// Those of the `series` of a scan that this evaluator is for.
+    pub fn own_series<'s>(&'s self, series: &'s [FetchedSeries]) -> impl Iterator<Item = &'s FetchedSeries> {
+        let listed = self.positions.into_iter().flatten().filter_map(|at| series.get(*at as usize));
+        listed.chain(if self.positions.is_none() { series } else { &[] })
+    }
+
+    /// Returns `value` with all that the evaluator has counted and reserved for it.
+    pub fn into_leaf<V>(self, value: V) -> Leaf<V> {
+        let (points, lease) = (self.samples.get() - self.data.samples(), self.memory.into_lease());
+        Leaf {
+            value,
+            annotations: self.annotations.into_inner(),
+            counts: self.counts.into_inner(),
+            points,
+            lease,
+        }
+    }
+
+    /// Returns the value of `expr` if it is a leaf, and counts it as if it were evaluated now.
+    fn take_leaf(&self, expr: &Expr) -> Result<Option<Vec<Series>>> {
+        let mut leaves = self.leaves.borrow_mut();
+        let Some(at) = leaves.iter().position(|(node, _)| *node == NodeId::of(expr)) else { return Ok(None) };
+        let Leaf { value, annotations, counts, points, lease } = leaves.swap_remove(at).1;
+        let bytes = lease.bytes();
+        drop(lease);
+        self.reserve_bytes(bytes)?;
+        self.count_points(points as usize)?;
+        self.note_peak();
+        self.counts.borrow_mut().add_all(&counts);
+        self.annotations.borrow_mut().extend(annotations);
+        Ok(Some(value))
     }
 
     /// Returns the annotations and the numbers of samples that were used.
@@ -125,8 +186,12 @@ impl<'a> Evaluator<'a> {
         Ok(operand)
     }
 
-    fn eval_expr(&self, expr: &Expr, steps: &Steps) -> Result<Operand> {
+    /// Like [`Evaluator::eval`], but the result stays reserved as it was computed.
+    pub fn eval_expr(&self, expr: &Expr, steps: &Steps) -> Result<Operand> {
         check_cancelled()?;
+        if let Some(series) = self.take_leaf(expr)? {
+            return Ok(Operand::Vector(series));
+        }
         match expr {
             Expr::Number(number) => Ok(Operand::Scalar(vec![number.value; steps.count() as usize])),
             Expr::String(literal) => Ok(Operand::String(literal.value.clone())),

@@ -97,6 +97,11 @@ impl FetchedData {
         self.collected().map(|collected| collected.samples).sum()
     }
 
+    /// Number of series held.
+    pub fn series_count(&self) -> u64 {
+        self.collected().map(|collected| collected.series.len() as u64).sum()
+    }
+
     /// Memory of the series without their samples.
     pub fn label_bytes(&self) -> u64 {
         self.collected().map(|collected| collected.label_bytes).sum()

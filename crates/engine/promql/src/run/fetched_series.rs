@@ -92,6 +92,19 @@ impl FetchedSeries {
         matches!(&self.samples, SeriesSamples::Plain(samples) if !samples.histograms.is_empty())
     }
 
+    /// Number of samples, see [`Samples::count`].
+    pub fn count(&self) -> u64 {
+        match &self.samples {
+            SeriesSamples::Packed(runs, _) => runs.iter().map(|floats| floats.count() as u64).sum(),
+            SeriesSamples::Plain(samples) => samples.count(),
+        }
+    }
+
+    /// Memory that the samples take while they are evaluated: unpacked, and copied without staleness markers.
+    pub fn unpacked_bytes(&self) -> u64 {
+        2 * FLOAT_BYTES * self.count()
+    }
+
     /// Samples including staleness markers, for instant selectors.
     pub fn samples(&self) -> Cow<'_, Samples> {
         match &self.samples {

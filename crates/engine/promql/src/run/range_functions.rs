@@ -5,7 +5,7 @@ use super::label_functions::{absent_labels, absent_series};
 use super::sample::range;
 use super::sample::range::{FloatWindow, MovingWindows, map_floats};
 use super::sample::{Annotation, AnnotationSink, Samples, Value, Window, trend};
-use super::selector::RangeVector;
+use super::selector::{RangeVector, range_argument};
 use super::unsupported;
 use base::pool::check_cancelled;
 use base::{Error, Result};
@@ -89,7 +89,7 @@ impl Evaluator<'_> {
         let is_counter = matches!(function, Function::Rate | Function::Increase);
         let (mut points, mut found, mut last_name) = (Vec::new(), Vec::new(), None);
         let keeps_name = matches!(function, Function::LastOverTime | Function::FirstOverTime);
-        for series in vector.series {
+        for series in self.own_series(vector.series) {
             check_cancelled()?;
             points.clear();
             let samples = series.samples_without_markers();
@@ -188,12 +188,6 @@ impl Evaluator<'_> {
             self.inform(range.span(), &format!("{message} {}", GoQuoted(name)));
         }
     }
-}
-
-/// Argument of `call` that is a range vector.
-fn range_argument(call: &Call) -> Result<&Expr> {
-    let range = call.args.iter().find(|arg| arg.value_type() == ValueType::Matrix);
-    range.ok_or_else(|| Error::bug("the function has no range vector"))
 }
 
 impl RangeFunction<'_> {

@@ -11,7 +11,7 @@ use crate::plan::{extension_ns, positive_duration_ns, selector_time_ns};
 use base::pool::check_cancelled;
 use base::{Error, Result};
 use model::Labels;
-use promql_syntax::ast::{Expr, ExtendedRange, Modifiers, Selector};
+use promql_syntax::ast::{Call, Expr, ExtendedRange, Modifiers, Selector, ValueType};
 use query_shared::eval::series::{METRIC_NAME, StepSeries};
 use query_shared::eval::window::Steps;
 
@@ -70,6 +70,12 @@ impl RangeVector<'_> {
     }
 }
 
+/// Argument of `call` that is a range vector.
+pub(super) fn range_argument(call: &Call) -> Result<&Expr> {
+    let range = call.args.iter().find(|arg| arg.value_type() == ValueType::Matrix);
+    range.ok_or_else(|| Error::bug("the function has no range vector"))
+}
+
 impl Evaluator<'_> {
     /// Time that a selector with `modifiers` reads at each step.
     fn selector_times(&self, modifiers: &Modifiers, steps: &Steps) -> Result<Vec<i64>> {
@@ -78,6 +84,23 @@ impl Evaluator<'_> {
         let time =
             |step| if is_fixed { time_at_zero } else { steps.ts_ns(step).saturating_add(time_at_zero) };
         Ok((0..steps.count()).map(time).collect())
+    }
+
+    /// The series that an instant selector reads at `times_ns`.
+    fn series_at(&self, selector: &Selector, times_ns: &[i64]) -> Result<&[FetchedSeries]> {
+        let (Some(first), Some(last)) = (times_ns.first(), times_ns.last()) else { return Ok(&[]) };
+        self.data.series(&selector.matchers, first.saturating_sub(self.query.lookback_ns), *last)
+    }
+
+    /// The series that an instant selector or a function of a range reads.
+    pub fn stored_series(&self, expr: &Expr, steps: &Steps) -> Result<&[FetchedSeries]> {
+        match expr {
+            Expr::Selector(selector) => {
+                self.series_at(selector, &self.selector_times(&selector.modifiers, steps)?)
+            }
+            Expr::Call(call) => Ok(self.range_vector(range_argument(call)?, steps)?.series),
+            _ => Err(Error::bug("the expression has no stored series")),
+        }
     }
 
     /// Evaluates an instant selector: the value of each series at each step.
@@ -112,9 +135,8 @@ impl Evaluator<'_> {
     ) -> Result<()> {
         let range_ns = self.query.lookback_ns;
         let ends_ns = self.selector_times(&selector.modifiers, steps)?;
-        let (Some(first), Some(last)) = (ends_ns.first(), ends_ns.last()) else { return Ok(()) };
         let mut points = Vec::new();
-        for one in self.data.series(&selector.matchers, first.saturating_sub(range_ns), *last)? {
+        for one in self.own_series(self.series_at(selector, &ends_ns)?) {
             check_cancelled()?;
             points.clear();
             let samples = one.samples();
@@ -136,8 +158,7 @@ impl Evaluator<'_> {
         }
         let lookback_ns = self.query.lookback_ns;
         let times = self.selector_times(&selector.modifiers, steps)?;
-        let (Some(first), Some(last)) = (times.first(), times.last()) else { return Ok(Vec::new()) };
-        let series = self.data.series(&selector.matchers, first.saturating_sub(lookback_ns), *last)?;
+        let series = self.series_at(selector, &times)?;
         let mut newest = Vec::with_capacity(series.len());
         for one in series {
             check_cancelled()?;

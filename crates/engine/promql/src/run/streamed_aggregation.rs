@@ -4,18 +4,24 @@
 //! histograms, and aggregations that need all values at once, are in `aggregation`.
 
 use super::evaluator::{Evaluator, Series, SeriesSink};
+use super::fetched_data::FetchedData;
 use super::range_functions::takes_range;
 use super::sample::Value;
-use base::Result;
+use base::{Error, Result};
+use model::Labels;
 use promql_syntax::ast::{AggregateOp, Aggregation, Expr, ExtendedRange, Grouping};
 use promql_syntax::functions::Function;
 use query_shared::eval::aggregate::GroupIndex;
 use query_shared::eval::kahan::{KahanMean, KahanSum};
 use query_shared::eval::partial_aggregate::{max_ignoring_nan, min_ignoring_nan};
+use query_shared::eval::series::METRIC_LABELS;
 use query_shared::eval::window::Steps;
 
 /// States of a group from the first to the last step at which it has a value.
 struct GroupStates<S> {
+    labels: Labels,
+    /// Labels of its first series with a value. Groups are returned in the order of these series.
+    first_series: Labels,
     first: u32,
     states: Vec<Option<S>>,
     drops_name: bool,
@@ -41,99 +47,193 @@ impl<S: Copy> GroupStates<S> {
     fn held_bytes(&self) -> u64 {
         size_of_val(self.states.as_slice()) as u64
     }
+
+    /// Adds the states of `later` series of the same group.
+    fn merge(&mut self, later: Self, merge: impl Fn(&mut S, S)) {
+        self.drops_name |= later.drops_name;
+        let states = self.range(later.first, later.first + later.states.len() as u32 - 1);
+        for (state, later) in states.iter_mut().zip(later.states) {
+            match (state, later) {
+                (Some(state), Some(later)) => merge(state, later),
+                (state, later) => *state = state.or(later),
+            }
+        }
+    }
+}
+
+/// The groups of an aggregation over some of its series.
+pub(super) struct PartialGroups {
+    states: States,
+    pub held_bytes: u64,
+}
+
+enum States {
+    Sums(Vec<GroupStates<KahanSum>>),
+    Means(Vec<GroupStates<KahanMean>>),
+    /// With the function that combines two of the numbers.
+    Numbers(Vec<GroupStates<f64>>, fn(f64, f64) -> f64),
+}
+
+impl PartialGroups {
+    /// Adds the groups of `later` series. Only the first of them may be known, as the last group so far.
+    pub fn append(&mut self, later: Self) -> Result<()> {
+        self.held_bytes += later.held_bytes;
+        let bytes = &mut self.held_bytes;
+        match (&mut self.states, later.states) {
+            (States::Sums(groups), States::Sums(later)) => append(groups, later, KahanSum::merge, bytes),
+            (States::Means(groups), States::Means(later)) => append(groups, later, KahanMean::merge, bytes),
+            (States::Numbers(groups, combine), States::Numbers(later, _)) => {
+                append(groups, later, |number, later| *number = combine(*number, later), bytes);
+            }
+            _ => return Err(Error::bug("the parts of an aggregation have different states")),
+        }
+        Ok(())
+    }
+
+    /// The result of the aggregation.
+    pub fn into_series(self) -> Vec<Series> {
+        match self.states {
+            States::Sums(groups) => series_of(groups, KahanSum::value),
+            States::Means(groups) => series_of(groups, KahanMean::value),
+            States::Numbers(groups, _) => series_of(groups, |number| number),
+        }
+    }
+}
+
+/// See [`PartialGroups::append`]. `held_bytes` is the memory of both lists, and then that of the result.
+fn append<S: Copy>(
+    groups: &mut Vec<GroupStates<S>>,
+    later: Vec<GroupStates<S>>,
+    merge: impl Fn(&mut S, S),
+    held_bytes: &mut u64,
+) {
+    let mut later = later.into_iter().peekable();
+    if let Some(last) = groups.last_mut()
+        && let Some(rest) = later.next_if(|first| first.labels == last.labels)
+    {
+        *held_bytes -= last.held_bytes() + rest.held_bytes();
+        last.merge(rest, merge);
+        *held_bytes += last.held_bytes();
+    }
+    groups.extend(later);
+}
+
+fn series_of<S>(mut groups: Vec<GroupStates<S>>, value: impl Fn(S) -> f64) -> Vec<Series> {
+    groups.sort_by(|a, b| a.first_series.cmp(&b.first_series));
+    let series = groups.into_iter().map(|GroupStates { labels, first, states, drops_name, .. }| {
+        let points =
+            (first..).zip(states).filter_map(|(step, state)| Some((step, Value::Float(value(state?)))));
+        Series { labels, points: points.collect(), drops_name }
+    });
+    series.collect()
+}
+
+/// The labels by which `aggregation` groups. `without` also drops the metric name.
+pub(super) fn grouping_of(aggregation: &Aggregation) -> Option<Grouping> {
+    let mut grouping = aggregation.grouping.clone()?;
+    if grouping.without {
+        grouping.labels.extend(METRIC_LABELS.map(str::to_owned));
+    }
+    Some(grouping)
+}
+
+/// Whether `aggregation` can be evaluated without holding its operand.
+pub(super) fn is_streamed(aggregation: &Aggregation, data: &FetchedData) -> bool {
+    use AggregateOp::{Avg, Count, Group, Max, Min, Sum};
+    matches!(aggregation.op, Sum | Avg | Max | Min | Count | Group)
+        && returns_stored_floats(without_parentheses(&aggregation.inner), data)
+}
+
+/// Whether the value of `expr` is made of stored series without histograms, so that it is known to have only floats.
+pub(super) fn returns_stored_floats(expr: &Expr, data: &FetchedData) -> bool {
+    match expr {
+        Expr::Selector(selector) => {
+            selector.extended_range != Some(ExtendedRange::Smoothed)
+                && !data.has_histograms(&selector.matchers)
+        }
+        Expr::Call(call) => {
+            let is_of_floats = |arg: &Expr| match without_parentheses(arg) {
+                Expr::Range(range) => !data.has_histograms(&range.selector.matchers),
+                _ => false,
+            };
+            takes_range(call.function)
+                && call.function != Function::AbsentOverTime
+                && data.sharded_call(call).is_none()
+                && call.args.iter().any(is_of_floats)
+        }
+        _ => false,
+    }
 }
 
 impl Evaluator<'_> {
-    /// Evaluates an aggregation of floats without holding its operand. `None` if that is not possible.
+    /// Evaluates an aggregation that [`is_streamed`].
     ///
     /// # Errors
     /// See [`Evaluator::aggregation`].
-    pub fn streamed_aggregation(
-        &self,
-        aggregation: &Aggregation,
-        grouping: Option<&Grouping>,
-        steps: &Steps,
-    ) -> Result<Option<Vec<Series>>> {
-        let inner = without_parentheses(&aggregation.inner);
-        if !self.returns_stored_floats(inner) {
-            return Ok(None);
-        }
-        let series = match aggregation.op {
+    pub fn partial_groups(&self, aggregation: &Aggregation, steps: &Steps) -> Result<PartialGroups> {
+        let mut held_bytes = 0;
+        let bytes = &mut held_bytes;
+        let states = match aggregation.op {
             AggregateOp::Sum => {
-                let empty = KahanSum::default();
-                self.stream(inner, grouping, steps, empty, KahanSum::add, KahanSum::value)?
+                States::Sums(self.stream(aggregation, steps, KahanSum::default(), KahanSum::add, bytes)?)
             }
             AggregateOp::Avg => {
-                let empty = KahanMean::default();
-                self.stream(inner, grouping, steps, empty, KahanMean::add, KahanMean::value)?
+                States::Means(self.stream(aggregation, steps, KahanMean::default(), KahanMean::add, bytes)?)
             }
             AggregateOp::Max => {
                 let add = |max: &mut f64, value| *max = max_ignoring_nan(*max, value);
-                self.stream(inner, grouping, steps, f64::NAN, add, |max| max)?
+                States::Numbers(self.stream(aggregation, steps, f64::NAN, add, bytes)?, max_ignoring_nan)
             }
             AggregateOp::Min => {
                 let add = |min: &mut f64, value| *min = min_ignoring_nan(*min, value);
-                self.stream(inner, grouping, steps, f64::NAN, add, |min| min)?
+                States::Numbers(self.stream(aggregation, steps, f64::NAN, add, bytes)?, min_ignoring_nan)
             }
             AggregateOp::Count => {
                 let add = |count: &mut f64, _| *count += 1.0;
-                self.stream(inner, grouping, steps, 0.0, add, |count| count)?
+                States::Numbers(self.stream(aggregation, steps, 0.0, add, bytes)?, |a, b| a + b)
             }
-            AggregateOp::Group => self.stream(inner, grouping, steps, 1.0, |_, _| {}, |one| one)?,
-            _ => return Ok(None),
+            AggregateOp::Group => {
+                States::Numbers(self.stream(aggregation, steps, 1.0, |_, _| {}, bytes)?, f64::max)
+            }
+            _ => return Err(Error::bug("the aggregation needs all values at once")),
         };
-        Ok(Some(series))
+        Ok(PartialGroups { states, held_bytes })
     }
 
-    /// Whether the value of `expr` is made of stored series without histograms, so that it is known to have only floats.
-    fn returns_stored_floats(&self, expr: &Expr) -> bool {
-        match expr {
-            Expr::Selector(selector) => {
-                selector.extended_range != Some(ExtendedRange::Smoothed)
-                    && !self.data.has_histograms(&selector.matchers)
-            }
-            Expr::Call(call) => {
-                let is_of_floats = |arg: &Expr| match without_parentheses(arg) {
-                    Expr::Range(range) => !self.data.has_histograms(&range.selector.matchers),
-                    _ => false,
-                };
-                takes_range(call.function)
-                    && call.function != Function::AbsentOverTime
-                    && self.data.sharded_call(call).is_none()
-                    && call.args.iter().any(is_of_floats)
-            }
-            _ => false,
-        }
-    }
-
-    /// Passes the series of `expr`, for which [`Evaluator::returns_stored_floats`], to `sink`.
+    /// Passes the series of `expr`, for which [`returns_stored_floats`], to `sink`.
     fn each_series(&self, expr: &Expr, steps: &Steps, sink: &mut SeriesSink<'_>) -> Result<()> {
-        match expr {
+        match without_parentheses(expr) {
             Expr::Selector(selector) => self.each_newest_float(selector, steps, sink),
             Expr::Call(call) => self.each_range_result(call, steps, sink),
-            _ => Err(base::Error::bug("the expression has no stored series")),
+            _ => Err(Error::bug("the expression has no stored series")),
         }
     }
 
-    /// Aggregates the series of `expr`. `add` adds a value to the state of its group, which is `empty` at first, and `value`
-    /// returns the value of a state.
+    /// `add` adds a value to the state of its group, which is `empty` at first. `held_bytes` grows by the memory of the states.
     fn stream<S: Copy>(
         &self,
-        expr: &Expr,
-        grouping: Option<&Grouping>,
+        aggregation: &Aggregation,
         steps: &Steps,
         empty: S,
         add: impl Fn(&mut S, f64),
-        value: impl Fn(S) -> f64,
-    ) -> Result<Vec<Series>> {
-        let mut index = GroupIndex::new(grouping);
+        held_bytes: &mut u64,
+    ) -> Result<Vec<GroupStates<S>>> {
+        let grouping = grouping_of(aggregation);
+        let mut index = GroupIndex::new(grouping.as_ref());
         let mut groups: Vec<GroupStates<S>> = Vec::new();
-        self.each_series(expr, steps, &mut |labels, points, drops_name| {
+        self.each_series(&aggregation.inner, steps, &mut |labels, points, drops_name| {
             self.count_points(points.len())?;
             let (Some((first, _)), Some((last, _))) = (points.first(), points.last()) else { return Ok(()) };
             let position = index.position(labels.as_ref());
             if position == groups.len() {
-                groups.push(GroupStates { first: *first, states: Vec::new(), drops_name: false });
+                let (labels, first_series) = (labels.clone(), labels.clone());
+                groups.push(GroupStates {
+                    labels,
+                    first_series,
+                    first: *first,
+                    states: Vec::new(),
+                    drops_name,
+                });
             }
             let Some(group) = groups.get_mut(position) else { return Ok(()) };
             group.drops_name |= drops_name;
@@ -145,19 +245,19 @@ impl Evaluator<'_> {
                     add(state.get_or_insert(empty), *number);
                 }
             }
-            self.reserve_bytes(group.held_bytes() - before_bytes)
+            let new_bytes = group.held_bytes() - before_bytes;
+            *held_bytes += new_bytes;
+            // Threads would contend for the budget.
+            if new_bytes > 0 { self.reserve_bytes(new_bytes) } else { Ok(()) }
         })?;
-        self.note_peak();
-        let series = index.into_labels().into_iter().zip(groups).map(|(labels, group)| {
-            let states = (group.first..).zip(group.states);
-            let points = states.filter_map(|(step, state)| Some((step, Value::Float(value(state?)))));
-            Series { labels, points: points.collect(), drops_name: group.drops_name }
-        });
-        Ok(series.collect())
+        for (group, labels) in groups.iter_mut().zip(index.into_labels()) {
+            group.labels = labels;
+        }
+        Ok(groups)
     }
 }
 
-fn without_parentheses(mut expr: &Expr) -> &Expr {
+pub(super) fn without_parentheses(mut expr: &Expr) -> &Expr {
     while let Expr::Paren(paren) = expr {
         expr = &paren.expr;
     }

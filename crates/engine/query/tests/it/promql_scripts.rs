@@ -88,7 +88,16 @@ impl Runner {
         steps: Steps,
         instant: bool,
     ) -> Result<MetricOutcome, Error> {
-        let engine = MetricEngine::new(Arc::new(store), self.pool.clone());
+        self.evaluate_with(&MetricEngine::new(Arc::new(store), self.pool.clone()), query, steps, instant)
+    }
+
+    fn evaluate_with(
+        &self,
+        engine: &MetricEngine,
+        query: &str,
+        steps: Steps,
+        instant: bool,
+    ) -> Result<MetricOutcome, Error> {
         let query = MetricQuery {
             tenants: vec![Tenant::single()],
             text: query.to_owned(),
@@ -115,7 +124,28 @@ impl Runner {
                 return Err(format!("differs with scattered samples (seed {seed})"));
             }
         }
+        self.check_parts(eval, &outcome)?;
         self.check_range(eval, &outcome)
+    }
+
+    /// Compares the result with those for which each part has one series, or a few.
+    fn check_parts(&self, eval: &Eval, whole: &MetricOutcome) -> Result<(), String> {
+        for part_points in [1, 250] {
+            let engine = MetricEngine::new(Arc::new(self.store.clone()), self.pool.clone());
+            let parts = self.evaluate_with(
+                &engine.with_part_points(part_points),
+                &eval.query,
+                eval.steps,
+                eval.instant,
+            );
+            compare::check(eval, &parts).map_err(|error| format!("in parts of {part_points}: {error}"))?;
+            if parts
+                .is_ok_and(|parts| parts.samples != whole.samples || parts.annotations != whole.annotations)
+            {
+                return Err(format!("has other counts or annotations in parts of {part_points}"));
+            }
+        }
+        Ok(())
     }
 
     /// Compares the result of an instant query with the middle step of a range query.

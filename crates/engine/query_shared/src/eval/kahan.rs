@@ -24,6 +24,15 @@ impl KahanSum {
         self.sum = sum;
     }
 
+    /// Adds all values of `other`.
+    #[inline]
+    pub fn merge(&mut self, other: Self) {
+        self.add(other.sum);
+        if self.sum.is_finite() {
+            self.compensation += other.compensation;
+        }
+    }
+
     /// Compensated sum of all values.
     #[inline]
     pub fn value(self) -> f64 {
@@ -80,6 +89,24 @@ impl KahanMean {
         self.sum.scale(self.count / count);
         self.sum.add(value / count);
         self.count = count;
+    }
+
+    /// Adds all values of `other`. Both must have some.
+    pub fn merge(&mut self, other: Self) {
+        let (mut sum, count) = (self.sum, self.count + other.count);
+        sum.merge(other.sum);
+        let overflows =
+            sum.value().is_infinite() && self.sum.value().is_finite() && other.sum.value().is_finite();
+        let is_incremental = overflows || self.is_incremental || other.is_incremental;
+        if is_incremental {
+            let share = |mut part: Self| {
+                part.sum.scale(if part.is_incremental { part.count } else { 1.0 } / count);
+                part.sum
+            };
+            sum = share(*self);
+            sum.merge(share(other));
+        }
+        *self = Self { sum, count, is_incremental };
     }
 
     /// Mean of all values; NaN without values.

@@ -33,6 +33,11 @@ impl OperandMemory {
         Ok(result)
     }
 
+    /// The lease on the results that remain.
+    pub fn into_lease(self) -> Lease {
+        self.0.into_inner()
+    }
+
     /// Counts `bytes` of a result while it is computed.
     ///
     /// # Errors

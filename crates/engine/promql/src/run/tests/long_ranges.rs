@@ -371,3 +371,31 @@ fn a_line_is_drawn_only_through_stored_neighbours() {
         text,
     );
 }
+
+#[test]
+fn parts_change_no_result_and_threads_no_bit() {
+    let scaled = |seed: u64| move |ts_ns, value| float(ts_ns, value * 1.1f64.powi(seed as i32 * 7));
+    let series =
+        (0..40).map(|seed| troubled_counter(seed, (1 + seed as i64 % 7) * 6 * HOUR_NS, scaled(seed)));
+    let mut store = ListStore::new(series, DAY_NS);
+    for (number, (labels, _)) in Arc::make_mut(&mut store.series).iter_mut().enumerate() {
+        *labels = model::LabelsBuilder::from(labels.as_ref()).set("t", &(number % 3).to_string()).build();
+    }
+    let operands = ["m_total", "rate(m_total[1h])"];
+    let operators =
+        ["sum", "avg by (t)", "min without (s)", "max", "count by (t)", "group by (s)", "stddev", "-"];
+    for text in
+        operators.iter().flat_map(|operator| operands.map(|operand| format!("{operator} ({operand})")))
+    {
+        for steps in [steps(0, 40 * HOUR_NS, 50), Steps::instant(20 * HOUR_NS)] {
+            let whole = store.evaluate(at(&text, steps), 1 << 30).unwrap();
+            let [one, four] = [1, 4].map(|threads| {
+                let engine = MetricEngine::new(Arc::new(store.clone()), Pool::new(threads).unwrap());
+                block_on(engine.with_part_points(700).metrics(at(&text, steps), &Limits::default())).unwrap()
+            });
+            assert_same(&four, &whole, &text);
+            assert_eq!(four.samples, whole.samples, "{text}");
+            assert_eq!(format!("{:?}", four.answer), format!("{:?}", one.answer), "{text}");
+        }
+    }
+}
