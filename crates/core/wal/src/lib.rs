@@ -14,6 +14,7 @@
 //! Files are not preallocated: that makes syncs no cheaper on file systems that convert extents at the first write, and it hides
 //! how full the disk is.
 
+mod commit_delay;
 mod directory;
 mod inventory;
 mod metrics;
@@ -153,6 +154,11 @@ impl Wal {
             self.0.queue.append(payload, payload_checksum, reply, written).await?;
             position.await.unwrap_or_else(|_| Err(stopped()))
         })
+    }
+
+    /// Lets frequent small records of independent senders wait up to 20 ms for a common sync.
+    pub fn share_syncs(&self) {
+        self.0.queue.enable_commit_delay();
     }
 
     /// Puts all records that are appended from now on into segments of at least `version`, see [`Options::version`].

@@ -1,9 +1,10 @@
 //! Queue of records for the writer thread, bounded in bytes and first in, first out.
 
+use crate::commit_delay::{CommitDelay, DELAY};
 use crate::segment::Position;
 use base::{Error, Result};
 use bytes::Bytes;
-use parking_lot::{Condvar, Mutex};
+use parking_lot::{Condvar, Mutex, MutexGuard};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
@@ -12,6 +13,9 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 /// Maximum payload bytes of records that are written together; a longer record is written alone. This bounds
 /// how far a segment grows beyond its size and how long the first record of a group waits for the last one.
 const GROUP_MAX_BYTES: usize = 8 << 20;
+
+/// Records of this size together are worth a sync of their own, and do not wait for others.
+const SMALL_GROUP_BYTES: usize = 128 << 10;
 
 /// Bytes that a queued record counts for in addition to its payload, so that the number of empty records is
 /// bounded as well.
@@ -60,6 +64,25 @@ enum Request {
 struct State {
     requests: VecDeque<Request>,
     is_closed: bool,
+    commit_delay: Option<CommitDelay>,
+    /// Set while the writer waits for further records, which then do not wake it.
+    gathering: Option<Gathering>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Gathering {
+    bytes: usize,
+    last_arrival: Instant,
+}
+
+impl Request {
+    /// Share of the request in [`SMALL_GROUP_BYTES`]. A rotation never waits.
+    fn group_bytes(&self) -> usize {
+        match self {
+            Self::Append(record) => record.payload.len() + RECORD_OVERHEAD_BYTES,
+            Self::Rotate(_) => SMALL_GROUP_BYTES,
+        }
+    }
 }
 
 /// Queue between the callers of a log and its writer thread.
@@ -115,15 +138,47 @@ impl Queue {
         if state.is_closed {
             return Err(closed_error());
         }
+        if let Some(gathering) = &mut state.gathering {
+            *gathering =
+                Gathering { bytes: gathering.bytes + request.group_bytes(), last_arrival: Instant::now() };
+        }
         state.requests.push_back(request);
+        let wakes = state.gathering.is_none_or(|gathering| gathering.bytes >= SMALL_GROUP_BYTES);
         drop(state);
-        self.arrived.notify_one();
+        if wakes {
+            self.arrived.notify_one();
+        }
         Ok(())
+    }
+
+    /// See [`crate::Wal::share_syncs`].
+    pub fn enable_commit_delay(&self) {
+        self.state.lock().commit_delay.get_or_insert_default();
+    }
+
+    /// Waits for further records, if that is worth it for the queued ones. The writer has been idle since `idle_since`.
+    fn gather(&self, state: &mut MutexGuard<'_, State>, idle_since: Instant) {
+        let (started, bytes) = (Instant::now(), state.requests.iter().map(Request::group_bytes).sum());
+        let should_wait = |delay: &mut CommitDelay| delay.should_wait(started - idle_since);
+        if bytes >= SMALL_GROUP_BYTES || !state.commit_delay.as_mut().is_some_and(should_wait) {
+            return;
+        }
+        state.gathering = Some(Gathering { bytes, last_arrival: started });
+        let is_small = |state: &mut State| {
+            !state.is_closed && state.gathering.is_some_and(|gathering| gathering.bytes < SMALL_GROUP_BYTES)
+        };
+        let is_whole = self.arrived.wait_while_until(state, is_small, started + DELAY).timed_out();
+        if let (Some(gathering), Some(delay), true) =
+            (state.gathering.take(), &mut state.commit_delay, is_whole)
+        {
+            delay.note_wait(gathering.last_arrival - started);
+        }
     }
 
     /// Waits for the next request, at most until `sync_due`.
     pub fn next_task(&self, sync_due: Option<Instant>) -> WriterTask {
         let mut state = self.state.lock();
+        let idle_since = state.requests.is_empty().then(Instant::now);
         while state.requests.is_empty() {
             if state.is_closed {
                 return WriterTask::Closed;
@@ -137,6 +192,9 @@ impl Queue {
                     }
                 }
             }
+        }
+        if let Some(idle_since) = idle_since {
+            self.gather(&mut state, idle_since);
         }
         let (mut group, mut bytes) = (Vec::new(), 0);
         while let Some(request) = state.requests.pop_front() {

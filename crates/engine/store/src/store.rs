@@ -344,7 +344,11 @@ async fn open_log(signal: Signal, shared: &SharedResources) -> Result<(Wal, Repl
     let version = if signal.has_floats() { sample_log::WAL_VERSION } else { 1 };
     let options = wal_options(signal.name(), version, shared)?;
     let opened = task::spawn_blocking_job("wal_open", move || {
+        let syncs_each_push = options.sync == wal::Sync::Always;
         let (wal, replay) = Wal::open(&dir, options)?;
+        if syncs_each_push {
+            wal.share_syncs();
+        }
         let writer = writer_name::load_or_create(&dir, wal.usage().segments == 0)?;
         Ok((wal, replay, writer))
     });
