@@ -332,11 +332,10 @@ impl BlockCache {
             return Ok(cached);
         }
         let len = |range: &Range<u64>| range.end.saturating_sub(range.start);
-        if len(&range) * PARTIAL_READ_FACTOR < len(&all) {
-            return read(range).await;
-        }
+        let is_small_part_of = |whole: &Range<u64>| len(&range) * PARTIAL_READ_FACTOR < len(whole);
         // A request to an object store would also fetch the bytes between the word filters.
         if request.needs_only_word_filters()
+            && !is_small_part_of(&block.search_range_for(request))
             && self.bucket.is_on_disk(block.name(), std::slice::from_ref(&all))
         {
             let read = async {
@@ -345,6 +344,9 @@ impl BlockCache {
                 Ok(block.check_word_filters(&filters))
             };
             return self.filters.get_or_insert_async(&(key.0, SearchPart::WordFilters), read).await;
+        }
+        if is_small_part_of(&all) {
+            return read(range).await;
         }
         self.filters.get_or_insert_async(&key, read(all)).await
     }

@@ -222,6 +222,13 @@ impl Block {
         start..self.pages.last().map_or(start, |placed| placed.search_range().end)
     }
 
+    /// Range of the filters and counts of the pages that have filters for `request`, or of all pages if it can use none.
+    pub fn search_range_for(&self, request: &ScanRequest) -> Range<u64> {
+        let has_filters = |page: &u32| self.page(*page).is_some_and(|page| page.has_filters_for(request));
+        let range = self.search_range_of((0..self.pages.len() as u32).filter(has_filters));
+        if range.is_empty() { self.search_range() } else { range }
+    }
+
     /// Range of the filters and counts of the pages in `plan`.
     pub fn planned_search_range(&self, plan: &ScanPlan) -> Range<u64> {
         self.search_range_of(plan.page_numbers())

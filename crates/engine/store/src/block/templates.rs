@@ -26,7 +26,10 @@ impl Block {
         request: &ScanRequest,
     ) -> Option<Range<u64>> {
         let (section, range) = self.section(Tag::TEMPLATE_INDEX).filter(|_| request.can_use_templates())?;
-        let page_bytes: u64 = pages.filter_map(|page| Some(self.page(page)?.decoded_bytes())).sum();
+        // A page that is in the index has given up its word filter.
+        let indexed =
+            pages.filter_map(|page| self.page(page)).filter(|page| page.word_filter_range().is_empty());
+        let page_bytes: u64 = indexed.map(|page| page.decoded_bytes()).sum();
         (page_bytes > u64::from(section.raw_len)).then_some(range)
     }
 
