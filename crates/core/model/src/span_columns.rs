@@ -34,6 +34,10 @@ pub struct SpanFields {
     pub ignores_span_ids: bool,
     /// Spans with another `StatusCode` of OTLP than this one may be left out.
     pub status: Option<u8>,
+    /// Spans that are shorter than this may be left out.
+    pub duration_min_ns: Option<i64>,
+    /// Spans that start and end before this time may be left out.
+    pub end_min_ns: Option<i64>,
 }
 
 /// Fields that spans of the same operation mostly have in common.

@@ -66,7 +66,7 @@ pub struct Page {
     pub(crate) sections: Vec<Section>,
     /// Present in pages of the kind [`PageKind::SummarizedSpans`], whose filter has no trace ids.
     pub(crate) summary: Option<Box<PageSummary>>,
-    /// Bounds of the numeric fields of log lines, which the directory stores behind its last entry.
+    /// Bounds of the numeric fields of log lines or of the durations of spans, which the directory stores behind its last entry.
     pub(crate) bounds: FieldBounds,
 }
 
@@ -157,6 +157,15 @@ impl Page {
     pub fn entry_may_match(&self, request: &ScanRequest) -> bool {
         self.summary.as_ref().is_none_or(|summary| summary.may_match(request))
             && !request.range_filters().iter().any(|filter| self.bounds.rule_out(filter))
+    }
+
+    /// Earliest start of a span in the page that is long enough for `request`, and ends late enough. `None` if there is no such span.
+    pub fn needed_start_ns(&self, request: &ScanRequest) -> Option<i64> {
+        let Some((fields, longest_ns)) = request.span_fields().zip(self.bounds.duration_max_ns()) else {
+            return Some(i64::MIN);
+        };
+        let start_ns = fields.end_min_ns.map_or(i64::MIN, |end_ns| end_ns.saturating_sub(longest_ns.max(0)));
+        fields.duration_min_ns.is_none_or(|min_ns| min_ns <= longest_ns).then_some(start_ns)
     }
 
     /// Whether [`Page::may_match`] can tell more about `request` than the directory entry.

@@ -73,6 +73,8 @@ fn keep_to_own_rows(selection: &mut Selection) {
         distinct_values: _,
         ignores_span_ids: _,
         status: _,
+        duration_min_ns: _,
+        end_min_ns: _,
         durations: _,
         parents: _,
         details: _,

@@ -18,6 +18,7 @@ mod fetch;
 mod field_keys;
 mod join;
 mod long_traces;
+mod margins;
 mod metrics;
 mod needed_columns;
 mod note;

@@ -179,7 +179,7 @@ fn encode_spans_with_summary(rows: &RowBuffer<'_>) -> Result<EncodedRows> {
         writer,
         search,
         summary: Some(summary),
-        bounds: FieldBounds::default(),
+        bounds: FieldBounds::of_durations(&spans.durations_ns),
     })
 }
 

@@ -16,7 +16,7 @@ use model::span::{SpanId, TraceId};
 #[derive(Debug)]
 pub struct EncodedSpans {
     traces: [(Tag, Vec<u8>); 2],
-    durations_ns: Vec<i64>,
+    pub durations_ns: Vec<i64>,
     others: [(Tag, Vec<u8>); 7],
 }
 

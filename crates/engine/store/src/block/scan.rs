@@ -119,9 +119,11 @@ impl Block {
         let mut plan = ScanPlan::default();
         if self.slices.is_some() {
             let has_run = |page: &u32| self.sliced_candidates(*page, ordinals, request).next().is_some();
-            let pages = (0..).zip(&self.pages).filter(|(_, placed)| placed.page.entry_may_match(request));
-            plan.pages
-                .extend(pages.map(|(page, _)| page).filter(has_run).filter_map(|page| self.page_plan(page)));
+            // Times are quicker to test than many keys.
+            let pages = (0..)
+                .zip(&self.pages)
+                .filter(|(page, placed)| has_run(page) && placed.page.entry_may_match(request));
+            plan.pages.extend(pages.filter_map(|(page, _)| self.page_plan(page)));
         } else {
             for (_, run) in self.candidate_runs(ordinals, request) {
                 if plan.pages.last().is_none_or(|last| last.page != run.page) {
@@ -169,11 +171,13 @@ impl Block {
         ordinals: &[u32],
         request: &ScanRequest,
     ) -> impl Iterator<Item = (u32, &PlacedRun)> {
-        let positions = self.pages.get(page as usize).map_or(0..0, |placed| placed.runs.clone());
+        let needed = |placed: &PlacedPage| Some((placed.runs.clone(), placed.page.needed_start_ns(request)?));
+        let (positions, start_ns) = self.pages.get(page as usize).and_then(needed).unwrap_or_default();
         let streams = self.slices.as_ref().and_then(|slices| slices.ordinals.get(positions.clone()));
         let runs = streams.unwrap_or(&[]).iter().copied().zip(self.runs.get(positions).unwrap_or(&[]));
-        runs.filter(|(ordinal, run)| {
-            request.may_match_times(run.stats.min_ns, run.stats.max_ns)
+        runs.filter(move |(ordinal, run)| {
+            run.stats.max_ns >= start_ns
+                && request.may_match_times(run.stats.min_ns, run.stats.max_ns)
                 && ordinals.binary_search(ordinal).is_ok()
         })
     }

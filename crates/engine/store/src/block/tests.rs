@@ -300,6 +300,14 @@ fn the_bounds_of_a_numeric_field_leave_pages_out_of_the_plan() {
     assert_eq!(planned_pages("n"), [0, 1], "the query tests the stream label");
 }
 
+/// The pages that are read for spans of this least duration and this earliest end.
+fn pages_with_spans(block: &Block, duration_min_ns: Option<i64>, end_min_ns: Option<i64>) -> Vec<u32> {
+    let spans = Some(model::SpanFields { duration_min_ns, end_min_ns, ..Default::default() });
+    let request =
+        ScanRequest::all().with_reduction(Some(model::Reduction { spans, ..Default::default() }.into()));
+    block.plan(&[0, 1, 2], &request).page_numbers().collect()
+}
+
 /// Three time slices. The first stream of the block comes last, and another one is missing in between.
 #[test]
 fn golden_block_with_time_slices() {
@@ -330,17 +338,26 @@ fn golden_block_with_time_slices() {
         builder.end_slice().unwrap();
     }
     let (meta, object) = builder.finish().unwrap();
-    let older = Bytes::from_static(include_bytes!("golden-slices-v1.block"));
-    let (size_bytes, tail_bytes) = (older.len() as u64, tail_len(&older).unwrap());
-    let block = open_block(&BlockMeta { size_bytes, tail_bytes, ..meta.clone() }, &older);
-    assert_eq!(scan_block(&block, &older, &[], &ScanRequest::all()).0, expected);
-    assert!(!block.has_no_versions() && open_block(&meta, &object).has_no_versions());
-    let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src/block/golden-slices-v2.block");
+    let older: [&[u8]; 2] =
+        [include_bytes!("golden-slices-v1.block"), include_bytes!("golden-slices-v2.block")];
+    for (older, has_no_versions) in older.map(Bytes::from_static).into_iter().zip([false, true]) {
+        let (size_bytes, tail_bytes) = (older.len() as u64, tail_len(&older).unwrap());
+        let block = open_block(&BlockMeta { size_bytes, tail_bytes, ..meta.clone() }, &older);
+        assert_eq!(scan_block(&block, &older, &[], &ScanRequest::all()).0, expected);
+        assert_eq!(block.has_no_versions(), has_no_versions);
+        assert_eq!(pages_with_spans(&block, Some(1), Some(9)), [0, 1, 2], "it has no bounds");
+    }
+    let block = open_block(&meta, &object);
+    assert!(block.has_no_versions());
+    assert_eq!(pages_with_spans(&block, Some(0), Some(8)), [1, 2]);
+    assert_eq!(pages_with_spans(&block, None, Some(9)), [2]);
+    assert_eq!(pages_with_spans(&block, Some(1), None), [0u32; 0]);
+    let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src/block/golden-slices-v3.block");
     if std::env::var_os("TREFOIL_WRITE_GOLDEN").is_some() {
         std::fs::write(&path, &object).unwrap();
     }
     let golden = Bytes::from(std::fs::read(&path).unwrap());
-    assert!(object == golden, "what is written now differs from golden-slices-v2.block");
+    assert!(object == golden, "what is written now differs from golden-slices-v3.block");
     let block = open_block(&meta, &golden);
     assert_eq!(
         (block.layout(), block.page_count(), &golden[..6]),

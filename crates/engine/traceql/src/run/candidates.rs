@@ -93,7 +93,8 @@ impl<'a> Candidates<'a> {
         let conditions = prefilters.iter().map(|prefilter| prefilter.span_condition.as_deref());
         let fields: Vec<_> = conditions.clone().flatten().flat_map(|condition| condition.fields()).collect();
         self.filters = conditions.map(|condition| condition.map(RunFilter::new).map(Arc::new)).collect();
-        let mut columns = NeededColumns::of_any_span(&fields);
+        let shortest = self.filters.iter().map(|filter| filter.as_deref()?.duration_min_ns()).min().flatten();
+        let mut columns = NeededColumns::of_any_span(&fields).lasting(shortest);
         if self.filters.iter().all(|filter| filter.as_deref().is_some_and(RunFilter::needs_error)) {
             columns = columns.with_errors_only();
         }

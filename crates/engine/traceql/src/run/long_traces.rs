@@ -56,10 +56,11 @@ impl TraceEngine {
 
 /// The extents of the spans that pass `prefilter`, start within `starts`, and do not end before [`SpanFetcher::running_at_ns`].
 async fn extents(fetcher: SpanFetcher<'_>, prefilter: Prefilter, starts: TimeRange) -> Result<Extents> {
-    let columns = NeededColumns::of_any_span(&[Field::Intrinsic(Intrinsic::Duration)]);
+    let end_ns_min = fetcher.running_at_ns.unwrap_or(i64::MIN);
+    let columns =
+        NeededColumns::of_any_span(&[Field::Intrinsic(Intrinsic::Duration)]).ending_from(end_ns_min);
     let mut runs = fetcher.prefiltered_runs(&[prefilter], starts, &columns, None);
     let (mut extents, mut lease) = (BTreeMap::new(), fetcher.budget.lease(0)?);
-    let end_ns_min = fetcher.running_at_ns.unwrap_or(i64::MIN);
     while let Some((_, run)) = fetcher.next_spans(&mut runs).await? {
         for span in run.spans.spans().filter(|span| span.end_ns() >= end_ns_min) {
             let own = TimeRange::new(span.start_ns(), span.end_ns().max(span.start_ns()).saturating_add(1));

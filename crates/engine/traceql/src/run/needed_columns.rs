@@ -41,6 +41,20 @@ impl NeededColumns {
         self
     }
 
+    /// Declares that only spans of at least this duration are needed.
+    #[must_use]
+    pub fn lasting(mut self, duration_min_ns: Option<i64>) -> Self {
+        self.fields.duration_min_ns = duration_min_ns;
+        self
+    }
+
+    /// Declares that only spans which start or end at this time or later are needed.
+    #[must_use]
+    pub fn ending_from(mut self, end_min_ns: i64) -> Self {
+        self.fields.end_min_ns = Some(end_min_ns);
+        self
+    }
+
     /// Columns with the values of `fields`.
     pub fn of(fields: &[Field]) -> Self {
         let mut needed = Self { fields: SpanFields::default(), attributes: Some(Vec::new()) };

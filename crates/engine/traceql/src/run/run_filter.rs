@@ -134,6 +134,11 @@ impl RunFilter {
         self.of_form.contains(&FieldExpr::Binary(Box::new(is_error)))
     }
 
+    /// A duration below which no span passes.
+    pub fn duration_min_ns(&self) -> Option<i64> {
+        self.durations_ns.iter().map(|allowed| *allowed.start()).max()
+    }
+
     /// Whether no condition has to be evaluated for each span.
     pub fn is_quick(&self) -> bool {
         self.of_span.is_empty()

@@ -3,6 +3,7 @@
 use super::candidates::{Pass, growing_slices};
 use super::fetch::SpanFetcher;
 use super::long_traces::{Side, long_candidates};
+use super::margins::Margin;
 use super::needed_columns::NeededColumns;
 use super::pipeline::{FieldUses, OriginSpan, Spanset, Trace, Value};
 use super::trace_reader::TraceReader;
@@ -88,12 +89,13 @@ impl TraceEngine {
             self.join(&fetcher, &mut request.pipeline, request.range).await?;
             let (passes, columns) =
                 (request.passes(early.is_some()), NeededColumns::of(&request.pipeline.fields()));
-            let mut reader =
-                TraceReader::open(&fetcher, &request.pipeline, passes, columns, Some(request.limit)).await?;
+            let reader = TraceReader::open(&fetcher, &request.pipeline, passes, columns, Some(request.limit));
+            let mut reader = reader.await?.within(surroundings(request.range));
             let listed: Arc<[Field]> =
                 request.pipeline.fields().into_iter().filter(is_listed_field).collect();
             let request = Arc::new(request);
             let (mut part, mut matched, mut evaluated) = (SearchOutcome::empty(&fetcher)?, 0, 0);
+            let mut margins = vec![Margin::After(request.range), Margin::Before(request.range)];
             let (mut since_match, mut sides) =
                 (0, Some(Side::both(request.range, surroundings(request.range))));
             while matched < request.limit {
@@ -103,6 +105,10 @@ impl TraceEngine {
                 }
                 let count = probable_need(request.limit, matched, evaluated).max(since_match);
                 let Some(batch) = reader.next_batch(count).await? else {
+                    if let Some(margin) = margins.pop() {
+                        reader.add_margin(margin, prefilter::operand_prefilters(&request.pipeline)).await?;
+                        continue;
+                    }
                     let Some(sides) = sides.take() else { break };
                     (self.notes)(NoteLevel::Scope, &request.searched_times());
                     reader.add(long_candidates(&fetcher, &request.pipeline, sides).await?)?;
@@ -145,19 +151,13 @@ impl SearchRequest {
         )
     }
 
-    /// First come the traces in which a returned span may start in the range. Then come those with a span of any operand in or near it,
-    /// such as a job that began before.
+    /// First come the traces in which a returned span may start in the range, and then those with a span of any operand in it.
     fn passes(&self, is_sliced: bool) -> Vec<Pass> {
         let (returned, involved) =
             (prefilter::pipeline_prefilters(&self.pipeline), prefilter::operand_prefilters(&self.pipeline));
-        let (range, near) = (self.range, surroundings(self.range));
-        let first = if is_sliced { growing_slices(range) } else { vec![range] };
-        let later = (involved != returned).then_some(range).into_iter().chain([
-            TimeRange::new(near.start_ns, range.start_ns),
-            TimeRange::new(range.end_ns, near.end_ns),
-        ]);
-        let first = first.into_iter().map(|range| (range, returned.clone()));
-        first.chain(later.map(|range| (range, involved.clone()))).collect()
+        let first = if is_sliced { growing_slices(self.range) } else { vec![self.range] };
+        let later = (involved != returned).then_some((self.range, involved));
+        first.into_iter().map(|range| (range, returned.clone())).chain(later).collect()
     }
 }
 

@@ -311,11 +311,7 @@ async fn a_search_with_a_limit_returns_the_newest_traces() {
             .await
             .unwrap();
         assert_eq!(ids(&found.traces), [3, 13, 23, 33, 43]);
-        assert_eq!(
-            (found.stats.traces, found.stats.candidates),
-            (50, 50),
-            "the others may overlap the range"
-        );
+        assert_eq!((found.stats.traces, found.stats.candidates), (5, 5));
         let duration_ns = 2_000_000..=i64::MAX;
         let long = SearchRequest { duration_ns, ..search_request("{}") };
         assert!(engine(&store).search(&long, &Limits::default()).await.unwrap().traces.is_empty());

@@ -6,9 +6,11 @@
 
 use super::candidates::{Candidates, Pass};
 use super::fetch::SpanFetcher;
+use super::margins::Margin;
 use super::needed_columns::NeededColumns;
 use super::trace_batch::TraceBatch;
 use base::{Error, ErrorKind, Result};
+use model::filter::KeySet;
 use model::span::TraceId;
 use model::{BoxFuture, Predicate, TimeRange};
 use std::collections::VecDeque;
@@ -32,8 +34,14 @@ pub(super) struct TraceReader<'a> {
     fetcher: &'a SpanFetcher<'a>,
     candidates: Candidates<'a>,
     columns: NeededColumns,
-    /// Time range of all passes.
+    /// Time range in which the candidates have spans.
     range: TimeRange,
+    /// See [`rare_traces`].
+    rare: Option<Predicate>,
+    /// Prefilters of the operands that every matching trace has, and that the passes do not test.
+    other_operands: Vec<Vec<Prefilter>>,
+    /// Number of candidates that lack one of these operands.
+    dropped: u64,
     /// Maximum number of traces of a batch for which the memory suffices, as far as known.
     batch_len_max: usize,
     /// Candidates that a batch had no memory for.
@@ -53,11 +61,18 @@ impl<'a> TraceReader<'a> {
         columns: NeededColumns,
         limit_hint: Option<usize>,
     ) -> Result<Self> {
-        if let Some(rare) = rare_traces(fetcher, pipeline).await? {
-            let prefilters = passes.iter_mut().flat_map(|(_, prefilters)| prefilters);
-            prefilters.for_each(|prefilter| prefilter.predicates.push(rare.clone()));
-        }
-        Ok(Self::new(fetcher, passes, columns, limit_hint))
+        let rare = rare_traces(fetcher, pipeline).await?;
+        let mut other_operands = required_prefilters(pipeline);
+        // With a limit, batches are small, and mostly match.
+        let are_worth_testing = other_operands.len() > 1 && rare.is_none() && limit_hint.is_none();
+        other_operands.retain(|operand| {
+            are_worth_testing
+                && !operand.contains(&Prefilter::default())
+                && passes.iter().all(|(_, tested)| tested != operand)
+        });
+        let prefilters = passes.iter_mut().flat_map(|(_, prefilters)| prefilters);
+        prefilters.for_each(|prefilter| prefilter.predicates.extend(rare.clone()));
+        Ok(Self { rare, other_operands, ..Self::new(fetcher, passes, columns, limit_hint) })
     }
 
     /// Creates a reader of all traces that `passes` find.
@@ -69,17 +84,42 @@ impl<'a> TraceReader<'a> {
     ) -> Self {
         let range = passes.iter().map(|(range, _)| *range).reduce(TimeRange::hull).unwrap_or(TimeRange::ALL);
         let (candidates, columns) = (Candidates::new(fetcher, passes, limit_hint), columns.with_relations());
-        Self { fetcher, candidates, columns, range, batch_len_max: BATCH_LEN_MAX, postponed: VecDeque::new() }
+        Self {
+            fetcher,
+            candidates,
+            columns,
+            range,
+            rare: None,
+            other_operands: Vec::new(),
+            dropped: 0,
+            batch_len_max: BATCH_LEN_MAX,
+            postponed: VecDeque::new(),
+        }
     }
 
-    /// Adds candidates that the passes may not find.
+    /// Declares that candidates will be added which have their spans in `range`.
+    #[must_use]
+    pub fn within(self, range: TimeRange) -> Self {
+        Self { range, ..self }
+    }
+
+    /// Adds candidates that the passes may not find. They are read in this order.
     pub fn add(&mut self, ids: Vec<TraceId>) -> Result<()> {
-        self.candidates.add(ids.into_iter().map(|id| (i64::MIN, id)).collect())
+        self.candidates.add((i64::MIN..).zip(ids.into_iter().rev()).collect())
+    }
+
+    /// Adds the candidates of `margin`.
+    ///
+    /// # Errors
+    /// See [`TraceReader::next_batch`].
+    pub async fn add_margin(&mut self, margin: Margin, mut prefilters: Vec<Prefilter>) -> Result<()> {
+        prefilters.iter_mut().for_each(|prefilter| prefilter.predicates.extend(self.rare.clone()));
+        self.add(margin.candidates(self.fetcher, prefilters).await?)
     }
 
     /// Number of candidates found so far.
     pub fn candidate_count(&self) -> u64 {
-        self.candidates.count()
+        self.candidates.count() - self.dropped
     }
 
     /// Returns as many traces as the memory allows, or `None` at the end.
@@ -95,6 +135,22 @@ impl<'a> TraceReader<'a> {
         }
     }
 
+    /// Drops the traces that lack one of the other operands at all times, if key indexes can look them up.
+    async fn keep_with_other_operands(&mut self, ids: &mut Vec<TraceId>) -> Result<()> {
+        let ((tolerant, missing), count) = (self.fetcher.tolerant(), ids.len());
+        for mut prefilters in self.other_operands.iter().filter(|_| count <= tolerant.lookups_max).cloned() {
+            let keys = Predicate::Keys(ids.iter().copied().collect());
+            prefilters.iter_mut().for_each(|prefilter| prefilter.predicates.push(keys.clone()));
+            let mut candidates = Candidates::new(&tolerant, vec![(TimeRange::ALL, prefilters)], None);
+            let found = KeySet::from_iter(candidates.next_batch(usize::MAX).await?);
+            if missing.reasons().is_empty() {
+                ids.retain(|id| found.contains(id));
+            }
+        }
+        self.dropped += (count - ids.len()) as u64;
+        Ok(())
+    }
+
     /// Returns about `count` traces, or `None` at the end.
     ///
     /// # Errors
@@ -103,11 +159,12 @@ impl<'a> TraceReader<'a> {
         Box::pin(async move {
             let count = count.max(BATCH_LEN_MIN).min(self.batch_len_max);
             let mut ids: Vec<TraceId> = self.postponed.drain(..count.min(self.postponed.len())).collect();
-            if ids.is_empty() {
+            while ids.is_empty() {
                 ids = self.candidates.next_batch(count).await?;
-            }
-            if ids.is_empty() {
-                return Ok(None);
+                if ids.is_empty() {
+                    return Ok(None);
+                }
+                self.keep_with_other_operands(&mut ids).await?;
             }
             loop {
                 match self.fetcher.traces(&ids, self.range, &self.columns).await {

@@ -2,6 +2,8 @@
 //!
 //! Only a query says whether `250ms` is a duration. So a field has a pair of bounds for each unit that follows its numbers, and the
 //! query's reader converts the bounds as it converts values. That is exact because readers keep the order of numbers with one unit.
+//!
+//! A page of spans has one record, for their durations.
 
 mod collect;
 
@@ -19,6 +21,9 @@ const BYTES_MAX: usize = 512;
 const JSON: u8 = 1;
 const LOGFMT: u8 = 2;
 const JSON_AND_LOGFMT: u8 = 4;
+
+/// Name of the record for the durations of spans, which holds for no format.
+const SPAN_DURATION: &[u8] = b"duration";
 
 /// Stored bounds of the fields of a page (`docs/internals/format/page.md`, "Bounds"). Nothing is known of a field without a record.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -64,6 +69,23 @@ impl FieldBounds {
             }
         }
         Self(bytes.into())
+    }
+
+    /// Bounds of a page of spans.
+    pub fn of_durations(durations_ns: &[i64]) -> Self {
+        let mut bytes = Vec::new();
+        if let (Some(min), Some(max)) = (durations_ns.iter().min(), durations_ns.iter().max()) {
+            let (min, max) = ((*min as f32).next_down(), (*max as f32).next_up());
+            Record { formats: 0, name: SPAN_DURATION, unit: b"ns", min, max }.put(&mut bytes);
+        }
+        Self(bytes.into())
+    }
+
+    /// A duration that no span of the page exceeds.
+    pub fn duration_max_ns(&self) -> Option<i64> {
+        let record = Record::take(&mut self.bytes())?;
+        (record.formats == 0 && record.name == SPAN_DURATION && !record.max.is_nan())
+            .then_some(record.max as i64)
     }
 
     /// Bounds with this stored form. Malformed ones rule out nothing.
