@@ -210,6 +210,8 @@ async fn main() -> Result<()> {
     let rows = run.report.finish();
     ensure!(failed.is_empty(), "{}", failed.join("\n"));
     ensure!(rows > 0, "no row was measured; check --signal and --rows");
+    let regressions = run.report.regressions();
+    ensure!(regressions == 0, "{regressions} rows cost over a tenth more than in the baseline");
     Ok(())
 }
 

@@ -118,6 +118,12 @@ impl Report {
         sections.values().map(|section| section.rows.len()).sum()
     }
 
+    /// Number of rows that cost over a tenth more than in the baseline.
+    pub fn regressions(&self) -> usize {
+        let is_worse = |row: &&Row| row.figures.change.is_some_and(|change| change > CHANGE_MAX);
+        self.sections.borrow().values().flat_map(|section| &section.rows).filter(is_worse).count()
+    }
+
     fn markdown(&self, cells: [String; COLUMNS.len()]) -> String {
         let mut cells = Vec::from(cells);
         if !self.has_baseline {

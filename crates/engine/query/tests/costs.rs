@@ -1,17 +1,26 @@
-//! Budgets for the work of pushes and cold log queries, which notice a regression without a stopwatch. Allocations are counted for
+//! Budgets for the work of pushes and cold queries, which notice a regression without a stopwatch. Allocations are counted for
 //! the whole process, so this test has a program of its own.
 
 // Functions outside of tests may panic as well.
 #![allow(clippy::unwrap_used)]
 
 use base::metrics::Registry;
-use base::unit::{HOUR_NS, Period};
+use base::unit::{HOUR_NS, MS_NS, Period, SECOND_NS};
 use base::{Clock, Pool, Result};
 use futures_util::TryStreamExt as _;
+use model::attribute::Value;
+use model::sample::float_body;
 use model::select::{BoxFuture, RunStream};
+use model::span::{Origin, Span};
 use model::{Append as _, Batch, BatchBuilder, Direction, Labels, Limits, Operate as _, RowRef, RunRows};
+use model::{Completeness, LabelsRef, TimeRange};
 use model::{ScanStats, Select, Selection, Signal, StreamQuery, StreamStats, Tenant};
 use query::logql::run::{LogEngine, RangeQuery};
+use query::promql::query::{LOOKBACK_NS, MetricQuery};
+use query::promql::run::MetricEngine;
+use query::shared::eval::window::Steps;
+use query::traceql::parse::ast::Expr;
+use query::traceql::run::{SearchRequest, SpanMetricsRequest, TraceEngine};
 use stats_alloc::{INSTRUMENTED_SYSTEM, Region, StatsAlloc};
 use std::alloc::System;
 use std::path::Path;
@@ -26,7 +35,8 @@ const START_NS: i64 = 480_000 * HOUR_NS;
 const END_NS: i64 = START_NS + HOUR_NS;
 const LINES: u64 = 24_000;
 
-/// Each line has the kilobytes read, the whole rows returned by the store, the allocations and the kilobytes allocated, and then the work.
+/// Each line has the kilobytes read, the whole lines or the spans returned by the store, the allocations and the kilobytes allocated,
+/// and then the work.
 const BUDGETS: &str = include_str!("costs.txt");
 /// Work may exceed its figures by this share and by its margins.
 const TOLERANCE_PERCENT: u64 = 10;
@@ -50,8 +60,8 @@ impl Select for CountingStore {
         let whole_rows = self.whole_rows.clone();
         Box::pin(self.store.select(Selection { stats: self.stats.clone(), ..selection }).inspect_ok(
             move |run| {
-                if let RunRows::Plain(rows) = &run.rows {
-                    whole_rows.fetch_add(rows.len() as u64, Relaxed);
+                if matches!(run.rows, RunRows::Plain(_) | RunRows::Spans(_)) {
+                    whole_rows.fetch_add(run.rows.len() as u64, Relaxed);
                 }
             },
         ))
@@ -63,16 +73,16 @@ impl Select for CountingStore {
 }
 
 impl CountingStore {
-    async fn open(folder: &Path) -> Arc<Self> {
+    async fn open(folder: &Path, signal: Signal) -> Arc<Self> {
         let mut config = config::Config::for_tests();
-        config.common.path_prefix = folder.display().to_string();
+        config.common.path_prefix = folder.join(signal.name()).display().to_string();
         config.compactor.compaction_interval = Period(0);
         (config.tuning.tick, config.tuning.append_timeout) = (Period::seconds(600), Period::seconds(600));
         let (registry, limits, clock) =
             (Registry::default(), Limits::default().fixed(), Clock::manual(END_NS));
         let bucket = bucket::Bucket::open(&config, &registry).unwrap();
         let shared = SharedResources::new(Arc::new(config), bucket, limits, clock, registry, Pool::inline());
-        let store = Store::open(Signal::Line, shared).await.unwrap();
+        let store = Store::open(signal, shared).await.unwrap();
         store.started().await.unwrap();
         Arc::new(Self { store, stats: Arc::default(), whole_rows: Arc::default() })
     }
@@ -119,7 +129,7 @@ fn batch(numbers: impl Iterator<Item = u64> + Clone) -> Batch {
 
 /// Writes two blocks that overlap. Returns the costs of a large push, a small one and a flush.
 async fn write(folder: &Path) -> Vec<Costs> {
-    let counting = CountingStore::open(folder).await;
+    let counting = CountingStore::open(folder, Signal::Line).await;
     let store = &counting.store;
     let is_early = |number: &u64| *number + 1000 * (number % 2) < LINES / 2;
     store.append(batch((0..LINES).filter(is_early))).await.unwrap();
@@ -134,8 +144,119 @@ async fn write(folder: &Path) -> Vec<Costs> {
     costs
 }
 
-async fn query_cold(folder: &Path, query: &str) -> Costs {
-    let counting = CountingStore::open(folder).await;
+/// A trace every second for six hours, through four services. One in 50 fails in the last two, and one in 500 in all.
+fn spans() -> Batch {
+    let mut batch = BatchBuilder::new(Tenant::single(), Signal::Span, END_NS);
+    for (depth, service) in (0u64..).zip(["gateway", "checkout", "cart", "catalog"]) {
+        for number in 1..6 * 3600u64 {
+            let id = |depth: u64| (4 * number + depth).wrapping_mul(0x9e37_79b9_7f4a_7c15).to_be_bytes();
+            let has_failed = number % if depth < 2 { 500 } else { 50 } == 0;
+            let span = Span {
+                trace_id: [id(0), id(1)].concat().try_into().unwrap(),
+                span_id: id(depth),
+                parent_id: depth.checked_sub(1).map_or([0; 8], id),
+                start_ns: END_NS - 6 * HOUR_NS + number as i64 * SECOND_NS + depth as i64,
+                duration_ns: if number % 5000 == 0 { 3 * SECOND_NS } else { number as i64 % 997 * MS_NS },
+                name: format!("call {service}"),
+                status: 2 * u8::from(has_failed),
+                ..Span::default()
+            };
+            let mut body = Vec::new();
+            span.encode_body(&mut body);
+            batch.add_row(RowRef { ts_ns: span.start_ns, body: &body, metadata: span.metadata().as_ref() });
+        }
+        let mut origin = Origin::default();
+        origin.resource.attributes.push(("service.name".into(), Value::String(service.into())));
+        batch.end_stream(origin.labels().as_ref());
+    }
+    batch.build()
+}
+
+/// An hour of 100 histograms with ten buckets, scraped every 15 seconds.
+fn samples() -> Batch {
+    let mut batch = BatchBuilder::new(Tenant::single(), Signal::Sample, END_NS);
+    for series in 0..1000i64 {
+        for scrape in 1..=240 {
+            let body = float_body((scrape * (series % 10 + 1) * (series / 10 + 1)) as f64);
+            let ts_ns = START_NS + scrape * 15 * SECOND_NS;
+            batch.add_row(RowRef { ts_ns, body: &body, metadata: LabelsRef::EMPTY });
+        }
+        let le = if series % 10 == 9 { "+Inf".to_owned() } else { (series % 10).to_string() };
+        let (job, instance) = ((series / 100).to_string(), (series / 10).to_string());
+        let labels = [("__name__", "latency_bucket"), ("instance", &instance), ("job", &job), ("le", &le)];
+        batch.end_stream(Labels::from_pairs(labels).as_ref());
+    }
+    batch.build()
+}
+
+async fn write_block(folder: &Path, batch: Batch) {
+    let counting = CountingStore::open(folder, batch.signal()).await;
+    assert_eq!(counting.store.append(batch).await.unwrap().rejected, []);
+    counting.store.flush(None).await.unwrap();
+    counting.store.shutdown().await;
+}
+
+/// Measures the query in `work`, which begins with its language unless that is LogQL.
+async fn query_cold(folder: &Path, work: &str) -> Costs {
+    let (signal, query) = match work.split_once(": ") {
+        Some(("TraceQL", query)) => (Signal::Span, query),
+        Some(("PromQL", query)) => (Signal::Sample, query),
+        _ => (Signal::Line, work),
+    };
+    let counting = CountingStore::open(folder, signal).await;
+    let costs = match signal {
+        Signal::Line => query_lines(&counting, query).await,
+        Signal::Span => query_spans(&counting, query).await,
+        Signal::Sample => query_samples(&counting, query).await,
+    };
+    counting.store.shutdown().await;
+    assert!(costs[0] > 0, "{query} has read nothing");
+    costs
+}
+
+const STEPS: Steps = Steps { start_ns: START_NS, end_ns: END_NS, step_ns: 60 * SECOND_NS };
+
+async fn query_spans(counting: &Arc<CountingStore>, query: &str) -> Costs {
+    let (engine, limits) = (TraceEngine::new(counting.clone(), Pool::inline()), Limits::default());
+    let (tenants, range) = (vec![Tenant::single()], TimeRange::new(START_NS, END_NS));
+    match query::traceql::parse(query).unwrap().expr {
+        Expr::Spans(pipeline) => {
+            let (duration_ns, completeness) = (0..=i64::MAX, Completeness::REQUIRED);
+            let search = SearchRequest {
+                tenants,
+                pipeline,
+                range,
+                duration_ns,
+                limit: 1000,
+                spans_per_spanset: 3,
+                completeness,
+            };
+            let found = async {
+                engine.search(&search, &limits).await.map(|found| assert!(!found.traces.is_empty()))
+            };
+            counting.measure(found).await
+        }
+        Expr::Metrics(expr) => {
+            let request = SpanMetricsRequest { tenants, expr, steps: STEPS, range_ns: STEPS.step_ns };
+            counting.measure(engine.metrics(request, &limits)).await
+        }
+    }
+}
+
+async fn query_samples(counting: &Arc<CountingStore>, query: &str) -> Costs {
+    let request = MetricQuery {
+        tenants: vec![Tenant::single()],
+        text: query.to_owned(),
+        expr: query::promql::parse(query).unwrap(),
+        steps: STEPS,
+        instant: false,
+        lookback_ns: LOOKBACK_NS,
+    };
+    let engine = MetricEngine::new(counting.clone(), Pool::inline()).with_part_points(100_000);
+    counting.measure(engine.metrics(request, &Limits::default())).await
+}
+
+async fn query_lines(counting: &Arc<CountingStore>, query: &str) -> Costs {
     let request = RangeQuery {
         tenants: vec![Tenant::single()],
         query: query.to_owned(),
@@ -152,16 +273,15 @@ async fn query_cold(folder: &Path, query: &str) -> Costs {
         now_ns: END_NS,
     };
     let (engine, limits) = (LogEngine::new(counting.clone(), Pool::inline()), Limits::default());
-    let costs = counting.measure(engine.range(request, &limits)).await;
-    counting.store.shutdown().await;
-    assert!(costs[0] > 0, "{query} has read nothing");
-    costs
+    counting.measure(engine.range(request, &limits)).await
 }
 
 #[tokio::test]
 async fn pushes_and_queries_keep_their_budgets() {
     let folder = tempfile::tempdir().unwrap();
     let mut writes = write(folder.path()).await.into_iter();
+    write_block(folder.path(), spans()).await;
+    write_block(folder.path(), samples()).await;
     let mut exceeded = Vec::new();
     for (figures, work) in BUDGETS.lines().map(|line| line.split_once(" : ").unwrap()) {
         let costs = match writes.next() {

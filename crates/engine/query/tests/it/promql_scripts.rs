@@ -1,8 +1,8 @@
 //! Runs the scripts in `tests/scripts/promql/eval`, which load samples and compare the results of queries. Their format
 //! is that of promqltest, the test framework of Prometheus (`tests/scripts/promql/README.md`).
 //!
-//! Every query is evaluated again with the same samples in other runs and another order. An instant query is also
-//! evaluated as the middle step of a range query. The results must be equal.
+//! Every query is evaluated again with the same samples in other runs and another order, and in parts as a heavy one. An instant
+//! query is also evaluated as the middle step of a range query. The results must be equal.
 //!
 //! Prometheus' own scripts are run in the same way from the folder that `TREFOIL_PROMQLTEST` names.
 
