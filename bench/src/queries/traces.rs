@@ -120,20 +120,27 @@ pub const WIDE_QUERIES: &[Query] = &[
     },
 ];
 
-/// Searches for all failed traces of an hour, also in the spans of [`crate::shop::Traces::wide`].
+/// Searches for all failed traces of an hour, also in the spans of [`crate::shop::Traces::wide`]. The result of a search has the size and
+/// the extent of each trace, so the peer is asked for these too.
 pub const HOUR_QUERIES: &[Query] = &[
     Query {
         name: "an hour's traces with errors in a service",
         kind: QueryKind::FullSearch,
         traceql: "{ resource.service.name = \"payment\" && status = error }",
-        logsql: Some("{\"resource_attr:service.name\"=\"payment\"} status_code:=2 | uniq by (trace_id)"),
+        logsql: Some(
+            "trace_id:in({\"resource_attr:service.name\"=\"payment\"} status_code:=2 | fields trace_id) \
+             | stats by (trace_id) count() spans, min(start_time_unix_nano) first, max(end_time_unix_nano) last",
+        ),
         matches: |counts| counts.failed,
     },
     Query {
         name: "an hour's traces with more than two errors",
         kind: QueryKind::FullSearch,
         traceql: "{ status = error } | count() > 2",
-        logsql: Some("status_code:=2 | stats by (trace_id) count() errors | filter errors:>2"),
+        logsql: Some(
+            "trace_id:in(status_code:=2 | stats by (trace_id) count() errors | filter errors:>2 | fields trace_id) \
+             | stats by (trace_id) count() spans, min(start_time_unix_nano) first, max(end_time_unix_nano) last",
+        ),
         matches: |counts| counts.cascades,
     },
     Query {

@@ -64,12 +64,12 @@ impl PageSummary {
         self.column_names.contains(&hash) || self.other_names.as_ref().is_none_or(|all| all.contains(&hash))
     }
 
-    fn may_have_key(&self, WantedKeys(wanted): &WantedKeys) -> bool {
+    fn may_have_key(&self, wanted: &WantedKeys) -> bool {
         let has = |number: &u32| self.keys.binary_search_by_key(number, |hash| as_number(*hash)).is_ok();
-        if wanted.len() * KEYS_PER_SEARCH < self.keys.len() {
-            wanted.iter().any(has)
+        if wanted.hashes.len() * KEYS_PER_SEARCH < self.keys.len() {
+            wanted.hashes.iter().any(has)
         } else {
-            self.keys.iter().any(|hash| wanted.contains(&as_number(*hash)))
+            self.keys.iter().any(|hash| wanted.contains(as_number(*hash)))
         }
     }
 
