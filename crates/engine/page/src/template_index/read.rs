@@ -159,6 +159,12 @@ impl TemplateIndex {
         self.templates[template].level.into()
     }
 
+    /// Length of the postings of `template`.
+    pub(super) fn posting_bytes(&self, template: usize) -> u64 {
+        let (before, own) = (before(&self.templates, template), self.templates[template]);
+        u64::from(own.cells_end - before.cells_end) + u64::from(own.rows_end - before.rows_end)
+    }
+
     /// Calls `visit` with the position of each cell that has rows of `template`, and with the number of these rows.
     ///
     /// # Errors

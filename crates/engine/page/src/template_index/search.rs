@@ -9,6 +9,10 @@ use crate::template_query::Verdict;
 use base::Result;
 use model::TimeRange;
 
+/// Decoded bytes of a page that the postings of undecided templates must be able to spare, for each of their own bytes. Reading a
+/// byte of postings takes about as long as searching half as many.
+const PAGE_BYTES_PER_POSTING_BYTE: u64 = 32;
+
 /// The rows of a block that match the conditions on texts of a request, as far as templates can tell.
 #[derive(Debug)]
 pub struct TemplateMatches<'i> {
@@ -38,10 +42,32 @@ impl TemplateIndex {
     /// # Errors
     /// [`base::ErrorKind::Corrupt`].
     pub fn search(&self, request: &ScanRequest) -> Result<TemplateMatches<'_>> {
+        self.matches(verdicts(request.template_query(), self)?)
+    }
+
+    /// Like [`TemplateIndex::search`]. Returns `None` if it is quicker to search pages of `page_bytes` that are at hand, as for a
+    /// number that most templates may have.
+    ///
+    /// # Errors
+    /// [`base::ErrorKind::Corrupt`].
+    pub fn search_instead_of(
+        &self,
+        page_bytes: u64,
+        request: &ScanRequest,
+    ) -> Result<Option<TemplateMatches<'_>>> {
+        let verdicts = verdicts(request.template_query(), self)?;
+        let undecided = verdicts.iter().enumerate().filter(|(_, verdict)| **verdict == Verdict::Maybe);
+        let posting_bytes: u64 = undecided.map(|(template, _)| self.posting_bytes(template)).sum();
+        (posting_bytes * PAGE_BYTES_PER_POSTING_BYTE <= page_bytes)
+            .then(|| self.matches(verdicts))
+            .transpose()
+    }
+
+    fn matches(&self, verdicts: Vec<Verdict>) -> Result<TemplateMatches<'_>> {
         let (cell_count, stride) = (self.cells.len(), 1 + self.levels.len());
         let (mut candidates, mut undecided) = (Bitmap::new(cell_count), Bitmap::new(cell_count));
         let mut rows = vec![0u32; cell_count * stride];
-        for (template, verdict) in verdicts(request.template_query(), self)?.into_iter().enumerate() {
+        for (template, verdict) in verdicts.into_iter().enumerate() {
             let level = self.level(template);
             match verdict {
                 Verdict::Never => {}

@@ -129,6 +129,10 @@ fn only_variables_leave_a_line_undecided() {
         let matches = index.search(&request(std::slice::from_ref(&filter))).unwrap();
         assert_eq!(matches.of_run(0, 0, TimeRange::ALL), expected, "{filter:?}");
         assert_eq!(matches.of_run(0, 0, TimeRange::new(1 << 50, 1 << 51)), None);
+        let is_searched = |page_bytes| {
+            index.search_instead_of(page_bytes, &request(std::slice::from_ref(&filter))).unwrap().is_some()
+        };
+        assert_eq!([1, 1 << 20].map(is_searched), [expected != Undecided, true], "{filter:?}");
     }
 }
 

@@ -58,9 +58,18 @@ impl PageChoice {
         let Some(index) = read_template_index(engine, &self.block, range, costs).await? else {
             return Ok((self, DecidedPages::default()));
         };
+        let whole = 0..self.block.meta().size_bytes;
+        // A request to an object store takes longer than any search in the index.
+        let page_bytes = if engine.bucket.is_on_disk(self.block.name(), &[whole]) {
+            self.scan.pages.iter().map(|page| page.decoded_bytes).sum()
+        } else {
+            u64::MAX
+        };
         let decide = move || {
             let Self { block, ordinals, request, hidden, scan, .. } = &mut self;
-            let matches = index.search(request)?;
+            let Some(matches) = index.search_instead_of(page_bytes, request)? else {
+                return Ok((self, DecidedPages::default()));
+            };
             let decided = block.decide_by_templates(scan, ordinals, &matches, request, hidden)?;
             Ok((self, decided))
         };
