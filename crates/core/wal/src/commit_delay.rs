@@ -21,7 +21,7 @@ const TRY_AFTER_MAX: u32 = 8192;
 /// Most waits in a row that may be in vain, after many that have helped.
 const CREDIT_MAX: u32 = 16;
 
-/// What the log has learned about its senders.
+/// The experience that a log has with its senders.
 #[derive(Debug)]
 pub struct CommitDelay {
     /// Waits that have helped, less those that have not. Records wait only while it is positive.

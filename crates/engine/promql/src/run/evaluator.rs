@@ -106,7 +106,7 @@ impl<'a> Evaluator<'a> {
         Self { leaves: RefCell::new(leaves), ..self }
     }
 
-    /// Those of the `series` of a scan that this evaluator is for.
+    /// Returns the `series` of a scan that this evaluator is for.
     pub fn own_series<'s>(&'s self, series: &'s [FetchedSeries]) -> impl Iterator<Item = &'s FetchedSeries> {
         let listed = self.positions.into_iter().flatten().filter_map(|at| series.get(*at as usize));
         listed.chain(if self.positions.is_none() { series } else { &[] })

@@ -43,7 +43,7 @@ impl Margin {
         })
     }
 
-    /// Those of `ids` that reach from the margin into the range, or past it. `None` if only their complete traces can tell.
+    /// Returns the `ids` that reach from the margin into the range, or past it. `None` if only their complete traces can tell.
     async fn overlapping(
         self,
         fetcher: &SpanFetcher<'_>,
