@@ -133,7 +133,9 @@ impl<'a> Evaluator<'a> {
         drop(lease);
         self.reserve_bytes(bytes)?;
         self.count_points(points as usize)?;
-        self.note_peak();
+        if matches!(expr, Expr::Aggregation(_)) {
+            self.note_peak();
+        }
         self.counts.borrow_mut().add_all(&counts);
         self.annotations.borrow_mut().extend(annotations);
         Ok(Some(value))

@@ -84,14 +84,10 @@ impl BatchInput {
 
     /// Divides the series of `leaf`. Those of a group are neighbours, so that few groups lie in several parts.
     fn divide(&self, leaf: &Evaluation, part_points: u64) -> Result<Parts> {
-        let (source, grouping) = match &*leaf.expr {
-            Expr::Aggregation(aggregation) => {
-                (without_parentheses(&aggregation.inner), grouping_of(aggregation))
-            }
-            source => (source, None),
-        };
+        let grouping =
+            if let Expr::Aggregation(aggregation) = &*leaf.expr { grouping_of(aggregation) } else { None };
         let evaluator = self.evaluator(leaf)?;
-        let series = evaluator.stored_series(source, &leaf.steps)?;
+        let series = evaluator.stored_series(source_of(&leaf.expr), &leaf.steps)?;
         let mut index = GroupIndex::new(grouping.as_ref());
         let groups = series.iter().map(|one| index.position(one.labels.as_ref()) as u32);
         let mut ordered: Vec<(u32, u32)> = groups.zip(0..).collect();
@@ -122,10 +118,14 @@ impl BatchInput {
             let (input, leaf) = (self.clone(), leaf.clone());
             pool.run(move || input.evaluate_part(&leaf, &positions))
         };
+        // Each part evaluates the constant arguments, which count only once.
+        let constants = if let Expr::Call(call) = source_of(&leaf.expr) { call.args.len() - 1 } else { 0 };
+        let constant_points = constants as u64 * u64::from(leaf.steps.count());
         let mut results = futures_util::stream::iter(parts.parts).map(start).buffered(jobs_max);
         let mut whole = results.next().await.ok_or_else(|| Error::bug("a leaf has no parts"))???;
         while let Some(part) = results.next().await {
             whole.append(part??)?;
+            whole.points -= constant_points;
             if self.data.samples() + whole.points > self.samples_max {
                 return Err(too_many_samples(self.samples_max));
             }
@@ -178,6 +178,11 @@ impl Leaf<LeafValue> {
         };
         Leaf { value, annotations, counts, points, lease }
     }
+}
+
+/// The selector or the function of a range in a leaf.
+fn source_of(leaf: &Expr) -> &Expr {
+    if let Expr::Aggregation(aggregation) = leaf { without_parentheses(&aggregation.inner) } else { leaf }
 }
 
 /// Adds the leaves at or below `expr`, which is a node of `around`, to `leaves`. The insides of subqueries are batches of their own.

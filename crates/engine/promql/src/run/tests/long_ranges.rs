@@ -381,7 +381,7 @@ fn parts_change_no_result_and_threads_no_bit() {
     for (number, (labels, _)) in Arc::make_mut(&mut store.series).iter_mut().enumerate() {
         *labels = model::LabelsBuilder::from(labels.as_ref()).set("t", &(number % 3).to_string()).build();
     }
-    let operands = ["m_total", "rate(m_total[1h])"];
+    let operands = ["m_total", "rate(m_total[1h])", "quantile_over_time(1 / 2, m_total[1h])"];
     let operators =
         ["sum", "avg by (t)", "min without (s)", "max", "count by (t)", "group by (s)", "stddev", "-"];
     for text in
