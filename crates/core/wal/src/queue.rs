@@ -7,7 +7,7 @@ use bytes::Bytes;
 use parking_lot::{Condvar, Mutex, MutexGuard};
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
 /// Maximum payload bytes of records that are written together; a longer record is written alone. This bounds
@@ -64,15 +64,10 @@ enum Request {
 struct State {
     requests: VecDeque<Request>,
     is_closed: bool,
-    commit_delay: Option<CommitDelay>,
-    /// Set while the writer waits for further records, which then do not wake it.
-    gathering: Option<Gathering>,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct Gathering {
-    bytes: usize,
-    last_arrival: Instant,
+    /// With the time at which the last group was taken.
+    commit_delay: Option<(CommitDelay, Instant)>,
+    /// Bytes of the requests while the writer waits for further ones, which then do not wake it.
+    gathered_bytes: Option<usize>,
 }
 
 impl Request {
@@ -138,12 +133,9 @@ impl Queue {
         if state.is_closed {
             return Err(closed_error());
         }
-        if let Some(gathering) = &mut state.gathering {
-            *gathering =
-                Gathering { bytes: gathering.bytes + request.group_bytes(), last_arrival: Instant::now() };
-        }
+        state.gathered_bytes = state.gathered_bytes.map(|bytes| bytes + request.group_bytes());
         state.requests.push_back(request);
-        let wakes = state.gathering.is_none_or(|gathering| gathering.bytes >= SMALL_GROUP_BYTES);
+        let wakes = state.gathered_bytes.is_none_or(|bytes| bytes >= SMALL_GROUP_BYTES);
         drop(state);
         if wakes {
             self.arrived.notify_one();
@@ -153,25 +145,23 @@ impl Queue {
 
     /// See [`crate::Wal::share_syncs`].
     pub fn enable_commit_delay(&self) {
-        self.state.lock().commit_delay.get_or_insert_default();
+        self.state.lock().commit_delay = Some((CommitDelay::default(), Instant::now()));
     }
 
-    /// Waits for further records, if that is worth it for the queued ones. The writer has been idle since `idle_since`.
-    fn gather(&self, state: &mut MutexGuard<'_, State>, idle_since: Instant) {
-        let (started, bytes) = (Instant::now(), state.requests.iter().map(Request::group_bytes).sum());
-        let should_wait = |delay: &mut CommitDelay| delay.should_wait(started - idle_since);
-        if bytes >= SMALL_GROUP_BYTES || !state.commit_delay.as_mut().is_some_and(should_wait) {
-            return;
+    /// Waits for further records, if that is worth it for the queued ones. The writer has been `idle` before they came.
+    fn gather(&self, state: &mut MutexGuard<'_, State>, idle: Duration) {
+        let mut has_waited = false;
+        if state.commit_delay.as_ref().is_some_and(|(delay, _)| delay.should_wait(idle)) {
+            state.gathered_bytes = Some(state.requests.iter().map(Request::group_bytes).sum());
+            let is_small =
+                |state: &mut State| !state.is_closed && state.gathered_bytes < Some(SMALL_GROUP_BYTES);
+            has_waited = self.arrived.wait_while_for(state, is_small, DELAY).timed_out();
+            state.gathered_bytes = None;
         }
-        state.gathering = Some(Gathering { bytes, last_arrival: started });
-        let is_small = |state: &mut State| {
-            !state.is_closed && state.gathering.is_some_and(|gathering| gathering.bytes < SMALL_GROUP_BYTES)
-        };
-        let is_whole = self.arrived.wait_while_until(state, is_small, started + DELAY).timed_out();
-        if let (Some(gathering), Some(delay), true) =
-            (state.gathering.take(), &mut state.commit_delay, is_whole)
-        {
-            delay.note_wait(gathering.last_arrival - started);
+        let count = state.requests.len();
+        if let Some((delay, taken)) = &mut state.commit_delay {
+            let now = Instant::now();
+            delay.note_group(count, now - std::mem::replace(taken, now), has_waited);
         }
     }
 
@@ -193,9 +183,7 @@ impl Queue {
                 }
             }
         }
-        if let Some(idle_since) = idle_since {
-            self.gather(&mut state, idle_since);
-        }
+        self.gather(&mut state, idle_since.map_or(Duration::ZERO, |since| since.elapsed()));
         let (mut group, mut bytes) = (Vec::new(), 0);
         while let Some(request) = state.requests.pop_front() {
             match request {

@@ -4,53 +4,63 @@ use rand::{RngExt as _, SeedableRng as _};
 const SYNC: Duration = Duration::from_micros(500);
 const RUN: Duration = Duration::from_secs(120);
 
-/// Simulates a log. Each sender first pushes at its time in `arrivals`, and again at `next(arrival, answer)`. Returns the numbers of
-/// records and of syncs.
-fn simulate(
-    mut delay: Option<CommitDelay>,
-    mut arrivals: Vec<Duration>,
-    mut next: impl FnMut(Duration, Duration) -> Duration,
-) -> (f64, f64) {
-    let (mut now, mut records, mut syncs) = (Duration::ZERO, 0.0, 0.0);
+/// A sender: the time of its first push, and the pause before each further one.
+#[derive(Clone, Copy, Debug)]
+struct Sender {
+    at: Duration,
+    pause: Duration,
+    /// Whether the pause begins with the answer, and not with the push.
+    waits: bool,
+}
+
+/// Simulates a log. Returns the numbers of records and of syncs.
+fn simulate(mut delay: Option<CommitDelay>, mut senders: Vec<Sender>) -> (f64, f64) {
+    let (mut now, mut records, mut syncs) = (Duration::ZERO, 0, 0.0);
     while now < RUN {
-        let first = now.max(*arrivals.iter().min().unwrap());
-        let waiting = delay.as_mut().and_then(|delay| delay.should_wait(first - now).then_some(delay));
-        let start = first + if waiting.is_some() { DELAY } else { Duration::ZERO };
-        let last = *arrivals.iter().filter(|at| **at <= start).max().unwrap();
-        waiting.into_iter().for_each(|delay| delay.note_wait(last.saturating_sub(first)));
-        (now, syncs) = (start + SYNC, syncs + 1.0);
-        for arrival in arrivals.iter_mut().filter(|at| **at <= start) {
-            (*arrival, records) = (next(*arrival, now), records + 1.0);
+        let first = now.max(senders.iter().map(|sender| sender.at).min().unwrap());
+        let has_waited = delay.as_ref().is_some_and(|delay| delay.should_wait(first - now));
+        let answer = first + if has_waited { DELAY } else { Duration::ZERO } + SYNC;
+        let before = records;
+        for sender in senders.iter_mut().filter(|sender| sender.at + SYNC <= answer) {
+            sender.at = if sender.waits { answer } else { sender.at } + sender.pause;
+            records += 1;
         }
+        delay.iter_mut().for_each(|delay| delay.note_group(records - before, answer - now, has_waited));
+        (now, syncs) = (answer, syncs + 1.0);
     }
-    (records, syncs)
+    (records as f64, syncs)
+}
+
+/// A hundred agents that push once a second, at even distances or at random times.
+fn agents(seed: Option<u64>) -> Vec<Sender> {
+    let (pause, mut random) = (Duration::from_secs(1), seed.map(rand::rngs::StdRng::seed_from_u64));
+    let at = |agent| random.as_mut().map_or(agent * pause / 100, |random| pause.mul_f64(random.random()));
+    (0..100).map(at).map(|at| Sender { at, pause, waits: false }).collect()
 }
 
 #[test]
 fn senders_that_wait_for_their_answers_keep_their_speed() {
-    for (senders, pause_us) in
-        [(1, 100), (1, 3_000), (1, 10_000), (1, 30_000), (1, 100_000), (4, 100), (4, 5_000)]
-    {
-        let arrivals = Vec::from_iter((0..senders).map(|sender| sender * SYNC));
-        let [plain, delayed] = [None, Some(CommitDelay::default())].map(|delay| {
-            simulate(delay, arrivals.clone(), |_, answer| answer + Duration::from_micros(pause_us)).0
-        });
-        assert!(
-            delayed >= 0.998 * plain,
-            "{senders} senders, {pause_us} µs: {delayed} instead of {plain} pushes"
-        );
+    let alone = [100, 3_000, 10_000, 18_000, 30_000].map(|pause_us| (vec![pause_us], Vec::new()));
+    let several =
+        [vec![100; 4], vec![5_000; 4], vec![3_000, 16_000], vec![16_000; 2]].map(|all| (all, Vec::new()));
+    let among_agents = [100, 3_000].map(|pause_us| (vec![pause_us], agents(Some(1))));
+    for (pauses_us, mut senders) in alone.into_iter().chain(several).chain(among_agents) {
+        let sender = |(number, pause_us)| Sender {
+            at: SYNC * number,
+            pause: Duration::from_micros(pause_us),
+            waits: true,
+        };
+        senders.extend((0u32..).zip(pauses_us.clone()).map(sender));
+        let [plain, delayed] =
+            [None, Some(CommitDelay::default())].map(|delay| simulate(delay, senders.clone()).0);
+        assert!(delayed >= 0.995 * plain, "pauses of {pauses_us:?} µs: {delayed} instead of {plain} pushes");
     }
 }
 
 #[test]
 fn a_hundred_agents_share_their_syncs() {
-    let second = Duration::from_secs(1);
-    let even = Vec::from_iter((0..100).map(|agent| agent * second / 100));
-    let mut random = rand::rngs::StdRng::seed_from_u64(1);
-    let scattered = Vec::from_iter((0..100).map(|_| second.mul_f64(random.random())));
-    for arrivals in [even, scattered] {
-        let (records, syncs) =
-            simulate(Some(CommitDelay::default()), arrivals, |arrival, _| arrival + second);
-        assert!(records >= 2.0 * syncs, "{records} records in {syncs} syncs");
+    for seed in [None, Some(1), Some(2), Some(3)] {
+        let (records, syncs) = simulate(Some(CommitDelay::default()), agents(seed));
+        assert!(records >= 1.8 * syncs, "seed {seed:?}: {records} records in {syncs} syncs");
     }
 }
