@@ -36,6 +36,7 @@ test('the five slowest routes of a plain nginx log take at most five clicks', as
     .poll(async () => (await rows.allInnerTexts()).slice(0, 5).map((row) => row.split(/\s+/).slice(0, 2).join(' ')))
     .toEqual(['/users/{id} 0.7', '/search/{id} 0.6', '/pay/{id} 0.5', '/orders/{id} 0.4', '/login/{id} 0.3'])
   expect(await clicks()).toBeLessThanOrEqual(5)
+  expect(await page.getByRole('link', { name: 'Alert when…' }).count()).toBe(0)
   await button(rows.first(), 'lines').click()
   await expect.poll(() => page.getByRole('grid', { name: 'Log lines' }).getAttribute('aria-rowcount')).toBe('10')
   expectNoErrors(page)
@@ -122,4 +123,22 @@ test('Traces lists the slowest of the whole range, and a search shows its notes'
     expectNoErrors(page)
   }
   expect((await trefoil(url, 'traces', '{ name = "none" }')).stderr).toContain('note: the search covers spans')
+})
+
+test('a pasted text is searched as it is, whatever its dashes and brackets', async () => {
+  const { url } = await startServer()
+  const texts = ['tar -xzf backup.tgz exited with -1', 'count(*) failed: timeout']
+  const lines = texts.map((text, at): [number, string] => [thisMinute() - 60_000 + at, `worker: ${text}`])
+  await pushText(url, { service_name: 'worker' }, lines)
+  const page = await openPage(`${url}/ui/logs`)
+  await page.context().grantPermissions(['clipboard-read', 'clipboard-write'])
+  const rows = page.getByRole('grid', { name: 'Log lines' }).getByRole('row')
+  await expect.poll(() => rows.count()).toBe(2)
+  for (const text of texts) {
+    await page.evaluate((text) => navigator.clipboard.writeText(text), text)
+    await page.locator('form .cm-content').click()
+    for (const key of ['Control+a', 'Control+v', 'Enter']) await page.keyboard.press(key)
+    await expect.poll(() => rows.allInnerTexts()).toEqual([expect.stringContaining(text)])
+  }
+  expectNoErrors(page)
 })

@@ -48,7 +48,9 @@ function makeCases(random: Random) {
   const [queryShift, unitShift] = [random.int(0, 9), random.int(0, 9)]
   return VARIABLES.map((variable, at) => {
     const [unit, factor] = UNITS[(at + unitShift) % UNITS.length] ?? []
-    const expr = `(${QUERIES[(at + queryShift) % QUERIES.length]?.replace('$host', `$host${at}`)}) * ${factor}`
+    const query = QUERIES[(at + queryShift) % QUERIES.length]?.replace('$host', `$host${at}`)
+    // The server puts a query that ends with `and` in parentheses before it compares.
+    const expr = `(${query}) * ${factor}${at % 2 ? '' : ' and on () busy'}`
     const panel = {
       type: 'timeseries',
       title: `Panel${at}`,
@@ -104,7 +106,9 @@ test.each([0, 1, 2])(
       await page.getByRole('link', { name: 'Alert when…' }).click()
       await page.getByLabel('Name', { exact: true }).fill(panel.title)
       await page.getByLabel('Comparison').selectOption(isAbove ? '>' : '<')
-      await page.getByLabel('Threshold').fill(String(threshold))
+      // The form asks the server between two keys, which must not change the unit.
+      await page.getByLabel('Threshold').clear()
+      await page.getByLabel('Threshold').pressSequentially(String(threshold), { delay: 400 })
       expect(await page.getByText('list of its present values').count()).toBe(0)
       await button(page, 'Save').click()
       await page.getByRole('dialog').waitFor({ state: 'detached' })

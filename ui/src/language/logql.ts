@@ -36,9 +36,9 @@ export function isWords(text: string): boolean {
 const TYPED_SEARCH = /^(?:-?(?:"[^"]*"|[^\s"()[\]{}-][^\s"()[\]{}]*)(?:\s+|$))+$/
 
 /** Turns `timeout -health "card refused"` into a query. The server reads the words. A pasted text excludes nothing. */
-export function wordsToQuery(text: string): string {
+export function wordsToQuery(text: string, isPasted = false): string {
   const words = text.trim()
-  const plain = TYPED_SEARCH.test(words) ? words : words.match(/[^\s"-][^\s"]*/g)?.join(' ')
+  const plain = !isPasted && TYPED_SEARCH.test(words) ? words : words.match(/[^\s"-][^\s"]*/g)?.join(' ')
   return `${ALL_STREAMS} | search ${quoted(plain ?? words)}`
 }
 

@@ -20,7 +20,7 @@ function shapeOf(syntax: Syntax): string {
   return edited(
     syntax,
     parts.map((part) => ({ ...part, text: '' })),
-  ).replace(/[\s{},]/g, '')
+  ).replace(/[\s{}(),]/g, '')
 }
 
 export class RuleExpression {

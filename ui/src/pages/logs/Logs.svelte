@@ -142,8 +142,12 @@
     }
   })
 
+  let pasted = ''
+
   function run(next: string = text): void {
-    const asked = isWords(next) ? wordsToQuery(next) : next.trim()
+    // A query has a selector, so a pasted text without one is words, whatever its dashes and brackets.
+    const isPasted = pasted !== '' && next.trim() === pasted
+    const asked = isWords(next) || (isPasted && !next.includes('{')) ? wordsToQuery(next, isPasted) : next.trim()
     text = asked
     rememberQuery('logs', asked)
     route.refresh()
@@ -281,6 +285,7 @@
   class:stack={opened && (exceptionOfLine(opened)?.stackTrace || opened.text.includes('\n'))}
 >
   <form
+    onpastecapture={(event) => (pasted = event.clipboardData?.getData('text').trim() ?? '')}
     onsubmit={(event) => {
       event.preventDefault()
       run()
