@@ -2,7 +2,7 @@
 
 use crate::harness::{Server, TestClock, free_ports, http_client, now_ns};
 use serde_json::json;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Pushes a line of 1,000 bytes, and returns whether it was accepted.
 async fn push(node: &Server) -> bool {
@@ -44,10 +44,9 @@ async fn one_node_can_use_the_whole_limit_and_all_together_get_no_more() {
     assert_eq!(accepted_in(30, &nodes[..1]).await, 30);
     // This uses up the bursts.
     accepted_in(15, &nodes).await;
-    let mut accepted = accepted_in(30, &nodes).await;
-    // On a busy machine, the test clock can outrun the exchange of demands, so that the shares settle later.
-    if accepted > 36 {
-        accepted = accepted_in(30, &nodes).await;
-    }
-    assert!((27..=36).contains(&accepted), "{accepted}");
+    let started = Instant::now();
+    let accepted = accepted_in(30, &nodes).await;
+    // The test clock also runs with the real time, of which a busy machine needs several seconds.
+    let real_seconds = started.elapsed().as_secs() as u32;
+    assert!((27..=36 + real_seconds).contains(&accepted), "{accepted} in {real_seconds} real seconds");
 }
