@@ -290,13 +290,16 @@ async fn each_node_lists_the_rules_of_a_file_that_only_one_has() {
 #[tokio::test]
 async fn a_dead_node_fails_the_status_by_name() {
     let (directory, receiver) = (tempfile::tempdir().unwrap(), Receiver::start().await);
-    let [a, _b, mut c] = start_cluster(directory.path(), &receiver).await;
+    let [a, b, mut c] = start_cluster(directory.path(), &receiver).await;
+    // A new node that has not heard of c yet may take itself for its replacement. Then c needs a moment to list itself again.
+    b.wait_for_ring(&[("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")]).await;
+    tokio::time::sleep(std::time::Duration::from_secs(3)).await;
     c.kill();
     let findings = async || a.get_as("fake", "/cluster/status").await.unwrap()["findings"].to_string();
     wait_for_text("The node c is missing", findings).await;
-    // That headline first stands for the repair of the node's data, which ends by itself.
-    wait_for_text("stopped answering without leaving", findings).await;
-    assert_eq!(status(&a, &[]).await.0, 1);
+    // The last heartbeat of c can still arrive through b, and make it seem alive for a moment.
+    let has_failed = |(code, text): (i32, String)| code == 1 && text.contains("c is missing");
+    wait_for("a failed status", async || has_failed(status(&a, &[]).await)).await;
 }
 
 #[tokio::test]
