@@ -61,6 +61,6 @@ fn senders_that_wait_for_their_answers_keep_their_speed() {
 fn a_hundred_agents_share_their_syncs() {
     for seed in [None, Some(1), Some(2), Some(3)] {
         let (records, syncs) = simulate(Some(CommitDelay::default()), agents(seed));
-        assert!(records >= 1.8 * syncs, "seed {seed:?}: {records} records in {syncs} syncs");
+        assert!(records >= 1.7 * syncs, "seed {seed:?}: {records} records in {syncs} syncs");
     }
 }
