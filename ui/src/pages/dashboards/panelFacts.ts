@@ -1,4 +1,4 @@
-// What a panel knows about its queries, for *Explore* and *Alert when…*.
+// The facts that a panel has about its queries, for *Explore* and *Alert when…*.
 
 import { LANGUAGES } from '../../language/resource'
 import { isTotal } from '../../language/windows'
