@@ -28,6 +28,10 @@ const POD_FOLDER: &str = "/var/log/pods";
 const DOCKER_FOLDER: &str = "/var/lib/docker/containers";
 /// Finds the service in the path of a log: the first name below `/var/log`, without a date or an extension.
 const SERVICE_IN_PATH: &str = r"^/var/log/(?P<service_name>[^/.]+?)(?:[-_][0-9][^/]*)?(?:[/.]|$)";
+/// Finds the service of a log elsewhere: the name of its file, without a date or an extension.
+const SERVICE_IN_FILE_NAME: &str = r"/(?P<service_name>[^/.]+?)(?:[-_][0-9][^/]*)?(?:\.[^/]*)?$";
+/// Finds the service of a file whose name says only what kind of log it is: its folder, or the one above `logs`.
+const SERVICE_IN_FOLDER: &str = r"/(?P<service_name>[^/]+)/(?:logs?/)?(?:access|error|out|stdout|stderr|current|[0-9]+)(?:[-_][0-9][^/]*)?(?:\.[^/]*)?$";
 /// Labels by which a user names the service of all lines, and from which the server takes `service_name`.
 const SERVICE_LABELS: [&str; 4] = ["service_name", "service", "app", "job"];
 
@@ -276,7 +280,7 @@ fn settings(options: &ConfigSource) -> Result<Value> {
     labels.insert("host".to_owned(), hostname().into());
     labels.extend(named_labels(options)?.into_iter().map(|(name, value)| (name, Value::from(value))));
     if !options.paths.is_empty() {
-        settings.insert("scrape_configs".to_owned(), named_sources(&options.paths, &labels).into());
+        settings.insert("scrape_configs".to_owned(), named_sources(options, &labels).into());
     } else if !has_file {
         settings.insert("scrape_configs".to_owned(), found_sources(&labels).into());
         settings.insert("host_metrics".to_owned(), json!({"enabled": true}));
@@ -293,14 +297,31 @@ fn settings(options: &ConfigSource) -> Result<Value> {
     Ok(Value::Object(settings))
 }
 
-fn named_sources(paths: &[String], labels: &Map<String, Value>) -> Vec<Value> {
+fn names_service(labels: &Map<String, Value>) -> bool {
+    SERVICE_LABELS.iter().any(|name| labels.contains_key(*name))
+}
+
+/// Stages that take `service_name` from the path of a file, by the last of `expressions` that matches.
+fn service_stages(expressions: &[&str]) -> Vec<Value> {
+    let stages = expressions.iter().map(|one| json!({"regex": {"source": "filename", "expression": one}}));
+    stages.chain([json!({"labels": {"service_name": ""}})]).collect()
+}
+
+fn named_sources(options: &ConfigSource, labels: &Map<String, Value>) -> Vec<Value> {
+    // The clients of a configuration may have labels that name the service.
+    let stages = if names_service(labels) || options.config_file.is_some() {
+        Vec::new()
+    } else {
+        service_stages(&[SERVICE_IN_FILE_NAME, SERVICE_IN_FOLDER, SERVICE_IN_PATH])
+    };
+    let paths = &options.paths;
     let mut labels = labels.clone();
     labels.entry("job").or_insert("logs".into());
     let mut jobs = Vec::new();
     let files: Vec<Value> =
         paths.iter().filter(|path| *path != "-").map(|path| file_group(&absolute(path), &labels)).collect();
     if !files.is_empty() {
-        jobs.push(json!({"job_name": "files", "static_configs": files, "find_times": true}));
+        jobs.push(json!({"job_name": "files", "static_configs": files, "find_times": true, "pipeline_stages": stages}));
     }
     if paths.iter().any(|path| path == "-") {
         jobs.push(json!({"job_name": "stdin", "stdin": labels, "find_times": true}));
@@ -329,12 +350,8 @@ fn found_sources(labels: &Map<String, Value>) -> Vec<Value> {
     let mut files = with_job("varlogs");
     files.insert("__path__".to_owned(), "/var/log".into());
     files.insert("__path_exclude__".to_owned(), "/var/log/{pods,containers,journal}/**".into());
-    let finds_services = !SERVICE_LABELS.iter().any(|name| labels.contains_key(*name));
-    let stages = if finds_services {
-        json!([{"regex": {"source": "filename", "expression": SERVICE_IN_PATH}}, {"labels": {"service_name": ""}}])
-    } else {
-        json!([])
-    };
+    let finds_services = !names_service(labels);
+    let stages = if finds_services { service_stages(&[SERVICE_IN_PATH]) } else { Vec::new() };
     let groups = json!([{"labels": files}]);
     let mut jobs = vec![
         json!({"job_name": "files", "static_configs": groups, "find_times": true, "pipeline_stages": stages}),
@@ -426,6 +443,36 @@ mod tests {
         assert_eq!(config.clients[0].url, "http://127.0.0.1:3100");
         assert!(config.scrape_configs[0].find_times && config.host_metrics.enabled);
         agent::runtime::check(&config, agent::stage::reject_filters).unwrap();
+    }
+
+    #[test]
+    fn each_named_file_has_the_service_in_its_path() {
+        let dir = tempfile::tempdir().unwrap();
+        let services = |file: &str, label: &[&str]| {
+            let path = dir.path().join(file);
+            base::file::create_directory(path.parent().unwrap()).unwrap();
+            std::fs::write(&path, "a\n").unwrap();
+            let label = label.iter().map(|pair| (*pair).to_owned()).collect();
+            let options =
+                ConfigSource { paths: vec![path.display().to_string()], label, ..ConfigSource::default() };
+            let mut found = Vec::new();
+            agent::dry_run::run(
+                &load(&options).unwrap().config,
+                agent::stage::reject_filters,
+                &mut |entry| found.extend(entry.labels.get("service_name").map(|name| name.to_string())),
+            )
+            .unwrap();
+            found
+        };
+        for (file, service) in [
+            ("app.log", "app"),
+            ("logs/mail-worker-2027-01-05.log", "mail-worker"),
+            ("nginx/access.log", "nginx"),
+            ("shop/logs/error.log", "shop"),
+        ] {
+            assert_eq!(services(file, &[]), [service]);
+        }
+        assert_eq!(services("app.log", &["app=shop"]), [""; 0]);
     }
 
     #[test]
