@@ -71,6 +71,9 @@ pub struct Group {
     pub language: Option<Language>,
     /// Such as `com.shop.Cart.total (Cart.java:12)`.
     pub top_frame: String,
+    /// The database or message broker that the error is about, such as `postgresql`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub system: Option<&'static str>,
     pub state: State,
     /// Whether it began in the range, in a service that had data before.
     pub is_new: bool,

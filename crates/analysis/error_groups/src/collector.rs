@@ -7,6 +7,7 @@
 
 mod classify;
 mod join;
+mod occurrence;
 mod settle;
 mod summary;
 
@@ -28,8 +29,9 @@ use classify::Class;
 use exceptions::{ErrorAttributes, Evidence, Exception, FINGERPRINT_FIELD, custom_fingerprint};
 use model::attribute::Value;
 use model::service::ServiceId;
-use model::span::{Event, TraceId};
+use model::span::Event;
 use model::{DETECTED_LEVEL, RowRef, Run, RunRows, Signal, SpanColumns, SpanRef, TimeRange};
+use occurrence::EventReport;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -369,7 +371,7 @@ impl Collector {
             return self.see(class, row.ts_ns, &context);
         }
         let context = context.or_line(&line);
-        self.pairing.add_line(context.trace_id(), number, row.ts_ns);
+        self.pairing.add_line(number, row.ts_ns, &context);
         if self.counted.contains(row.ts_ns) {
             self.record(number, &report, &context, true);
         }
@@ -407,12 +409,19 @@ impl Collector {
                 self.see(class, report.ts_ns, &context);
             } else {
                 let recording = Recording::new(span, if message.is_empty() { stack } else { message });
-                let (number, is_counted) = self.pair(span.trace_id(), class.number, event_ns, recording);
+                let (trace, number) = (span.trace_id(), class.number);
+                let is_counted = self.add_event(&EventReport {
+                    report: &report,
+                    context,
+                    trace,
+                    number,
+                    event_ns,
+                    recording,
+                });
                 self.has_events = true;
                 if !self.counted.contains(span.start_ns()) {
                     continue;
                 }
-                self.record(number, &report, &context, is_counted);
                 self.note_late_event(event_ns);
                 // A cut may fall into a character of four bytes.
                 let is_cut =
@@ -431,39 +440,6 @@ impl Collector {
             if self.counted.end_ns < end_ns && (end_ns..end_ns.saturating_add(DAY_NS)).contains(&ts_ns) {
                 self.late_minutes.insert(ts_ns - ts_ns.rem_euclid(MINUTE_NS));
             }
-        }
-    }
-
-    /// The group that an event of the group `number` belongs to, and whether it is an occurrence that is not counted yet.
-    fn pair(&mut self, trace: TraceId, number: u64, ts_ns: i64, recording: Recording) -> (u64, bool) {
-        let Some(event) = self.groups.get(&number) else { return (number, false) };
-        if !self.pairing.add_event(trace, number, ts_ns, recording) {
-            return (number, false);
-        }
-        let is_similar = |other| self.groups.get(&other).is_some_and(|other| other.may_report(event));
-        let twins = self.groups.range(id::related(number)).filter_map(|(key, other)| {
-            (*key != number && other.error == event.error && other.may_share_service(event)).then_some(*key)
-        });
-        let Some(line) = self.pairing.take_line(trace, number, ts_ns, twins, &is_similar) else {
-            return (number, true);
-        };
-        if !line.has_trace {
-            // The line may belong to another service with the same name, whose group must not get this trace and user.
-            return (number, false);
-        }
-        // Traces may be sampled and logs are not, so the log line decides the group, unless only the event has a stack trace.
-        // A later slice that does not read this span counts the line in any case.
-        let is_counted_later =
-            line.ts_ns >= self.counted.end_ns && recording.start_ns < self.counted.end_ns - MARGIN_NS;
-        let (has_stack, error) = (event.language.is_some() && !is_counted_later, event.error);
-        match self.groups.get_mut(&line.group) {
-            Some(logged) if logged.error != error && has_stack && logged.language.is_none() => {
-                if self.counted.contains(line.ts_ns) {
-                    logged.change_count(line.ts_ns, -1);
-                }
-                (number, true)
-            }
-            _ => (line.group, false),
         }
     }
 

@@ -7,7 +7,7 @@ use crate::marks::{Mark, MarkState};
 use crate::services::text_bytes;
 use crate::users::Users;
 use base::hex;
-use base::unit::MS_NS;
+use base::unit::{MS_NS, SECOND_NS};
 use exceptions::{Exception, Frame, Language, cut, pattern_of};
 use model::Signal;
 use model::service::ServiceId;
@@ -29,6 +29,22 @@ const MESSAGE_BYTES_MAX: usize = 500;
 pub struct Sighting {
     pub ts_ns: i64,
     pub version: String,
+}
+
+impl Sighting {
+    /// Moves to `ts_ns` if that `is_beyond` this time. Reports within a second share their version, because they may be those of
+    /// one exception, and reports before the range are not paired.
+    fn see(&mut self, ts_ns: i64, version: &str, is_beyond: bool) {
+        let is_near = self.ts_ns.abs_diff(ts_ns) <= SECOND_NS.unsigned_abs();
+        let keeps_version =
+            if is_beyond { is_near && version.is_empty() } else { !is_near || !self.version.is_empty() };
+        if !keeps_version {
+            version.clone_into(&mut self.version);
+        }
+        if is_beyond {
+            self.ts_ns = ts_ns;
+        }
+    }
 }
 
 /// A trace in which the error occurred. The greatest is the best example, so the order of the fields matters.
@@ -95,14 +111,16 @@ impl Examples {
         }
     }
 
-    /// Gives the user of `context` to the occurrences of its trace that have none.
-    fn fill_missing_users(&mut self, context: &Context<'_>) {
-        for occurrence in &mut self.occurrences {
-            let is_same_trace = !context.trace.is_empty() && occurrence.trace_id == context.trace;
-            if is_same_trace && occurrence.user.is_empty() {
-                context.user.clone_into(&mut occurrence.user);
-            }
-        }
+    /// The position of the occurrence at `ts_ns` whose reports have said `context` so far. A log line may have lacked the trace.
+    fn position(&self, ts_ns: i64, context: &Context<'_>) -> Option<usize> {
+        let trace_id = context.trace_id().map(|id| hex::encode(&id)).unwrap_or_default();
+        let with_trace = |trace_id: &str| {
+            self.occurrences.iter().position(|one| {
+                (one.time_ms, &*one.trace_id, &*one.instance)
+                    == (ts_ns.div_euclid(MS_NS), trace_id, context.instance)
+            })
+        };
+        with_trace(&trace_id).or_else(|| with_trace(""))
     }
 }
 
@@ -141,6 +159,9 @@ pub struct GroupStats {
     pub histogram: Histogram,
     pub examples: Option<Box<Examples>>,
     pub language: Option<Language>,
+    /// Whether some occurrences have their version only from a further report, which is a span.
+    pub needs_spans_for_version: bool,
+    system: Option<&'static str>,
     kind: String,
     short_kind: String,
     message: String,
@@ -182,6 +203,8 @@ impl GroupStats {
             versions: BTreeMap::new(),
             examples: None,
             language: exception.language,
+            needs_spans_for_version: false,
+            system: exception.system(),
             kind: exception.kind.clone(),
             short_kind: exception.short_kind().to_owned(),
             message: message.to_owned(),
@@ -208,6 +231,7 @@ impl GroupStats {
         self.count += other.count;
         self.matches_search |= other.matches_search;
         self.is_selected |= other.is_selected;
+        self.needs_spans_for_version |= other.needs_spans_for_version;
         if let Some(others) = &other.examples {
             self.examples.get_or_insert_default().append(Examples::clone(others));
         }
@@ -285,13 +309,8 @@ impl GroupStats {
 
     /// Notes that the error occurred at `ts_ns`, which may be before the range.
     pub fn see(&mut self, ts_ns: i64, version: &str) {
-        let sighting = || Sighting { ts_ns, version: version.to_owned() };
-        if ts_ns < self.first.ts_ns {
-            self.first = sighting();
-        }
-        if ts_ns > self.last.ts_ns {
-            self.last = sighting();
-        }
+        self.first.see(ts_ns, version, ts_ns < self.first.ts_ns);
+        self.last.see(ts_ns, version, ts_ns > self.last.ts_ns);
         self.note_return(ts_ns);
     }
 
@@ -305,18 +324,45 @@ impl GroupStats {
         }
     }
 
+    /// Replaces the fields `known` of the occurrence at `ts_ns` by `merged`, which has those of a further report too.
+    pub fn complete(&mut self, ts_ns: i64, known: &Context<'_>, merged: &Context<'_>) {
+        if known.version.is_empty() && !merged.version.is_empty() {
+            self.needs_spans_for_version = true;
+            self.see(ts_ns, merged.version);
+            self.count_version(merged.version, 1);
+        }
+        if let Some(examples) = &mut self.examples
+            && let Some(at) = examples.position(ts_ns, known)
+        {
+            let example = &mut examples.occurrences[at];
+            example.trace_id = merged.trace_id().map(|id| hex::encode(&id)).unwrap_or_default();
+            (example.user, example.instance) = (merged.user.to_owned(), merged.instance.to_owned());
+        }
+    }
+
+    /// Takes back the occurrence at `ts_ns`, which turned out to belong to another group.
+    pub fn remove(&mut self, ts_ns: i64, context: &Context<'_>) {
+        self.change_count(ts_ns, -1);
+        match self.versions.get_mut(context.version) {
+            Some(count) if *count > 1 => *count -= 1,
+            _ => drop(self.versions.remove(context.version)),
+        }
+        if let Some(examples) = &mut self.examples
+            && let Some(at) = examples.position(ts_ns, context)
+        {
+            examples.occurrences.remove(at);
+        }
+    }
+
     /// Takes the user and the trace of an occurrence, also of a second report of it. Returns whether the user is new.
     pub fn add_context(&mut self, ts_ns: i64, context: &Context<'_>, signal: Signal) -> bool {
         let has_stored_span = signal == Signal::Span;
         let trace = context.trace_id().map(|id| ExampleTrace { has_stored_span, ts_ns, id });
         self.trace = self.trace.max(trace);
-        if let Some(examples) = &mut self.examples {
-            examples.fill_missing_users(context);
-        }
         !context.user.is_empty() && !context.has_masked_user() && self.users.add(context.user)
     }
 
-    pub fn change_count(&mut self, ts_ns: i64, change: i32) {
+    fn change_count(&mut self, ts_ns: i64, change: i32) {
         self.count = self.count.saturating_add_signed(change.into());
         if let Some(value) = self.histogram.value_mut(ts_ns.div_euclid(MS_NS)) {
             *value = value.saturating_add_signed(change);
@@ -373,6 +419,7 @@ impl GroupStats {
             message: self.message.clone(),
             language: self.language,
             top_frame: self.top_frame.clone(),
+            system: self.system,
             state: self.state(),
             is_new,
             first_seen_ms: self.first.ts_ns.div_euclid(MS_NS),

@@ -70,10 +70,9 @@ impl Reader {
         let Some(services) = collector.services.clone().filter(|_| is_possible) else {
             return Ok((collector, history));
         };
-        let has_spans = collector
-            .groups
-            .values()
-            .any(|group| group.signal == Signal::Span || !group.merged_ids.is_empty());
+        let has_spans = collector.groups.values().any(|group| {
+            group.signal == Signal::Span || group.needs_spans_for_version || !group.merged_ids.is_empty()
+        });
         let mut scope = Scope {
             services: collector.service_names(),
             has_logs: collector.has_logs,

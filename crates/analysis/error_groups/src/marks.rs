@@ -62,14 +62,20 @@ pub type Marks = BTreeMap<String, Mark>;
 
 /// The mark that applies to the error with `aliases`: the newest, unless that has reopened it.
 pub(crate) fn of_error<'a>(marks: &'a Marks, aliases: &Aliases) -> Option<&'a Mark> {
-    let newest = aliases.iter().filter_map(|id| marks.get(id)).max_by_key(|mark| mark.time_ms);
+    let own = aliases.current().filter_map(|id| marks.get(id));
+    let newest = newest_former(marks, aliases).into_iter().chain(own).max_by_key(|mark| mark.time_ms);
     newest.filter(|mark| mark.state != MarkState::Expected)
+}
+
+/// The newest mark of a former id. An earlier release may have declined to inherit a mark, with a neutral one of the same time.
+fn newest_former<'a>(marks: &'a Marks, aliases: &Aliases) -> Option<&'a Mark> {
+    let former = aliases.former.iter().flat_map(Aliases::current).filter_map(|id| marks.get(id));
+    former.max_by_key(|mark| (mark.time_ms, mark.state == MarkState::Expected))
 }
 
 /// The newest mark of the error with `aliases`, if only a former id has it.
 pub(crate) fn inherited<'a>(marks: &'a Marks, aliases: &Aliases) -> Option<&'a Mark> {
-    let former = aliases.former.iter().flat_map(Aliases::current).filter_map(|id| marks.get(id));
-    let newest = former.max_by_key(|mark| mark.time_ms)?;
+    let newest = newest_former(marks, aliases)?;
     aliases.current().filter_map(|id| marks.get(id)).all(|own| own.time_ms < newest.time_ms).then_some(newest)
 }
 

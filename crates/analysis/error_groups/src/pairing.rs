@@ -1,16 +1,19 @@
 //! Recognises that a span event reports an exception that is counted already.
 
+use crate::context::Context;
 use base::unit::{MS_NS, SECOND_NS};
 use model::SpanRef;
 use model::span::{SpanId, TraceId};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Log lines and events that are remembered.
 pub const ENTRIES_MAX: usize = 300_000;
-/// Approximate memory of a log line, and of an event.
-const LINE_BYTES: usize = 96;
+/// Approximate memory of a log line, of an event, and of the value of a field without its text.
+const LINE_BYTES: usize = 160;
 const EVENT_BYTES: usize = 192;
+const VALUE_BYTES: usize = 48;
 /// Time within which an exception passes through the nested spans that record it.
 const PROPAGATION_NS: i64 = 100 * MS_NS;
 /// Time by which a span may seem to exceed the span around it. Node's SDK rounds the start of each span to a millisecond.
@@ -28,6 +31,46 @@ pub struct LoggedError {
     pub group: u64,
     pub ts_ns: i64,
     pub has_trace: bool,
+    pub fields: Fields,
+}
+
+/// What the reports of an occurrence say about it, apart from its trace. Unknown values are empty.
+#[derive(Clone)]
+pub struct Fields([Arc<str>; 3]);
+
+impl Fields {
+    /// Fills the unknown values from `other`.
+    pub fn or(&self, other: &Self) -> Self {
+        Self(std::array::from_fn(|at| {
+            Arc::clone(if self.0[at].is_empty() { &other.0[at] } else { &self.0[at] })
+        }))
+    }
+
+    pub fn context<'a>(&'a self, trace: &'a str) -> Context<'a> {
+        let [user, version, instance] = &self.0;
+        Context { user, version, instance, trace }
+    }
+}
+
+/// Where and how an occurrence is counted.
+#[derive(Clone)]
+pub struct Tally {
+    pub group: u64,
+    pub ts_ns: i64,
+    /// False if another slice counts it.
+    pub is_counted: bool,
+    /// The length of the stack trace that has decided the group. An event with a longer one decides anew.
+    pub stack_bytes: usize,
+    pub fields: Fields,
+}
+
+/// The keys under which other events of the same exception find an event.
+pub struct EventKeys {
+    pub trace: TraceId,
+    pub group: u64,
+    /// A hash of the service, the type and the message, if events with the same ones may have different groups.
+    pub text_hash: Option<u64>,
+    pub ts_ns: i64,
 }
 
 /// An exception event, with the facts that tell how its span is related to others.
@@ -75,7 +118,7 @@ impl Recording {
     }
 }
 
-/// A remembered event. Events with the same `occurrence` record one exception.
+/// A remembered event. Events with the same `occurrence`, the position of a tally, record one exception.
 struct CountedEvent {
     recording: Recording,
     occurrence: usize,
@@ -84,16 +127,20 @@ struct CountedEvent {
 /// Log lines must be added before the events.
 #[derive(Default)]
 pub struct Pairing {
-    /// Numbers of lines that no event has claimed yet.
-    lines: BTreeMap<Key, u32>,
-    /// The number in the key tells events of the same time apart.
+    /// The lines that no event has claimed yet. The number in a key tells entries of the same time apart.
+    lines: BTreeMap<(Key, usize), Fields>,
     events: BTreeMap<(Key, usize), CountedEvent>,
+    tallies: Vec<Tally>,
+    /// The distinct values of all fields.
+    values: HashSet<Arc<str>>,
+    value_bytes: usize,
     pub has_overflowed: bool,
 }
 
 impl Pairing {
     pub fn held_bytes(&self) -> usize {
-        self.lines.len() * LINE_BYTES + self.events.len() * EVENT_BYTES
+        let entry_bytes = self.lines.len() * LINE_BYTES + self.events.len() * EVENT_BYTES;
+        entry_bytes + self.tallies.capacity() * size_of::<Tally>() + self.value_bytes
     }
 
     fn has_room(&mut self) -> bool {
@@ -102,26 +149,62 @@ impl Pairing {
         has_room
     }
 
-    pub fn add_line(&mut self, trace: Option<TraceId>, group: u64, ts_ns: i64) {
+    pub fn fields_of(&mut self, context: &Context<'_>) -> Fields {
+        Fields([context.user, context.version, context.instance].map(|text| {
+            self.values.get(text).cloned().unwrap_or_else(|| {
+                let value = Arc::<str>::from(text);
+                if !self.has_overflowed {
+                    self.value_bytes += VALUE_BYTES + text.len();
+                    self.values.insert(Arc::clone(&value));
+                }
+                value
+            })
+        }))
+    }
+
+    pub fn add_line(&mut self, group: u64, ts_ns: i64, context: &Context<'_>) {
         if self.has_room() {
-            *self.lines.entry((trace.unwrap_or_default(), group, ts_ns)).or_default() += 1;
+            let (key, fields) =
+                ((context.trace_id().unwrap_or_default(), group, ts_ns), self.fields_of(context));
+            self.lines.insert((key, self.lines.len()), fields);
         }
     }
 
-    /// Adds an event. Returns `false` if its exception was recorded before, by its own span or by one that nests with it.
-    pub fn add_event(&mut self, trace: TraceId, group: u64, ts_ns: i64, recording: Recording) -> bool {
-        let key = (trace, group, ts_ns);
-        let neighbours = self.events_around(key);
-        if neighbours.iter().any(|event| recording.repeats(&event.recording)) {
-            return false;
+    /// Adds an event. Returns the slot of its occurrence for [`Pairing::update`], and the tally of that occurrence if the
+    /// exception was recorded before, by the same span or by one that nests with it. Otherwise the slot has `own`.
+    pub fn add_event(
+        &mut self,
+        keys: &EventKeys,
+        recording: Recording,
+        own: &Tally,
+    ) -> (Option<usize>, Option<Tally>) {
+        let keys = [Some(keys.group), keys.text_hash].map(|hash| Some((keys.trace, hash?, keys.ts_ns)));
+        let (mut slot, mut is_repeated) = (None, false);
+        for key in keys.into_iter().flatten() {
+            let neighbours = self.events_around(key);
+            let repeated = neighbours.iter().find(|event| recording.repeats(&event.recording));
+            is_repeated |= repeated.is_some();
+            slot = slot
+                .or(repeated.map(|event| event.occurrence))
+                .or_else(|| occurrence_of(&recording, &neighbours));
         }
-        let known = occurrence_of(&recording, &neighbours);
-        if self.has_room() {
-            let number = self.events.len();
-            self.events
-                .insert((key, number), CountedEvent { recording, occurrence: known.unwrap_or(number) });
+        let known = slot.and_then(|slot| self.tallies.get(slot)).cloned();
+        if !is_repeated && self.has_room() {
+            let occurrence = *slot.get_or_insert_with(|| {
+                self.tallies.push(own.clone());
+                self.tallies.len() - 1
+            });
+            for key in keys.into_iter().flatten() {
+                self.events.insert((key, self.events.len()), CountedEvent { recording, occurrence });
+            }
         }
-        known.is_none()
+        (slot, known)
+    }
+
+    pub fn update(&mut self, slot: Option<usize>, tally: Tally) {
+        if let Some(known) = slot.and_then(|slot| self.tallies.get_mut(slot)) {
+            *known = tally;
+        }
     }
 
     /// The nearest events of the same trace and group, on both sides of `key`.
@@ -142,26 +225,26 @@ impl Pairing {
         twins: impl Iterator<Item = u64> + Clone,
         is_similar: &dyn Fn(u64) -> bool,
     ) -> Option<LoggedError> {
-        let in_trace =
-            || self.lines.range((trace, 0, i64::MIN)..=(trace, u64::MAX, i64::MAX)).take(COMPARED_MAX);
+        let of_groups = |first: u64, last: u64| {
+            let keys = ((trace, first, i64::MIN), 0)..=((trace, last, i64::MAX), usize::MAX);
+            self.lines.range(keys).map(|(key, _)| *key)
+        };
         let groups = || [group].into_iter().chain(twins.clone());
-        let traced = |group| self.lines.range((trace, group, i64::MIN)..=(trace, group, i64::MAX)).next();
-        let key = (groups().find_map(traced))
-            .or_else(|| in_trace().find(|(key, _)| is_similar(key.1)))
-            .map(|(key, _)| *key)
+        let key = (groups().find_map(|group| of_groups(group, group).next()))
+            .or_else(|| {
+                of_groups(0, u64::MAX).take(COMPARED_MAX).find(|((_, group, _), _)| is_similar(*group))
+            })
             .or_else(|| groups().find_map(|group| self.nearest_untraced_line(group, ts_ns)))?;
-        if let Some(count) = self.lines.remove(&key).filter(|count| *count > 1) {
-            self.lines.insert(key, count - 1);
-        }
-        Some(LoggedError { group: key.1, ts_ns: key.2, has_trace: key.0 != TraceId::default() })
+        let (((trace, group, ts_ns), _), fields) = self.lines.remove_entry(&key)?;
+        Some(LoggedError { group, ts_ns, has_trace: trace != TraceId::default(), fields })
     }
 
-    fn nearest_untraced_line(&self, group: u64, ts_ns: i64) -> Option<Key> {
+    fn nearest_untraced_line(&self, group: u64, ts_ns: i64) -> Option<(Key, usize)> {
         let key = (TraceId::default(), group, ts_ns);
         let (first, last) = around(key, UNTRACED_NS);
-        let earlier = self.lines.range(first..key).next_back();
-        let later = self.lines.range(key..=last).next();
-        later.into_iter().chain(earlier).map(|(key, _)| *key).min_by_key(|key| key.2.abs_diff(ts_ns))
+        let earlier = self.lines.range((first, 0)..(key, 0)).next_back();
+        let later = self.lines.range((key, 0)..=(last, usize::MAX)).next();
+        later.into_iter().chain(earlier).map(|(key, _)| *key).min_by_key(|(key, _)| key.2.abs_diff(ts_ns))
     }
 }
 

@@ -7,6 +7,7 @@ use model::labels::GoQuoted;
 use model::{DETECTED_LEVEL, LabelsRef, Signal};
 
 const LITERAL_BYTES_MAX: usize = 80;
+const DATABASE_LITERALS_MAX: usize = 2;
 
 /// The start of each query, up to the place of further conditions on the stream.
 fn opening(signal: Signal, service: &str) -> String {
@@ -53,7 +54,8 @@ pub fn of_line(service: &str, exception: &Exception, line: &str, metadata: Label
     let mut filters = String::new();
     let attributes = ErrorAttributes::new(metadata.iter());
     let error = attributes.error.0;
-    for part in parts.into_iter().filter(|part| !part.is_empty()) {
+    let reasons = database_literals(exception);
+    for part in parts.into_iter().chain(reasons.iter().map(String::as_str)).filter(|part| !part.is_empty()) {
         let names = [attributes.kind.0, error, attributes.stack_trace.0];
         match names
             .iter()
@@ -94,6 +96,9 @@ pub fn of_event(service: &str, exception: &Exception, kind: &str, message: &str)
     } else if kind.is_empty() {
         text += r#" && event:name="exception""#;
     }
+    for reason in database_literals(exception).iter().filter(|reason| message.contains(*reason)) {
+        text += &format!(" && event.exception.message=~{}", GoQuoted(&containing(reason)));
+    }
     Query { language: "traceql", text: text + "}" }
 }
 
@@ -108,6 +113,14 @@ fn longest_literal(message: &str) -> String {
     let pattern = pattern_of(message);
     let longest = pattern.split(PLACEHOLDER).map(str::trim).max_by_key(|piece| piece.len());
     cut(longest.unwrap_or(""), LITERAL_BYTES_MAX).to_owned()
+}
+
+/// The end of a database's message without its values. The errors of one driver share their frames and their first words.
+fn database_literals(exception: &Exception) -> Vec<String> {
+    let pattern = exception.database_pattern().unwrap_or_default();
+    let pieces =
+        pattern.rsplit(PLACEHOLDER).map(str::trim).filter(|piece| piece.contains(char::is_alphabetic));
+    pieces.take(DATABASE_LITERALS_MAX).map(|piece| cut(piece, 4 * LITERAL_BYTES_MAX).to_owned()).collect()
 }
 
 fn containing(literal: &str) -> String {

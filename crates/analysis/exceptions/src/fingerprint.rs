@@ -1,5 +1,6 @@
 //! Fingerprints. States of errors are stored under them, so a change of these rules needs a [`former`] fingerprint to find them.
 
+mod database;
 pub(crate) mod former;
 
 use crate::pattern::GENERATED_CLASSES;
@@ -41,8 +42,23 @@ pub(crate) fn of(exception: &Exception) -> u64 {
 }
 
 pub(crate) fn with_host(exception: &Exception, host: Option<Host>) -> u64 {
+    let common = without_database_message(exception, host);
+    database_message(exception).map_or(common, |pattern| xxh3_64_with_seed(pattern.as_bytes(), common))
+}
+
+/// The whole fingerprint in the releases that took only the first words of a database's message.
+pub(crate) fn without_database_message(exception: &Exception, host: Option<Host>) -> u64 {
     let common = without_host(exception);
     host.map_or(common, |host| xxh3_64_with_seed(host.pattern.as_bytes(), common))
+}
+
+/// The pattern of the message of a database, unless the other parts of the fingerprint have all of it.
+pub(crate) fn database_message(exception: &Exception) -> Option<String> {
+    let root = Root::of(exception);
+    let is_from_driver = root.origin.is_some_and(database::is_in_driver) && !root.is_about_value();
+    let is_covered = root.needs_whole_message() && database::text_after_code(root.message).is_none();
+    let counts = (root.has_type(DATABASE_TYPES) || is_from_driver) && !is_covered;
+    (counts && exception.custom_fingerprint.is_empty()).then(|| database::pattern(root.message))
 }
 
 pub(crate) struct Host {

@@ -14,6 +14,7 @@ mod shape;
 mod stack;
 mod status;
 mod structlog;
+mod systems;
 mod type_names;
 
 pub use crash::{CRASH_TEXTS, may_be_crash};
@@ -256,17 +257,31 @@ impl Exception {
         self.unparsed_fingerprints[0].unwrap_or_else(|| fingerprint::former::of(self))
     }
 
-    /// The fingerprint in the releases that told all hosts apart or none, if it differs from the current one.
-    pub fn previous_fingerprint(&self) -> Option<u64> {
-        self.unparsed_fingerprints[1].or_else(|| {
-            let host = fingerprint::host_of(self)?;
-            Some(fingerprint::with_host(self, Some(host).filter(|host| !host.is_internal)))
-        })
+    /// The fingerprints in later releases, where they differ from the current one: in those that told all hosts apart or none,
+    /// and in those that took only the first words of a database's message.
+    pub fn previous_fingerprints(&self) -> [Option<u64>; 2] {
+        let with_hosts = |is_internal: bool| {
+            let host = fingerprint::host_of(self).filter(|host| host.is_internal == is_internal);
+            fingerprint::without_database_message(self, host)
+        };
+        let of_hosts = || fingerprint::host_of(self).map(|_| with_hosts(false));
+        let of_databases = fingerprint::database_message(self).map(|_| with_hosts(true));
+        [self.unparsed_fingerprints[1].or_else(of_hosts), of_databases]
     }
 
     /// A fingerprint that also tells public hosts apart.
     pub fn fingerprint_with_host(&self) -> u64 {
         fingerprint::with_host(self, fingerprint::host_of(self))
+    }
+
+    /// The database or message broker whose client has raised this error, such as `postgresql`.
+    pub fn system(&self) -> Option<&'static str> {
+        systems::of(self)
+    }
+
+    /// The pattern of a database's message, if it sets this error apart from others with the same type and frames.
+    pub fn database_pattern(&self) -> Option<String> {
+        fingerprint::database_message(self)
     }
 
     /// Id of the group of this error in `service`: 16 hexadecimal digits.

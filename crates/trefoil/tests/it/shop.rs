@@ -11,11 +11,6 @@ use std::fmt::Debug;
 type KnownDifference = (&'static str, &'static str);
 
 const KNOWN_DIFFERENCES: &[KnownDifference] = &[];
-/// Python records an exception on each span that it passes, with the frames so far.
-const NESTED_REPORTS: KnownDifference = (
-    "orders: exceptions of the type OutOfMemoryError",
-    "the reports of nested spans fall into different groups",
-);
 
 /// A process that crashes has not sent the spans and metrics of its last interval of export.
 const UNSENT_SPANS_MS: i64 = 6000;
@@ -73,7 +68,7 @@ async fn compare(otlp_target: OtlpTarget, known: &[KnownDifference]) {
     compare_metrics(&shop, &mut differences).await;
 
     let mut report = Vec::new();
-    for (name, cause) in known.iter().chain([&NESTED_REPORTS]) {
+    for (name, cause) in known {
         if differences.0.remove(*name).is_none() {
             report.push(format!("{name}: this known difference has gone, so remove it ({cause})"));
         }

@@ -16,7 +16,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 pub(super) struct Class {
     pub number: u64,
     /// Its groups in earlier releases, if they saw it.
-    pub formers: [Option<u64>; 2],
+    pub formers: [Option<u64>; 3],
 }
 
 impl Collector {
@@ -62,8 +62,8 @@ impl Collector {
         let Origin { service, place_hash, key, .. } = report.origin;
         let error = group_number(&service.name, exception.fingerprint());
         let oldest = (report.evidence != Evidence::Crash).then(|| exception.former_fingerprint());
-        let formers =
-            [oldest, exception.previous_fingerprint()].map(|one| Some(group_number(&service.name, one?)));
+        let [of_hosts, of_databases] = exception.previous_fingerprints();
+        let formers = [oldest, of_hosts, of_databases].map(|one| Some(group_number(&service.name, one?)));
         let number = self
             .merged_key(report.origin, error, formers)
             .unwrap_or_else(|| id::in_place(error, *place_hash));
@@ -107,7 +107,7 @@ impl Collector {
     }
 
     /// The key of the joined group into which `error` is merged.
-    fn merged_key(&self, origin: &Origin<'_>, error: u64, formers: [Option<u64>; 2]) -> Option<u64> {
+    fn merged_key(&self, origin: &Origin<'_>, error: u64, formers: [Option<u64>; 3]) -> Option<u64> {
         let service =
             self.services.as_ref().filter(|_| !self.merged_keys.is_empty())?.find(&origin.service)?;
         let mut numbers = formers.into_iter().flatten().chain([error]);

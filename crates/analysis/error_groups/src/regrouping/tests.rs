@@ -121,8 +121,54 @@ async fn a_mark_from_before_hosts_were_told_apart_covers_only_the_hosts_of_its_t
     let [old, new] =
         ["orders", "catalog"].map(|host| format!("Error: http://{host}\n    at call (/app/web.js:6:25)"));
     let upgraded = Installation::with_marks(&[(90, &old), (30, &old), (3, &old), (2, &new)]).await;
-    let previous = exceptions::Exception::of_log(&old, []).previous_fingerprint().unwrap();
+    let previous = exceptions::Exception::of_log(&old, []).previous_fingerprints()[0].unwrap();
     let id = crate::id::format_id(exceptions::group_number("shop", previous));
     upgraded.store.set(&Tenant::single(), Subject::Error, &id, crate::MarkState::Ignored, "").await.unwrap();
     assert_eq!(upgraded.states(&last_hour()).await, ["http://catalog Unresolved", "http://orders Ignored"]);
+}
+
+fn failed_connection(reason: &str) -> String {
+    format!(
+        "Traceback (most recent call last):\n  File \"/srv/db.py\", line 7, in open\n    connect()\n\
+         psycopg2.OperationalError: connection to server failed: {reason}"
+    )
+}
+
+/// The id that the releases which read three words of a database's message give to every [`failed_connection`].
+const CONNECTION_ID: &str = "0dedc269fa62c50c";
+
+#[tokio::test]
+async fn a_mark_from_before_the_errors_of_a_database_were_told_apart_covers_only_those_of_its_time() {
+    let [old, new] = ["Connection refused", "wrong password"].map(failed_connection);
+    let upgraded = Installation::new("{}", &[(90, &old), (30, &old), (3, &old), (2, &new)]).await;
+    assert_eq!(upgraded.alerts().await, ["OperationalError: connection to server failed: wrong password"]);
+    upgraded
+        .store
+        .set(&Tenant::single(), Subject::Error, CONNECTION_ID, crate::MarkState::Ignored, "")
+        .await
+        .unwrap();
+    let expected = ["Connection refused Ignored", "wrong password Unresolved"];
+    assert_eq!(
+        upgraded.states(&last_hour()).await,
+        expected.map(|end| format!("connection to server failed: {end}"))
+    );
+}
+
+#[test]
+fn a_state_that_an_earlier_release_has_declined_stays_declined() {
+    let ignored = crate::Mark { state: crate::MarkState::Ignored, ..crate::Mark::neutral(7) };
+    let marks =
+        Marks::from([("oldest".to_owned(), ignored), ("previous".to_owned(), crate::Mark::neutral(7))]);
+    for ids in [["oldest", "previous"], ["previous", "oldest"]] {
+        let former = ids.map(|id| crate::Aliases { everywhere: id.to_owned(), ..Default::default() }).into();
+        assert_eq!(crate::marks::of_error(&marks, &crate::Aliases { former, ..Default::default() }), None);
+    }
+}
+
+#[tokio::test]
+async fn the_query_of_a_database_error_names_its_reason() {
+    let upgraded = Installation::new("{}", &[(3, &failed_connection("wrong password for \"ann\""))]).await;
+    let list = upgraded.world.reader.list(&last_hour(), &Marks::new()).await.unwrap();
+    assert!(list.errors[0].query.text.ends_with(r#"failed: wrong password for""#), "{:?}", list.errors);
+    assert_eq!(list.errors[0].system, Some("postgresql"));
 }

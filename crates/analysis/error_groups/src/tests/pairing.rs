@@ -106,3 +106,60 @@ async fn a_line_without_a_trace_belongs_to_the_nearest_event() {
     }
     assert_eq!(world.counts(&last_hour()).await, [("no stock".into(), 20)]);
 }
+
+#[tokio::test]
+async fn an_occurrence_has_the_fields_of_all_its_reports() {
+    let resource = [SHOP[0], ("resource.service.version", "2.4.0"), ("resource.k8s.pod.name", "shop-0")];
+    let without_stack = "java.lang.IllegalStateException: no stock";
+    for (logged, trace_id) in [(STACK, trace(1)), (STACK, String::new()), (without_stack, trace(1))] {
+        let world = World::new();
+        let line = format!("user_id=ann ERROR {logged}");
+        for minutes in [90, 5] {
+            world.line_of(&[("service_name", "shop")], ago(minutes), &line, &trace_id).await;
+            let event = failed(Span { start_ns: ago(minutes), ..span(1, 0, "order", 0..9000) }, "no stock");
+            world.append_span(&resource, &event).await;
+        }
+        let list = world.reader.list(&last_hour(), &Marks::new()).await.unwrap();
+        let [group] = &list.errors[..] else { panic!("{list:?}") };
+        assert_eq!(
+            (group.count, &*group.first_version, &*group.last_version),
+            (1, "2.4.0", "2.4.0"),
+            "{line}"
+        );
+        let detail = world.reader.detail(&group.id, &last_hour(), &Marks::new()).await.unwrap();
+        let ([one], [version]) = (&detail.occurrences[..], &detail.versions[..]) else {
+            panic!("{detail:?}")
+        };
+        assert_eq!(
+            (&*one.user, &*one.instance, &one.trace_id, version.count),
+            ("ann", "shop-0", &trace(1), 1)
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_traceback_that_grows_from_span_to_span_counts_in_the_group_of_the_longest() {
+    let frame = |file: &str| format!("  File \"/srv/{file}\", line 7, in run\n    call()\n");
+    let traceback = |files: &[&str]| {
+        let frames = String::from_iter(files.iter().map(|file| frame(file)));
+        format!("Traceback (most recent call last):\n{frames}StoreError: full")
+    };
+    let (short, long) = (traceback(&["site-packages/a.py"]), traceback(&["app.py", "site-packages/a.py"]));
+    for (line_trace, inner_start_us) in
+        [None, Some(""), Some(&*trace(1))].into_iter().flat_map(|one| [(one, 0), (one, 2000)])
+    {
+        let world = World::new();
+        if let Some(trace_id) = line_trace {
+            world.line_of(&[("service_name", "shop")], ago(5), &long, trace_id).await;
+        }
+        // The spans are read in the order of their starts.
+        for (span, stack) in
+            [(span(2, 1, "LPUSH", inner_start_us..5000), &short), (span(1, 0, "order", 500..6000), &long)]
+        {
+            world.append_span(&SHOP, &with_exception(span, "StoreError", "full", stack)).await;
+        }
+        let list = world.reader.list(&last_hour(), &Marks::new()).await.unwrap();
+        let groups = Vec::from_iter(list.errors.iter().map(|group| (&*group.top_frame, group.count)));
+        assert_eq!(groups, [("run (app.py:7)", 1)], "{line_trace:?} {inner_start_us}");
+    }
+}

@@ -1,6 +1,7 @@
 use crate::{Exception, may_be_crash, pattern_of, push_shape};
 
 const STRUCTLOG: &str = include_str!("../tests/structlog.txt");
+const LIBPQ: &str = "connection to server at \"db\" (10.0.0.7), port 5432 failed:";
 
 fn of(line: &str) -> Exception {
     Exception::of_log(line, [])
@@ -44,6 +45,22 @@ fn different_failures_are_apart_also_in_a_flood() {
         both(
             &below_helper("a.py login", "sqlite3.OperationalError: §"),
             ["no such column: a", "disk is full"],
+        ),
+        both(
+            &below_helper("a.py login", &format!("psycopg2.OperationalError: {LIBPQ} §")),
+            ["Connection refused", "FATAL:  password authentication failed for user \"shop\""],
+        ),
+        both(
+            "pymysql.err.OperationalError: (§)",
+            ["1205, 'Lock wait timeout exceeded'", "1045, \"Access denied for user 'shop'@'db'\""],
+        ),
+        both(
+            &python(
+                &["a.py pay", "site-packages/redis/client.py execute"],
+                "run()",
+                "ResponseError: Command # 1 (LPUSH jobs a) of pipeline caused error: §",
+            ),
+            ["OOM command not allowed", "WRONGTYPE Operation against a key"],
         ),
         both(&python(&["a.py load"], "x = §[key]", "KeyError: 'a'"), ["prices", "stock"]),
         both(&python(&["a.py load"], "d['port'] + d[\"host\"]", "KeyError: '§'"), ["port", "host"]),
@@ -98,6 +115,15 @@ fn one_failure_is_one_group() {
         both(&python(&["a.py load"], "x = §", "KeyError: 'a'"), ["d['a']", "d[ \"a\" ]"]),
         both(&below_helper("a.py §", "TypeError: no int"), ["login", "list"]),
         both(&below_helper("a.py list", "sqlite3.OperationalError: no such table: §"), ["ann", "bob"]),
+        both(
+            &below_helper("a.py add", "IntegrityError: (1062, \"Duplicate entry '§' for key 'a'\")"),
+            ["ann", "o'hara"],
+        ),
+        both(&below_helper("a.py add", "SqlError: The duplicate key value is (§)."), ["ann", "bob (jr), é"]),
+        both(
+            &below_helper("a.py add", "DatabaseError: invalid input for type uuid \"§\""),
+            ["ann", "a b\nc"],
+        ),
         both(r#"{"msg":"§ is locked","error.fingerprint":"locked"}"#, ["ann", "bob"]),
     ] {
         assert_eq!(of(&one).fingerprint(), of(&other).fingerprint(), "{one}\n{other}");
@@ -177,7 +203,7 @@ fn calls_of_different_hosts_are_different_errors() {
     assert_eq!(ann.fingerprint(), bob.fingerprint(), "public hosts are values");
     assert_ne!(ann.fingerprint_with_host(), bob.fingerprint_with_host());
     assert_ne!(call("http://a.shop.svc/").fingerprint(), call("http://b.shop.svc/").fingerprint());
-    assert_eq!(orders.previous_fingerprint(), Some(call("/a").fingerprint()));
+    assert_eq!(orders.previous_fingerprints()[0], Some(call("/a").fingerprint()));
 }
 
 #[test]
