@@ -7,23 +7,19 @@ use crate::observations::{Level, Message, Observations, PeerKind, Series};
 use crate::report::{Kind, Unit};
 use crate::symptom::{Subject, Symptom};
 use crate::system::{Load, System, WHOLE, owner_of};
+use crate::thresholds::routine::{JITTER_SECONDS, ROUTINE_SHARE_MIN, SILENT_SHARE_MAX};
 use crate::timeline::{Timeline, ratios};
 use crate::wording::words_of;
 use std::ops::Range;
 
 const DAY_MS: i64 = 86_400_000;
-/// Time by which the start of a scheduled job may differ between days.
-const JITTER_SECONDS: f64 = 300.0;
-/// Share of today's change that an earlier day must have had.
-const ROUTINE_SHARE_MIN: f64 = 0.5;
 
 /// The earlier times for which there is data, the newest first.
 pub struct Baseline<'a>(pub Vec<System<'a>>);
 
 impl<'a> Baseline<'a> {
     pub fn new(today: &System<'a>) -> Self {
-        let day =
-            |one: &'a Observations| Some(System::new(one, Timeline::new(one)?, today.schema_servers.clone()));
+        let day = |one: &'a Observations| Some(System::new(one, Timeline::new(one)?, today.aliases.clone()));
         Self(today.observations.earlier.iter().filter_map(day).collect())
     }
 
@@ -38,7 +34,32 @@ impl<'a> Baseline<'a> {
             same_series(system, symptom, day).iter().any(|old| has_same_change(system, symptom, day, old))
         };
         let may_repeat = symptom.sign != Kind::Errors && !symptom.episode.is_against_day_before();
-        self.0.iter().filter(|_| may_repeat).find(repeats).map(|day| name_of(system, day))
+        let day =
+            self.0.iter().filter(|_| may_repeat).find(repeats).or_else(|| self.day_of_job(system, symptom));
+        day.map(|day| name_of(system, day))
+    }
+
+    /// An earlier day, if the symptom is the silence of a job: on each earlier day it began or ended around this time. A job ends
+    /// when its work is done, so the times differ.
+    fn day_of_job(&self, system: &System<'_>, symptom: &Symptom) -> Option<&System<'a>> {
+        let is_end = (symptom.subject, symptom.sign) == (Subject::Lines, Kind::Silence);
+        let ran_partly = |day: &&System<'_>| {
+            let Some(id) = day.node_id(system.name(symptom.node)) else { return false };
+            let [own, all] =
+                [id, WHOLE].map(|id| day.nodes[id].lines.chunks(day.timeline.steps_in(JITTER_SECONDS)));
+            let runs = Vec::from_iter(
+                own.zip(all).filter(|(_, all)| mean(all) > 0.0).map(|(own, _)| mean(own) > 0.0),
+            );
+            runs.contains(&true) && (runs.starts_with(&[false; 2]) || runs.ends_with(&[false; 2]))
+        };
+        let mut days = self
+            .0
+            .iter()
+            .filter(|day| day.observations.has_only_volumes && day.first_step() < day.timeline.steps);
+        let is_job = is_end
+            && !system.nodes[symptom.node].is_instrumented()
+            && days.clone().all(|day| ran_partly(&day));
+        days.next().filter(|_| is_job)
     }
 
     /// The highest rate that a message may have had on each day on which its service sent logs.
@@ -99,7 +120,7 @@ fn same_subject(system: &System<'_>, subject: Subject, day: &System<'_>) -> Opti
 }
 
 /// The first words of a pattern, and whether it reports a failure. The rest of its example has values, which differ between days.
-fn gist(text: &str) -> (Vec<&str>, bool) {
+pub fn gist(text: &str) -> (Vec<&str>, bool) {
     (words_of(text).into_iter().take(3).collect(), crate::signs::is_failure(text))
 }
 
@@ -148,7 +169,7 @@ fn has_same_change(system: &System<'_>, symptom: &Symptom, day: &System<'_>, old
         let (value, length) = (mean_of(start + shift..end + shift), end.ceil() - start.floor());
         // Less traffic at closing time does not excuse the loss of all of it. Longer steps dilute a burst.
         share(value) * length / (end - start) >= ROUTINE_SHARE_MIN
-            && (level > usual || value <= 2.0 * level + 0.02 * usual)
+            && (level > usual || value <= 2.0 * level + SILENT_SHARE_MAX * usual)
     };
     let jitter = day.timeline.steps_in(JITTER_SECONDS) as i32;
     // A rise without an onset may have been a long incident.

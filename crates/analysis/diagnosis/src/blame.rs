@@ -12,17 +12,12 @@ use crate::observations::PeerKind;
 use crate::report::Kind;
 use crate::symptom::{Subject, Symptom};
 use crate::system::{Edge, Load, Role, System};
+use crate::thresholds::blame::{
+    COMPARED_CALLS_MIN, CONTINUING_SHARE_MIN, DELAY_DIVISOR, LOST_SHARE_MIN, MOST, MUCH, MULTIPLE_MIN,
+    RETRIED_SHARE_MIN, SILENT_SHARE_MAX, SLOWER_FACTOR, SUCCESSES_FACTOR_MAX, TIMEOUT_FACTOR,
+    UNAFFECTED_DIVISOR, WRONG_ADDRESS_SHARE_MIN,
+};
 use crate::timeline::{largest, ratio};
-
-/// Share of an effect that a neighbour must account for to take the blame.
-const MOST: f64 = 0.5;
-/// Share of an effect that makes a neighbour a candidate.
-const MUCH: f64 = 0.3;
-/// Factor by which the calls per request must have grown for the caller to count as multiplying them.
-const MULTIPLE_MIN: f64 = 1.6;
-
-/// Minimum rise of the failed share at which additional calls may be retries of failed calls.
-const RETRIED_SHARE_MIN: f64 = 0.1;
 
 /// The end of a walk: the cause, its kind of problem, and the figure that shows it.
 struct Verdict {
@@ -86,7 +81,9 @@ impl<'a> Walk<'a> {
 
     fn awaited_calls(&self, node: usize) -> impl Iterator<Item = (usize, &'a Edge)> + use<'a> {
         let system = self.system;
-        system.outgoing(node).filter(move |(_, edge)| !system.is_asynchronous(edge))
+        // The time and the failures of such a queue are those of the broker, which has an edge of its own.
+        let is_in_broker = |edge: &Edge| edge.kind == PeerKind::Queue && edge.is_auxiliary;
+        system.outgoing(node).filter(move |(_, edge)| !system.is_asynchronous(edge) && !is_in_broker(edge))
     }
 
     /// Chooses between a node's own part of an effect and the parts of its edges.
@@ -101,7 +98,7 @@ impl<'a> Walk<'a> {
         let others: f64 = parts.iter().map(|(_, part)| part.max(0.0)).sum();
         let own = own.unwrap_or(effect - others);
         let is_callee = own < MOST * effect && others >= MUCH * effect && part >= own;
-        if is_callee && own >= MUCH * effect {
+        if is_callee && own >= MUCH * effect && !self.system.edges[best].is_auxiliary {
             self.candidates.push(node);
         } else if !is_callee && part >= MUCH * effect && own < (1.0 - MUCH) * effect {
             self.candidates.push(self.system.edges[best].server);
@@ -144,7 +141,7 @@ impl<'a> Walk<'a> {
             return self.failed_requests(edge.server, subject, load);
         }
         let (usual, mean) = episode.levels(&edge.calls.seconds, &edge.calls.count);
-        if mean > 2.0 * usual && !episode.baseline.is_empty() {
+        if mean > TIMEOUT_FACTOR * usual && !episode.baseline.is_empty() {
             if self.is_multiplied_more_than_slow(edge) && !self.is_retried(edge) {
                 return verdict(edge.client, Kind::Retries, subject, Kind::Retries);
             }
@@ -188,8 +185,11 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// The factor by which the calls for each request have grown.
+    /// The factor by which the calls for each request have grown. An auxiliary edge does not tell which requests make its calls.
     fn multiple(&self, edge: &Edge) -> f64 {
+        if edge.is_auxiliary {
+            return 1.0;
+        }
         let requests = self.system.requests_behind(edge);
         let (usual, calls) = self.episode.levels(&edge.calls.count, requests);
         ratio(calls, usual)
@@ -203,7 +203,7 @@ impl<'a> Walk<'a> {
     /// Whether the additional calls only replace failed ones.
     fn is_retried(&self, edge: &Edge) -> bool {
         let (usual, share) = self.episode.levels(&edge.calls.failed, &edge.calls.count);
-        share - usual > RETRIED_SHARE_MIN && self.multiple(edge) * (1.0 - share) < 1.2
+        share - usual > RETRIED_SHARE_MIN && self.multiple(edge) * (1.0 - share) < SUCCESSES_FACTOR_MAX
     }
 
     /// Finds the cause of the latency that an edge adds to its client's requests, which comes either from more calls or from
@@ -234,7 +234,7 @@ impl<'a> Walk<'a> {
                 let found = self.slow_requests(edge.server, subject, load);
                 // The mean of all requests may hide that those of this client are slow.
                 let (usual, mean) = episode.levels(&load.seconds, &load.count);
-                if found.subject == subject && mean < 1.2 * usual {
+                if found.subject == subject && mean < SLOWER_FACTOR * usual {
                     Verdict { subject: Subject::Calls(id), ..found }
                 } else {
                     found
@@ -258,7 +258,7 @@ impl<'a> Walk<'a> {
         let edges = self.system.incoming(node).chain(self.system.outgoing(node)).map(|(_, edge)| edge);
         let used =
             edges.filter(|edge| edge.kind != PeerKind::Queue && self.episode.during(&edge.calls.count) > 0.0);
-        used.map(|edge| if self.added_gap(edge) >= added / 5.0 { 1.0 } else { -0.5 }).sum()
+        used.map(|edge| if self.added_gap(edge) >= added / DELAY_DIVISOR { 1.0 } else { -0.5 }).sum()
     }
 
     /// A delayed pod shows on all its edges, so the end with more delayed edges is blamed. On a tie, the server is blamed.
@@ -283,11 +283,12 @@ impl<'a> Walk<'a> {
     fn is_wrong_address(&self, edge: &Edge) -> bool {
         let (system, episode) = (self.system, self.episode);
         let is_gone = |(_, other): (usize, &Edge)| {
-            system.nodes[other.server].is_instrumented() && self.factor(&other.calls.count) < 0.75
+            system.nodes[other.server].is_instrumented()
+                && self.factor(&other.calls.count) < CONTINUING_SHARE_MIN
         };
         system.is_new(edge, episode)
             && system.nodes[edge.server].incoming.len() == 1
-            && episode.levels(&edge.calls.failed, &edge.calls.count).1 >= 0.9
+            && episode.levels(&edge.calls.failed, &edge.calls.count).1 >= WRONG_ADDRESS_SHARE_MIN
             && (system.nodes[edge.client].role == Role::Proxy || !system.outgoing(edge.client).any(is_gone))
     }
 
@@ -300,7 +301,7 @@ impl<'a> Walk<'a> {
             level - usual
         };
         let is_delayed = |(_, other): (usize, &Edge)| {
-            other.kind != PeerKind::Queue && self.added_gap(other) >= rise(edge) / 5.0
+            other.kind != PeerKind::Queue && self.added_gap(other) >= rise(edge) / DELAY_DIVISOR
         };
         if sign == Kind::Latency && self.system.incoming(edge.client).any(is_delayed) {
             return verdict(edge.client, Kind::Network, subject, sign);
@@ -309,11 +310,12 @@ impl<'a> Walk<'a> {
             self.candidates.push(edge.server);
             return verdict(edge.client, sign, subject, sign);
         }
-        let is_used =
-            |(other, edge): &(usize, &Edge)| *other != id && episode.during(&edge.calls.count) >= 10.0;
+        let is_used = |(other, edge): &(usize, &Edge)| {
+            *other != id && episode.during(&edge.calls.count) >= COMPARED_CALLS_MIN
+        };
         let others = self.system.incoming(edge.server).filter(is_used).map(|(_, other)| rise(other));
         let is_clients = match others.reduce(f64::max) {
-            Some(most) => most < rise(edge) / 20.0,
+            Some(most) => most < rise(edge) / UNAFFECTED_DIVISOR,
             None => distinction(self.system, subject, sign, episode).is_some_and(|one| one.is_of_source),
         };
         if is_clients {
@@ -354,10 +356,12 @@ impl<'a> Walk<'a> {
             let (usual, rate) = episode.rates(&system.nodes[node].requests.count);
             let lost = largest(system.incoming(node).map(|(id, edge)| (id, episode.rates(&edge.lost).1)));
             return match lost {
-                Some((id, lost)) if lost >= 0.1 * (usual - rate) => {
+                Some((id, lost)) if lost >= LOST_SHARE_MIN * (usual - rate) => {
                     verdict(node, Kind::Unreachable, Subject::Calls(id), Kind::Unreachable)
                 }
-                _ if rate <= 0.02 * usual => verdict(node, Kind::Silence, subject, Kind::TrafficDrop),
+                _ if rate <= SILENT_SHARE_MAX * usual => {
+                    verdict(node, Kind::Silence, subject, Kind::TrafficDrop)
+                }
                 _ => verdict(node, Kind::TrafficDrop, subject, Kind::TrafficDrop),
             };
         };
@@ -370,7 +374,7 @@ impl<'a> Walk<'a> {
         let usual = episode.rates(&edge.calls.count).0;
         let still_sends = system.outgoing(edge.client).any(|(_, other)| {
             let (before, during) = episode.rates(&other.calls.count);
-            let is_queue = other.kind == PeerKind::Queue && during >= before * 0.75;
+            let is_queue = other.kind == PeerKind::Queue && during >= before * CONTINUING_SHARE_MIN;
             let is_like = other.kind == edge.kind && !system.nodes[other.server].is_instrumented();
             is_like && if is_queue { during } else { during - before } >= MOST * usual * (1.0 - factor)
         });

@@ -3,17 +3,11 @@
 //! A scan finds the window that differs most from the time before it. Its level and the usual level then label all steps as healthy
 //! or not, which gives exact bounds and finds repetitions. Each episode is tested against the noise of the healthy steps before it.
 
+pub use crate::thresholds::change::{BASELINE_SECONDS_MIN, SIGNIFICANCE_MIN, SIGNIFICANCE_STRONG};
+use crate::thresholds::change::{LOG_VARIANCE_MIN, SWITCH_COST};
 use crate::timeline::{Timeline, quantile, ratio, total};
 use std::ops::Range;
 
-/// Log-likelihood ratio from which an episode is reported at all.
-pub const SIGNIFICANCE_MIN: f64 = 7.0;
-/// Log-likelihood ratio that chance reaches about once in ten million windows.
-pub const SIGNIFICANCE_STRONG: f64 = 16.0;
-/// Log-likelihood that a switch between healthy and unhealthy costs.
-const SWITCH_COST: f64 = 3.0;
-/// Time that must lie between the first data of a series and an episode.
-pub const BASELINE_SECONDS_MIN: f64 = 180.0;
 /// A later pass finds the weaker episodes that a stronger one has hidden.
 const PASSES: usize = 3;
 /// Only the latest episodes of each pass are reported.
@@ -22,8 +16,6 @@ const EPISODES_MAX: usize = 24;
 pub const TRANSITION_STEPS_MAX: usize = 4;
 /// Median of the square of a standard normal variable.
 const MEDIAN_OF_SQUARES: f64 = 0.455;
-/// Minimum variance of a logarithm: no gauge counts as steadier than 3 %.
-const LOG_VARIANCE_MIN: f64 = 0.001;
 
 /// The least noise that a series has by its nature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -304,13 +296,12 @@ impl<'a> Test<'a> {
     /// Tests a run against the healthy steps before it.
     fn judge(&self, masses: &[Mass], is_healthy: &[bool], run: &Range<usize>) -> Option<Episode> {
         let baseline = runs_of(&is_healthy[..run.start]);
+        let is_long = baseline.iter().map(Range::len).sum::<usize>() >= self.baseline_steps;
+        let baseline = self.without_fringes(masses, baseline);
         let steps = || baseline.iter().flat_map(Range::clone);
         let filled: Vec<Mass> = steps().map(|step| masses[step]).filter(|mass| mass.weight > 0.0).collect();
         let (before, within) = (sum_of(&filled), sum_of(&masses[run.clone()]));
-        if steps().count() < self.baseline_steps
-            || filled.len() < 2
-            || !self.is_large(before.level(), within.level())
-        {
+        if !is_long || filled.len() < 2 || !self.is_large(before.level(), within.level()) {
             return None;
         }
         // Blocks as long as the episode show the slow wandering that single steps hide.
@@ -318,13 +309,13 @@ impl<'a> Test<'a> {
             masses[run.clone()].iter().filter(|mass| mass.weight > 0.0).count().min(filled.len() / 5).max(1);
         let dispersion = self.dispersion(&filled, 1).max(self.dispersion(&filled, block));
         let significance = self.noise.contrast(before, within) / dispersion.max(self.dispersion_min(&filled));
-        let baseline = self.without_fringes(masses, baseline);
         let episode = Episode { steps: run.clone(), baseline, significance, is_recurring: false };
         (significance >= SIGNIFICANCE_MIN).then_some(episode)
     }
 
     /// Removes the steps next to episodes from a baseline, if they are the only steps with events. These few events are too weak
-    /// to be [transitions](Self::transitions), but they belong to the episodes, and must not be reported as the usual level.
+    /// to be [transitions](Self::transitions), but they belong to the episodes, and must count neither as the usual level
+    /// nor as noise.
     fn without_fringes(&self, masses: &[Mass], baseline: Vec<Range<usize>>) -> Vec<Range<usize>> {
         if self.noise == Noise::Gaussian || self.factor < 1.0 {
             return baseline;

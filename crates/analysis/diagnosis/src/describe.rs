@@ -1,12 +1,14 @@
 //! Sentences, charts, queries and examples for symptoms of requests and calls.
 
 use crate::change::Episode;
+use crate::observations::{OTHER_OPERATIONS, Queries, SpanKind};
 use crate::queries;
-use crate::report::{Kind, Query, Unit};
+use crate::report::{Kind, Language, Query, Unit};
 use crate::symptom::{Subject, Symptom, chart};
 use crate::system::{Load, System, WHOLE};
 use crate::timeline::ratios;
 use crate::wording::{amount, duration, number, window};
+use std::collections::BTreeSet;
 
 /// Traces that are kept for each symptom.
 const TRACES_MAX: usize = 200;
@@ -84,22 +86,28 @@ pub fn describe(system: &System<'_>, subject: Subject, sign: Kind, episode: Epis
     let trace_ids =
         examples.iter().take(TRACES_MAX).map(|span| system.traces.spans[*span].trace_id).collect();
     let query = match rejecting {
-        Some(load) if load.spans.is_empty() => load.rejections_query.clone(),
+        Some(load) if load.spans.is_empty() => load.queries.rejections.clone(),
         Some(_) => Some(queries::spans(system, system.name(node), &queries::rejected())),
-        None => query_of(system, subject, sign, &episode, examples.first().copied()),
+        None => query_of(system, subject, sign, &episode, &examples),
     };
+    let counted = rejecting.map_or(sums, |load| &load.rejected);
+    let is_listing = query.as_ref().is_some_and(|query| query.language != Language::Promql);
+    // A search finds each trace once, and a sampled span stands for several.
+    let per_span = |load: &Load| {
+        let traces = system.traces.independence(examples.iter().copied());
+        if examples.is_empty() { 1.0 } else { traces / load.unit_of_failures(&system.traces) }
+    };
+    let rows = load_of(system, subject).filter(|_| is_listing && sign == Kind::Errors);
+    let rows = rows.map(|load| episode.during(counted) * per_span(load));
     let events = episode.excess(sums, &weights).abs();
-    Symptom { subject, query, trace_ids, events, ..Symptom::new(node, sign, episode, text, chart) }
+    Symptom { subject, query, rows, trace_ids, events, ..Symptom::new(node, sign, episode, text, chart) }
 }
 
 /// The node, the sums and the weights of a figure.
 pub fn figure<'a>(system: &'a System<'_>, subject: Subject, sign: Kind) -> (usize, &'a [f64], Vec<f64>) {
     let load = load_of(system, subject).unwrap_or(&system.nodes[WHOLE].requests);
-    let (node, edge) = match subject {
-        Subject::Requests(node, _) => (node, None),
-        Subject::Calls(id) => (system.edges[id].client, Some(&system.edges[id])),
-        _ => (WHOLE, None),
-    };
+    let node = figure_owner(system, subject);
+    let edge = if let Subject::Calls(id) = subject { Some(&system.edges[id]) } else { None };
     match (sign, edge) {
         (Kind::Errors, _) => (node, &load.failed, load.count.clone()),
         (Kind::Latency, _) => (node, &load.seconds, load.count.clone()),
@@ -147,31 +155,39 @@ fn words(
     (format!("{noun} {route} {verb} {}{rest}", amount(level, unit)), format!("{title} {route}"), unit)
 }
 
+/// The query for the requests or calls that show a sign. `examples` are their spans.
 pub fn query_of(
     system: &System<'_>,
     subject: Subject,
     sign: Kind,
     episode: &Episode,
-    example: Option<usize>,
+    examples: &[usize],
 ) -> Option<Query> {
-    let is_failure = matches!(sign, Kind::Errors | Kind::Unreachable);
-    let client = match subject {
-        Subject::Calls(edge) => &system.nodes[system.edges[edge].client].requests,
-        _ => load_of(system, subject)?,
-    };
-    if client.failures_query.is_some() || client.durations_query.is_some() {
-        let (failures, durations) = (client.failures_query.as_ref(), client.durations_query.as_ref());
-        return if is_failure { failures.or(durations) } else { durations.or(failures) }.cloned();
+    let (load, is_failure) = (load_of(system, subject)?, matches!(sign, Kind::Errors | Kind::Unreachable));
+    if !system.nodes[figure_owner(system, subject)].requests.queries.is_empty() {
+        let Queries { failures, durations, .. } = &load.queries;
+        return if is_failure {
+            failures.as_ref()
+        } else {
+            durations.as_ref().filter(|_| sign == Kind::Latency)
+        }
+        .cloned();
     }
+    let spans = || examples.iter().map(|span| &system.traces.spans[*span]);
     let condition = match sign {
-        Kind::Errors | Kind::Unreachable => " && status = error".to_owned(),
-        Kind::Latency | Kind::Network => queries::slower_than(slow_limit(load_of(system, subject)?, episode)),
+        Kind::Errors | Kind::Unreachable => queries::failed(spans().any(|span| span.lacks_error_status)),
+        Kind::Latency | Kind::Network => queries::slower_than(slow_limit(load, episode)),
         _ => String::new(),
     };
     Some(match subject {
         Subject::Requests(node, operation) => {
-            let name = operation.map(|index| queries::named(&system.nodes[node].operations[index].0));
-            queries::spans(system, system.name(node), &(name.unwrap_or_default() + &condition))
+            let name = operation.map(|index| &*system.nodes[node].operations[index].0);
+            let name = match name {
+                Some(OTHER_OPERATIONS) => return None,
+                Some(name) => queries::named(name),
+                None => queries::NO_CALLS.to_owned(),
+            };
+            queries::spans(system, system.name(node), &(name + &condition))
         }
         Subject::Calls(id) => {
             let edge = &system.edges[id];
@@ -179,14 +195,28 @@ pub fn query_of(
             if system.nodes[edge.server].is_instrumented() && !is_failure {
                 return Some(queries::answers(system, client, &condition, server));
             }
-            let call = example.filter(|span| system.traces.is_call(*span));
-            let name = call.map(|span| queries::named(&system.traces.spans[span].name)).unwrap_or_default();
+            let names = BTreeSet::from_iter(
+                spans().filter(|span| span.kind != SpanKind::Server).map(|span| &*span.name),
+            );
+            let callee = match system.observations.call_conditions.get(server) {
+                Some(calls) if names.len() != 1 => format!(" && {calls}"),
+                _ => queries::any_name(&names),
+            };
             queries::spans(
                 system,
                 client,
-                &format!(" && (kind = client || kind = producer){name}{condition}"),
+                &format!(" && (kind = client || kind = producer){callee}{condition}"),
             )
         }
         _ => return None,
     })
+}
+
+/// The node that handles the requests, or makes the calls.
+fn figure_owner(system: &System<'_>, subject: Subject) -> usize {
+    match subject {
+        Subject::Requests(node, _) => node,
+        Subject::Calls(edge) => system.edges[edge].client,
+        _ => WHOLE,
+    }
 }

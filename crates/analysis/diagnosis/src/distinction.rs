@@ -6,13 +6,12 @@ use crate::observations::Span;
 use crate::report::Kind;
 use crate::symptom::Subject;
 use crate::system::System;
+use crate::thresholds::distinction::{
+    BAD_SHARE_MIN, GOOD_SHARE_MAX, RANK_PENALTY_SHARE, SPANS_MAX, SPANS_MIN,
+};
 use crate::timeline::largest;
 use std::collections::BTreeMap;
 
-/// Spans that each side needs, and the number that is looked at.
-const SPANS: (usize, usize) = (5, 500);
-/// Minimum share of the bad spans that have the value, and maximum share of the good ones.
-const SHARES: (f64, f64) = (0.8, 0.4);
 /// Parts of names of attributes that measure a request or its connection. They differ between any two kinds of request.
 const SIZES: [&str; 6] = ["length", "size", "bytes", "_count", ".count", "thread"];
 /// Parts of names of attributes that only say again that a request failed or was slow.
@@ -51,19 +50,22 @@ pub fn distinction<'a>(
     episode: &Episode,
 ) -> Option<Distinction<'a>> {
     let (bad, good) = split(system, subject, sign, episode);
-    if bad.len() < SPANS.0 || good.len() < SPANS.0 {
+    if bad.len() < SPANS_MIN || good.len() < SPANS_MIN {
         return None;
     }
     let mut shares: BTreeMap<(u8, &str, &str), [f64; 2]> = BTreeMap::new();
     for (side, spans) in [bad, good].iter().enumerate() {
-        let sample = spans.iter().step_by(spans.len().div_ceil(SPANS.1));
+        let sample = spans.iter().step_by(spans.len().div_ceil(SPANS_MAX));
         let weight = 1.0 / sample.len() as f64;
         for attribute in sample.flat_map(|span| attributes(&system.traces.spans[*span])) {
             shares.entry(attribute).or_default()[side] += weight;
         }
     }
-    let apart = shares.into_iter().filter(|(_, [bad, good])| *bad >= SHARES.0 && *good <= SHARES.1);
+    let apart =
+        shares.into_iter().filter(|(_, [bad, good])| *bad >= BAD_SHARE_MIN && *good <= GOOD_SHARE_MAX);
     let (((rank, name, value), [bad_share, good_share]), _) =
-        largest(apart.map(|(key, [bad, good])| ((key, [bad, good]), bad - good - 0.02 * f64::from(key.0))))?;
+        largest(apart.map(|(key, [bad, good])| {
+            ((key, [bad, good]), bad - good - RANK_PENALTY_SHARE * f64::from(key.0))
+        }))?;
     Some(Distinction { name, value, is_of_source: rank < 4, bad_share, good_share })
 }

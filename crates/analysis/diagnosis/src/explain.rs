@@ -3,15 +3,11 @@
 use crate::report::{Kind, Unit};
 use crate::symptom::{Standing, Subject, Symptom};
 use crate::system::{System, WHOLE};
+use crate::thresholds::explain::{
+    ERRORS_PER_FAILURE_MAX, OVERLOAD_FACTOR, SLACK_SECONDS, SURGE_FACTOR, TIMEOUT_SEVERITY_MIN,
+};
 use crate::timeline::ratio;
 use std::collections::BTreeMap;
-
-/// Time by which an effect may seem to come before its cause, or to outlast it.
-const SLACK_SECONDS: f64 = 90.0;
-/// Ratio by which the traffic of a node must have grown for overload to explain its problem.
-const OVERLOAD_FACTOR: f64 = 1.3;
-/// Ratio by which traffic from outside must have grown to overload anything.
-const SURGE_FACTOR: f64 = 1.8;
 
 struct Rules<'a> {
     system: &'a System<'a>,
@@ -113,12 +109,13 @@ impl Rules<'_> {
             Kind::Errors | Kind::Unreachable if cause.subject != Subject::Other => {
                 passes
                     && effect.kind != Kind::TrafficSurge
-                    && (effect.kind != Kind::NewErrors || cause.events * 10.0 >= effect.events)
+                    && (effect.kind != Kind::NewErrors
+                        || cause.events * ERRORS_PER_FAILURE_MAX >= effect.events)
             }
             // Waiting fills pools and queues and ends in timeouts, but it takes no CPU.
             Kind::Latency | Kind::Network => {
-                let is_long =
-                    cause.severity >= 0.5 || matches!(effect.kind, Kind::Saturation | Kind::QueueLag);
+                let is_long = cause.severity >= TIMEOUT_SEVERITY_MIN
+                    || matches!(effect.kind, Kind::Saturation | Kind::QueueLag);
                 passes
                     && cause.is_harmful
                     && is_long

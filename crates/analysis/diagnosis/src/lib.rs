@@ -2,7 +2,8 @@
 //! without a server. `docs/internals/design/diagnosis.md` has the reasons.
 //!
 //! `system` turns spans or aggregates into series, `detect` finds symptoms in them with `change`, `novelty` weighs them against the
-//! `baseline`, `blame`, `explain` and `shared` give each symptom a cause, and `findings` groups and ranks them.
+//! `baseline`, `blame`, `explain` and `shared` give each symptom a cause, and `findings` groups and ranks them. All their
+//! numbers are in `thresholds`.
 
 mod baseline;
 mod blame;
@@ -24,8 +25,10 @@ pub mod report;
 mod services;
 mod shared;
 pub mod signs;
+mod successor;
 mod symptom;
 mod system;
+mod thresholds;
 mod timeline;
 mod traces;
 mod unexamined;
@@ -33,13 +36,12 @@ mod wording;
 
 pub use observations::Observations;
 pub use report::{Finding, Report};
-pub use system::without_port;
 pub use timeline::weighted_quantile;
 pub use wording::{names, shorten};
 
 use report::Section;
 use symptom::Symptom;
-use system::{SchemaServers, System};
+use system::{Aliases, System};
 use timeline::Timeline;
 
 /// Symptoms that are followed to a cause. Relating them takes the square of their number.
@@ -53,7 +55,7 @@ const COARSE_STEP_SECONDS: f64 = 3_600.0;
 pub fn diagnose(observations: &Observations) -> Report {
     let mut notes = observations.notes.clone();
     let Some(timeline) = Timeline::new(observations) else { return Report { notes, ..Report::default() } };
-    let mut system = System::new(observations, timeline, SchemaServers::default());
+    let mut system = System::new(observations, timeline, Aliases::default());
     if system.is_truncated {
         notes.push("There are too many services, so some were left out. Choose a namespace.".to_owned());
     }
@@ -95,6 +97,7 @@ pub fn diagnose(observations: &Observations) -> Report {
     if findings.len() < count {
         notes.push(format!("Only the {} strongest of {count} findings are listed.", findings.len()));
     }
+    findings::relate(&mut findings);
     if !findings.is_empty() && timeline.step_seconds >= COARSE_STEP_SECONDS {
         let step = wording::duration(timeline.step_seconds);
         notes.push(format!(

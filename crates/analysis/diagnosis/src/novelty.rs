@@ -3,22 +3,14 @@
 use crate::baseline::{Baseline, mean, name_of, same_series};
 use crate::describe::load_of;
 use crate::report::Kind;
+use crate::successor;
 use crate::symptom::{Standing, Subject, Symptom};
 use crate::system::System;
+use crate::thresholds::novelty::{
+    BROKEN_SHARE, FULL_REACH_SHARE, MAJOR_SHARE, MARGINAL_REQUESTS_PER_SECOND_MAX, MARGINAL_SHARE_MAX,
+    OLD_WEIGHT, REACH_EXPONENT, REACH_SHARE_MIN, STARK_FACTOR,
+};
 use crate::timeline::ratio;
-
-/// A problem is marginal below this number of requests a second, if it is also below this share of the busiest service's requests.
-const MARGINAL: (f64, f64) = (0.1, 0.02);
-/// Share of the busiest service's requests from which an old failure is an incident, however low the request rate is.
-const MAJOR_SHARE: f64 = 0.25;
-/// Slowness by this factor is never marginal. Rarely used code varies by less, for example through cold starts.
-const STARK_FACTOR: f64 = 10.0;
-/// Failed share from which requests are taken for broken, so that a further rise is nothing new.
-const BROKEN_SHARE: f64 = 0.1;
-/// Share of the busiest service's traffic from which a path has its full weight, and the power by which the weight falls below it.
-const FULL_REACH: (f64, f64) = (0.1, 0.3);
-/// Weight of a problem that is older than the data.
-const OLD_WEIGHT: f64 = 0.4;
 
 /// Marks symptoms as harmless if they are marginal, or if an earlier day had them too.
 pub fn judge(system: &System<'_>, baseline: &Baseline<'_>, symptoms: &mut [Symptom]) {
@@ -36,10 +28,16 @@ pub fn judge(system: &System<'_>, baseline: &Baseline<'_>, symptoms: &mut [Sympt
         }
         let pause = pauses.iter().find(|(pause, _)| pause.node == symptom.node && pause.overlaps(symptom));
         let pause = pause.filter(|_| symptom.sign == Kind::TrafficDrop).map(|(_, day)| *day);
-        if symptom.is_old && symptom.message.is_none() {
+        let is_absence = matches!(symptom.sign, Kind::Silence | Kind::TrafficDrop);
+        if let Some(name) = is_absence.then(|| successor::of(system, baseline, symptom)).flatten() {
+            (symptom.is_harmful, symptom.is_old) = (false, true);
+            symptom.text += &format!("; {name} has taken over its work, so it was probably renamed");
+        } else if symptom.is_old && symptom.message.is_none() {
             compare_old(system, baseline, symptom);
         } else if let Some(day) = pause.or_else(|| baseline.routine_day(system, symptom)) {
             (symptom.is_harmful, symptom.is_old) = (false, true);
+            // The end of a job is not even worth a look.
+            symptom.is_minor |= symptom.sign == Kind::Silence || pause.is_some();
             let text = symptom.text.replace(", which is new", "");
             symptom.text = format!("{text}; the same happened at this time {day}");
         }
@@ -56,7 +54,11 @@ pub fn weight(system: &System<'_>, symptom: &Symptom) -> f64 {
     let load = load_of(system, symptom.subject)
         .or(symptom.message.map(|_| own).filter(|_| symptom.standing <= Standing::OwnError));
     let share = load.map_or(0.0, |load| ratio(traffic(&load.count), traffic(&system.busiest)));
-    let weight = if share > 0.0 { (share / FULL_REACH.0).clamp(0.01, 1.0).powf(FULL_REACH.1) } else { 1.0 };
+    let weight = if share > 0.0 {
+        (share / FULL_REACH_SHARE).clamp(REACH_SHARE_MIN, 1.0).powf(REACH_EXPONENT)
+    } else {
+        1.0
+    };
     weight * if symptom.is_old { OLD_WEIGHT } else { 1.0 }
 }
 
@@ -75,13 +77,14 @@ fn reach(system: &System<'_>, symptom: &Symptom) -> Option<f64> {
 
 fn is_marginal(system: &System<'_>, symptom: &Symptom) -> bool {
     let seconds = system.timeline.seconds_of(&symptom.episode.steps);
-    let is_rare = affected(system, symptom).is_some_and(|count| count < MARGINAL.0 * seconds);
+    let is_rare =
+        affected(system, symptom).is_some_and(|count| count < MARGINAL_REQUESTS_PER_SECOND_MAX * seconds);
     let levels = symptom.chart.baseline.zip(symptom.chart.values.get(symptom.episode.steps.clone()));
     let is_stark = levels.is_some_and(|(usual, values)| mean(values) >= STARK_FACTOR * usual);
     is_rare
         && !(is_stark && symptom.sign == Kind::Latency)
         && reach(system, symptom)
-            .is_some_and(|share| share < if symptom.is_old { MAJOR_SHARE } else { MARGINAL.1 })
+            .is_some_and(|share| share < if symptom.is_old { MAJOR_SHARE } else { MARGINAL_SHARE_MAX })
 }
 
 /// A failure that the day before had too is an incident only if it is major. An outage of a target that was available on an

@@ -67,6 +67,8 @@ pub struct Observations {
     pub notes: Vec<String>,
     /// Selectors for the services whose names alone do not select their rows, such as `api (staging)`.
     pub selectors: BTreeMap<Name, Selectors>,
+    /// For each database, a condition of TraceQL for the spans that call it.
+    pub call_conditions: BTreeMap<Name, String>,
 }
 
 /// The parts of queries that select the rows of a service.
@@ -134,11 +136,15 @@ pub struct Span {
     pub start_ns: i64,
     pub duration_ns: i64,
     pub is_failed: bool,
+    /// Whether only its HTTP status says that it has failed.
+    pub lacks_error_status: bool,
     /// Whether it has a status of 4xx, and has not failed.
     pub is_rejected: bool,
     pub weight: Weight,
     /// Exception or status message.
     pub error: Option<Name>,
+    /// The statement of a database call without its values. Quick calls need none.
+    pub statement: Option<Name>,
     /// The database, queue or host that the attributes of a client, producer or consumer name.
     pub peer: Option<(PeerKind, Name)>,
     /// Attributes by which failed or slow requests may differ from others, such as `customer.id`.
@@ -169,12 +175,24 @@ pub struct Requests {
     pub seconds: Series,
     /// NaN where it was not read.
     pub p95_seconds: Series,
-    /// Query for the failures, if they were not counted from spans or span metrics. For example, it selects the lines of an
-    /// access log with a status of 5xx.
-    pub failures_query: Option<Query>,
-    /// Queries for the rejected requests and the durations, under the same condition.
-    pub rejections_query: Option<Query>,
-    pub durations_query: Option<Query>,
+    pub queries: Queries,
+    /// The same for all operations of the service together. It may be empty if there is only one.
+    pub service_queries: Queries,
+}
+
+/// Queries that show requests or calls which were not counted from spans or span metrics.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Queries {
+    /// For example, the lines of an access log with a status of 5xx.
+    pub failures: Option<Query>,
+    pub rejections: Option<Query>,
+    pub durations: Option<Query>,
+}
+
+impl Queries {
+    pub fn is_empty(&self) -> bool {
+        self.failures.is_none() && self.durations.is_none()
+    }
 }
 
 /// One process of a service, with its place and its share of the service's data.
@@ -199,11 +217,14 @@ pub struct Calls {
     pub kind: PeerKind,
     /// Whether the far end sent no spans for these calls, so that `server` comes from the client's attributes.
     pub is_unanswered: bool,
+    /// Whether a client library has counted them. It sees one protocol only, so the client may make other calls too.
+    pub is_partial: bool,
     pub count: Series,
     pub failed: Series,
     /// Sums of the durations that each side measured.
     pub client_seconds: Series,
     pub server_seconds: Series,
+    pub queries: Queries,
 }
 
 /// Numbers of the log lines of a service.

@@ -3,15 +3,8 @@
 use crate::observations::{Observations, Requests};
 use crate::own_changes::{OwnChange, OwnChangeKind};
 use crate::report::{Basis, Cause, Evidence, Finding, Kind, Language, Section};
+use crate::thresholds::own_causes::{EARLY_MS_MAX, FAILURE_GROWTH_MAX, LATE_MS_MAX};
 use crate::timeline::{first_step, ratio, total};
-
-/// Time by which the data may seem to end before the change, in addition to one step. Agents send in batches, and report only at
-/// intervals.
-const EARLY_MS_MAX: i64 = 90_000;
-/// Time by which the data may end after the change, in addition to one step.
-const LATE_MS_MAX: i64 = 150_000;
-/// Factor by which the failures per second may grow by chance while a rule drops the successful requests.
-const FAILURE_GROWTH_MAX: f64 = 1.5;
 
 impl OwnChange {
     fn explains(&self, finding: &Finding, observations: &Observations) -> bool {
@@ -53,7 +46,7 @@ fn logged_requests<'a>(
 ) -> impl Iterator<Item = &'a Requests> {
     let all = observations.aggregates.iter().flat_map(|aggregates| &aggregates.requests);
     all.filter(|one| {
-        let mut queries = one.failures_query.iter().chain(&one.durations_query);
+        let mut queries = one.queries.failures.iter().chain(&one.queries.durations);
         *one.service == *finding.service && queries.any(|query| query.language == Language::Logql)
     })
 }
@@ -104,6 +97,7 @@ pub fn explain(observations: &Observations, findings: &mut [Finding]) {
             ..Evidence::default()
         };
         finding.evidence.retain(|fact| fact.text != finding.cause.text);
+        change.sentence().trim_end_matches('.').clone_into(&mut finding.headline);
         finding.cause = Cause { basis: Basis::OwnChange, text: change.sentence(), sign: None };
         finding.evidence.insert(finding.evidence.len().min(1), fact);
         // A service that has died right after such a rule would look the same.

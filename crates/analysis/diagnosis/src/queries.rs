@@ -3,11 +3,29 @@
 use crate::report::{Language, Query};
 use crate::system::System;
 use model::semconv;
+use std::collections::BTreeSet;
+
+/// The further condition for the spans that can be requests.
+pub const NO_CALLS: &str = " && kind != client && kind != producer";
+/// A query names at most this many operations.
+const NAMES_MAX: usize = 8;
+
+fn http_status_from(code: u16) -> String {
+    Vec::from_iter(semconv::HTTP_STATUS.iter().map(|name| format!("span.{name} >= {code}"))).join(" || ")
+}
 
 /// The further condition for spans whose request was rejected, or has failed.
 pub fn rejected() -> String {
-    let conditions = Vec::from_iter(semconv::HTTP_STATUS.iter().map(|name| format!("span.{name} >= 400")));
-    format!(" && ({})", conditions.join(" || "))
+    format!("{NO_CALLS} && ({})", http_status_from(400))
+}
+
+/// The further condition for failed spans. Some instrumentations record only the HTTP status.
+pub fn failed(needs_http_status: bool) -> String {
+    if needs_http_status {
+        format!(" && (status = error || {})", http_status_from(500))
+    } else {
+        " && status = error".to_owned()
+    }
 }
 
 /// A string literal that LogQL, PromQL and TraceQL all read.
@@ -40,6 +58,16 @@ pub fn answers(system: &System<'_>, client: &str, conditions: &str, server: &str
 
 pub fn named(operation: &str) -> String {
     format!(" && name = {}", literal(operation))
+}
+
+/// The further condition for spans with one of `names`. It is empty if there are none, or too many.
+pub fn any_name(names: &BTreeSet<&str>) -> String {
+    let all = Vec::from_iter(names.iter().map(|name| format!("name = {}", literal(name))));
+    match all.len() {
+        1 => format!(" && {}", all[0]),
+        2..=NAMES_MAX => format!(" && ({})", all.join(" || ")),
+        _ => String::new(),
+    }
 }
 
 pub fn slower_than(seconds: f64) -> String {

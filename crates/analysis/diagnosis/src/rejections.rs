@@ -5,13 +5,9 @@ use crate::baseline::Baseline;
 use crate::change::{Noise, SIGNIFICANCE_STRONG, Test};
 use crate::symptom::Subject;
 use crate::system::{Load, REJECTIONS_FACTOR, System};
+use crate::thresholds::rejections::{LOST_SHARE_MIN, USUAL_SECONDS};
 use crate::timeline::{Timeline, first_step, quantile, ratio, total};
 use std::ops::Range;
-
-/// Share of the successful requests that must be lost.
-const LOST_SHARE_MIN: f64 = 0.3;
-/// Time before the rejections that gives the usual rate. A longer one would take a daily curve for a loss.
-const USUAL_SECONDS: f64 = 600.0;
 
 pub fn judge(system: &mut System<'_>, baseline: &Baseline<'_>) {
     let timeline = system.timeline;
@@ -59,7 +55,9 @@ fn divide(timeline: &Timeline, unit: f64, load: &mut Load, earlier: Option<[f64;
     let [accepted, rejected] = rates(timeline, load, &timeline.present());
     if times.is_empty() && rejected > accepted {
         times.extend(
-            earlier.filter(|usual| 3.0 * usual[1] < usual[0]).map(|usual| (first..timeline.steps, usual)),
+            earlier
+                .filter(|usual| REJECTIONS_FACTOR * usual[1] < usual[0])
+                .map(|usual| (first..timeline.steps, usual)),
         );
     }
     load.strays = timeline.zeros();

@@ -28,6 +28,8 @@ pub struct Finding {
     pub kind: Kind,
     pub state: State,
     pub section: Section,
+    /// The cause and what is wrong with it, in a few words.
+    pub headline: String,
     /// The measured harm, as one sentence. It has no time of day, because readers have their own time zones.
     pub summary: String,
     pub cause: Cause,
@@ -44,6 +46,8 @@ pub struct Finding {
     pub affected: Vec<String>,
     /// Other possible causes, the likeliest first.
     pub candidates: Vec<String>,
+    /// The id of the finding that probably describes the same incident. Only their times link the two, so they stay apart.
+    pub part_of: Option<String>,
     pub evidence: Vec<Evidence>,
     pub chart: Chart,
 }
@@ -138,6 +142,11 @@ pub struct Evidence {
     /// Time of an event, such as a deployment.
     pub time_ms: Option<i64>,
     pub query: Option<Query>,
+    /// The time that the sentence is about.
+    pub start_ms: Option<i64>,
+    pub end_ms: Option<i64>,
+    /// The number of lines or traces that the query finds in that time, if the sentence rests on a count.
+    pub count: Option<u64>,
     /// An example, in hexadecimal.
     pub trace_id: Option<String>,
 }
@@ -188,6 +197,7 @@ pub enum Unit {
 #[serde(rename_all = "camelCase")]
 pub struct ServiceSummary {
     pub name: String,
+    pub has_spans: bool,
     pub requests_per_second: Trend,
     pub failed_share: Trend,
     pub p95_seconds: Trend,

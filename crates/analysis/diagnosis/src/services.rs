@@ -46,6 +46,7 @@ fn summary(system: &System<'_>, node: &Node) -> ServiceSummary {
     Timeline::add(&mut count, &requests.strays);
     ServiceSummary {
         name: node.name.to_string(),
+        has_spans: node.is_instrumented() && requests.queries.is_empty(),
         requests_per_second: rate(&count),
         failed_share: share(&requests.failed, &count),
         p95_seconds: trend(system, node.is_instrumented(), &p95),

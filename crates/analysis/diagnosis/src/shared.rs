@@ -10,23 +10,20 @@ mod places;
 use crate::describe::load_of;
 use crate::observations::Message;
 use crate::report::Kind;
+use crate::signs::is_failed_answer;
 use crate::symptom::{Attribution, Standing, Subject, Symptom};
 use crate::system::{Node, Role, System, WHOLE};
+use crate::thresholds::suspects::{
+    COMMON_SHARE_MIN, DEPLOYMENT_SECONDS_MAX, PROXY_SIZE_SHIFT, RELAYED_SIZE_PENALTY, SLACK_SECONDS,
+    SURGE_FACTOR,
+};
 use crate::timeline::{overlap, ratio};
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-/// Time by which the onsets of a cause and its effect may differ.
-const SLACK_SECONDS: f64 = 90.0;
-/// Share of their time that two problems must have in common if their onsets differ more. Rare events blur an onset.
-const COMMON_SHARE_MIN: f64 = 0.7;
-/// A deployment is the trigger of a problem that begins at most this long after it.
-const DEPLOYMENT_SECONDS_MAX: f64 = 180.0;
 /// Words by which servers say that they load their configuration again, and the number of times from which that is routine.
 const RELOADS: [&str; 4] = ["reconfiguring", "signal process started", "reloading", "Reloading"];
 const RELOADS_MAX: usize = 4;
-/// Ratio by which all traffic must have grown to explain problems of other services.
-const SURGE_FACTOR: f64 = 2.5;
 
 /// The time of a problem.
 #[derive(Clone, Debug, Default)]
@@ -192,9 +189,25 @@ impl Inquiry<'_> {
         let is_proxy = self.system.nodes[suspect.cause].role == Role::Proxy;
         // Failures and latency reach a proxy from its upstreams, so it ranks lower for these. Changes of traffic reach the proxy
         // first, so it ranks higher for those.
-        let direction =
-            if suspect.shows(&[Kind::Errors, Kind::Latency, Kind::NewErrors]) { -0.5 } else { 0.5 };
-        suspect.size = size + direction * f64::from(is_proxy) - 0.5 * f64::from(suspect.has_relayed_errors);
+        let direction = if suspect.shows(&[Kind::Errors, Kind::Latency, Kind::NewErrors]) {
+            -PROXY_SIZE_SHIFT
+        } else {
+            PROXY_SIZE_SHIFT
+        };
+        suspect.size = size + direction * f64::from(is_proxy)
+            - RELAYED_SIZE_PENALTY * f64::from(suspect.has_relayed_errors);
+        // Whoever has answered it with a failure is nearer to the origin, even if that one only reports a timeout.
+        let is_passed_on = |one: &Symptom| {
+            let is_current = one.is_harmful && suspect.period.shares_most_time(&Period::of(one));
+            is_current
+                && one.node == suspect.cause
+                && one
+                    .message
+                    .is_some_and(|index| is_failed_answer(&self.system.observations.messages[index].text))
+        };
+        let passes_on = standing == Standing::Unclear
+            && suspect.symptoms.iter().any(|index| is_passed_on(&self.symptoms[*index]));
+        let standing = if passes_on { Standing::Relayed } else { standing };
         let is_deployed = suspect.is_incident && self.is_deployed(suspect);
         suspect.standing = if is_deployed { standing.max(Standing::Deployed) } else { standing };
     }

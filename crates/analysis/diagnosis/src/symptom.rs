@@ -3,6 +3,7 @@
 use crate::change::{Episode, SIGNIFICANCE_STRONG};
 use crate::observations::{Name, Series};
 use crate::report::{Chart, Kind, Query, Unit};
+use crate::thresholds::strength::{MINOR_WEIGHT, SIGNIFICANCE_MAX};
 use crate::timeline::{Timeline, overlap};
 
 /// The requests or calls in which a symptom shows.
@@ -106,6 +107,8 @@ pub struct Symptom {
     /// A sentence without its full stop.
     pub text: String,
     pub query: Option<Query>,
+    /// Number of the lines or traces that the query finds in the episode, if it is known.
+    pub rows: Option<f64>,
     /// Traces that show it.
     pub trace_ids: Vec<u128>,
     pub chart: Chart,
@@ -133,8 +136,8 @@ impl Symptom {
 
     /// Significance counts by its logarithm: beyond doubt, the size of the effect matters more.
     pub fn strength(&self) -> f64 {
-        let size = if self.is_minor { 0.5 } else { 1.0 + self.severity.clamp(0.0, 1.0) };
-        self.episode.significance.min(1_000.0).ln_1p() * size
+        let size = if self.is_minor { MINOR_WEIGHT } else { 1.0 + self.severity.clamp(0.0, 1.0) };
+        self.episode.significance.min(SIGNIFICANCE_MAX).ln_1p() * size
     }
 
     /// Whether it is blamed on the answers of a callee.

@@ -2,29 +2,29 @@
 
 mod addresses;
 mod aggregates;
+mod aliases;
 mod places;
 mod roles;
-mod schemas;
 mod spans;
+mod upstreams;
 
-pub use addresses::{Accusation, is_anonymous};
-pub use places::{Process, without_port};
+pub use addresses::Accusation;
+pub use aliases::Aliases;
+pub use places::Process;
 pub use roles::{Role, is_slow_statement};
-pub use schemas::SchemaServers;
 
 use crate::change::{BASELINE_SECONDS_MIN, Episode};
-use crate::observations::{Deployment, Measure, MeasureKind, Name, Observations, PeerKind, Series, Span};
-use crate::report::Query;
+use crate::observations::{
+    Deployment, Measure, MeasureKind, Name, Observations, PeerKind, Queries, Series, Span,
+};
+use crate::thresholds::system::DEPLOYMENT_DELAY_SECONDS_MAX;
+pub use crate::thresholds::system::{REJECTIONS_FACTOR, RELEASE_SECONDS};
 use crate::timeline::{Timeline, first_step, largest};
 use crate::traces::Traces;
 use std::collections::{BTreeMap, VecDeque};
 
 /// The node that stands for the whole system. Its name is empty.
 pub const WHOLE: usize = 0;
-/// A deployment may have caused a change that begins at most this long after it.
-pub const RELEASE_SECONDS: f64 = 900.0;
-/// Minimum rise of the odds that a request is rejected.
-pub const REJECTIONS_FACTOR: f64 = 3.0;
 /// Services, databases and hosts beyond this number are left out.
 const NODES_MAX: usize = 3_000;
 /// Edges beyond this number are left out.
@@ -46,10 +46,7 @@ pub struct Load {
     pub slow: Series,
     /// All of its spans, or a sample.
     pub spans: Vec<usize>,
-    /// Queries that show its failures and durations, if it was not counted from spans.
-    pub failures_query: Option<Query>,
-    pub rejections_query: Option<Query>,
-    pub durations_query: Option<Query>,
+    pub queries: Queries,
 }
 
 impl Load {
@@ -139,6 +136,10 @@ pub struct Edge {
     pub lost: Series,
     /// Requests of the client that made such calls. Only spans provide them.
     pub callers: Series,
+    /// Whether it only explains the problems of its client's requests, and has none of its own. That holds for a link that was
+    /// inferred, for the metrics of a client library, which also count calls that no request waits for, and for a queue whose
+    /// broker is traced too.
+    pub is_auxiliary: bool,
 }
 
 pub struct System<'a> {
@@ -156,18 +157,16 @@ pub struct System<'a> {
     /// Whether nodes or edges were left out.
     pub is_truncated: bool,
     pub observations: &'a Observations,
-    pub schema_servers: SchemaServers,
+    pub aliases: Aliases,
+    /// The services that were recognised behind an address that a client calls.
+    receivers: BTreeMap<(usize, Name), usize>,
     node_ids: BTreeMap<Name, usize>,
     edge_ids: BTreeMap<(usize, usize, bool), usize>,
 }
 
 impl<'a> System<'a> {
-    /// An earlier day gets today's `schema_servers`, so that its edges have the same names.
-    pub fn new(
-        observations: &'a Observations,
-        timeline: Timeline,
-        mut schema_servers: SchemaServers,
-    ) -> Self {
+    /// An earlier day gets today's `aliases`, so that its edges have the same names.
+    pub fn new(observations: &'a Observations, timeline: Timeline, aliases: Aliases) -> Self {
         let mut system = Self {
             timeline,
             traces: Traces::new(&observations.spans, &timeline),
@@ -179,7 +178,8 @@ impl<'a> System<'a> {
             first_of_logs: 0,
             is_truncated: false,
             observations,
-            schema_servers: SchemaServers::default(),
+            aliases: aliases.with_calls(&observations.spans),
+            receivers: BTreeMap::new(),
             node_ids: BTreeMap::new(),
             edge_ids: BTreeMap::new(),
         };
@@ -187,8 +187,6 @@ impl<'a> System<'a> {
         aggregates::add_requests(&mut system, aggregates.map_or(&[], |all| &all.requests));
         system.add_logs_and_measures(observations);
         roles::assign(&mut system, observations);
-        schema_servers.add_calls(&system);
-        system.schema_servers = schema_servers;
         let directory = addresses::Directory::new(&system, observations);
         aggregates::add_calls(&mut system, &directory, aggregates.map_or(&[], |all| &all.calls));
         let is_counted = |span: &Span| {
@@ -200,6 +198,7 @@ impl<'a> System<'a> {
             .is_some_and(|counts| counts.requests.is_empty() || observations.spans.iter().any(is_counted));
         spans::add(&mut system, !is_sample);
         roles::correct(&mut system);
+        upstreams::link_proxies(&mut system);
         places::add(&mut system, observations);
         addresses::add(&mut system, &directory, &observations.messages);
         system.add_totals(observations);
@@ -260,7 +259,7 @@ impl<'a> System<'a> {
 
     /// The deployments of all services from `seconds` before the step `onset` until just after it, each with its node.
     pub fn deployments(&self, onset: usize, seconds: f64) -> impl Iterator<Item = (usize, &'a Deployment)> {
-        let end_ms = self.timeline.start_ms(onset + self.timeline.steps_in(60.0) + 1);
+        let end_ms = self.timeline.start_ms(onset + self.timeline.steps_in(DEPLOYMENT_DELAY_SECONDS_MAX) + 1);
         let times = self.timeline.start_ms(onset) - (seconds * 1e3) as i64..end_ms;
         let all = self.observations.deployments.iter();
         all.filter(move |one| times.contains(&(one.at_ns / 1_000_000)))
@@ -322,9 +321,7 @@ impl<'a> System<'a> {
 
     /// The service behind an address such as `billing.shop.svc:8080`.
     fn service_at(&self, address: &str) -> Option<usize> {
-        let host = address.split([':', '.']).next().unwrap_or(address);
-        let is_internal = address.matches('.').count() < 2 || address.contains(".svc");
-        let id = self.node_id(address).or_else(|| self.node_id(host).filter(|_| is_internal));
+        let id = self.node_id(address).or_else(|| self.node_id(peer::address::service_label(address)?));
         id.filter(|id| self.nodes[*id].is_instrumented())
     }
 

@@ -1,10 +1,9 @@
 //! Conversions between steps and times, and series made safe to compute with.
 
 use crate::observations::{Grid, Observations, Series};
+pub use crate::thresholds::time::PRESENT_SECONDS;
 use std::ops::Range;
 
-/// A problem that was seen within this time before the end is ongoing.
-pub const PRESENT_SECONDS: f64 = 300.0;
 /// Larger values are clamped, so that sums and squares stay finite.
 const VALUE_MAX: f64 = 1e30;
 

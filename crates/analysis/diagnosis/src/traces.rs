@@ -86,10 +86,11 @@ impl<'a> Traces<'a> {
         (sum > 0.0).then(|| squares / sum)
     }
 
-    /// Whether a span is a request, message or job that its service handles.
+    /// Whether a span is a request, message or job that its service handles. A call never is, even without a parent.
     pub fn is_request(&self, index: usize) -> bool {
         let span = &self.spans[index];
         match self.parents[index].map(|parent| &self.spans[parent]) {
+            _ if self.is_call(index) => false,
             Some(parent) if parent.source.service != span.source.service => true,
             Some(parent) => {
                 matches!(span.kind, SpanKind::Server | SpanKind::Consumer)

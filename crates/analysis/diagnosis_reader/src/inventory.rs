@@ -16,6 +16,7 @@ use integrations::meanings::{Meanings, Requests, Selector};
 pub use integrations::stem;
 use model::service::{self, Place, PlacePart};
 use model::{LabelsRef, MatchOp, Matcher, OwnStream, PerSignal, Signal, StreamStats};
+use peer::{Database, DatabaseNames};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -74,6 +75,8 @@ pub struct Scope {
     pub services: Arc<Services>,
     /// The services with spans, whose logs need not be parsed for requests.
     pub traced: HashSet<String>,
+    /// The plain names of the services with logs.
+    logging: BTreeSet<String>,
     pub selectors: BTreeMap<Name, Selectors>,
     /// For each shared name, the places of those services that the filter admits, each with its instances.
     admitted_namesakes: HashMap<String, BTreeMap<Place, HashSet<String>>>,
@@ -159,6 +162,20 @@ impl Scope {
         self.display_name_at(labels.get(side).unwrap_or_default(), || edge_end(labels, side).place, None)
     }
 
+    pub fn name_databases(&self, databases: BTreeSet<Database>) -> DatabaseNames {
+        DatabaseNames::new(databases, &self.logging.iter().map(String::as_str).collect())
+    }
+
+    /// The display name of the service `name` that `caller` calls. A database may run in another namespace than its clients.
+    pub fn display_name_near<'a>(&'a self, name: &'a str, caller: &str) -> &'a str {
+        let Some(namesakes) = self.services.namesakes(name) else { return name };
+        let own = self.services.identity(caller).place;
+        let wider =
+            own.parts().filter(|(part, _)| matches!(part, PlacePart::Cluster | PlacePart::Environment));
+        let wider = wider.fold(Place::default(), |place, (part, value)| place.with(part, value));
+        self.display_name_at(name, || namesakes.service_at(&own).unwrap_or(&wider).clone(), None)
+    }
+
     /// Returns the display name of the service `name` in `place`. Few metrics have labels for the place, so `instance` is tried
     /// next. Failing that, the filter decides if it admits only one service of this name.
     fn display_name_at<'a>(
@@ -196,6 +213,9 @@ impl Scope {
         for signal in Signal::ALL {
             for labels in streams[signal].iter().flatten().map(|stats| stats.stream.labels.as_ref()) {
                 let Some(name) = service::name(labels) else { continue };
+                if signal == Signal::Line && !self.logging.contains(name) {
+                    self.logging.insert(name.to_owned());
+                }
                 sightings.entry(name.to_owned()).or_default().add(signal, labels);
             }
         }

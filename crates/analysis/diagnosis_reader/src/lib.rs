@@ -146,22 +146,23 @@ impl Reader {
 }
 
 async fn observe(context: &Context<'_>, inventory: &Inventory, request: &Request) -> Result<Observations> {
-    let ((traffic, exceptions), logs, measures, deployments) = futures_util::future::try_join4(
+    let (traffic, logs, measures, deployments) = futures_util::future::try_join4(
         Box::pin(spans::read(context, inventory)),
         Box::pin(logs::read_within(context, inventory, 1.0)),
         Box::pin(measures::read(context, inventory)),
         Box::pin(deployments::read(context, inventory)),
     )
     .await?;
-    let spans::Traffic { spans, is_sample, aggregates, instances } = traffic;
+    let spans::Traffic { collected, is_sample, aggregates, instances } = traffic;
     let mut seen = Observations {
-        spans,
+        spans: collected.spans,
+        call_conditions: collected.call_conditions,
         aggregates,
         measures,
         deployments,
         ..observations(context, inventory, request)
     };
-    let demand = Box::pin(logs.add_to(&mut seen, exceptions, context, inventory)).await?;
+    let demand = Box::pin(logs.add_to(&mut seen, collected.exceptions, context, inventory)).await?;
     requests::join_instances(&mut seen.instances, instances);
     let read = |days| Box::pin(observe_earlier(context, days, inventory, (&seen, is_sample), &demand));
     let (day, week) = futures_util::future::join(read(1), read(7)).await;

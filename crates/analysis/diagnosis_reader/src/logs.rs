@@ -37,7 +37,7 @@ use std::sync::Arc;
 use streams::LineStreams;
 
 pub use access::expressions as access_log_expressions;
-pub use meaning::of_exception as message_of_exception;
+pub use meaning::{of_exception as message_of_exception, without_values};
 
 /// The lines that were read beside the other signals.
 #[derive(Default)]

@@ -27,6 +27,8 @@ const SAMPLES_MAX: usize = 500_000_000;
 const MARGIN_NS: i64 = 2 * MINUTE_NS;
 /// Interval of a series that has only one sample.
 const INTERVAL_NS: i64 = 15 * SECOND_NS;
+/// A counter whose first value is at most this many of its usual increases belongs to a process that has just started.
+const FIRST_INCREASES_MAX: f64 = 2.0;
 /// Bytes of a series besides its labels and values.
 const SERIES_BYTES: usize = 256;
 
@@ -240,7 +242,13 @@ impl Partial {
                 let interval_ns = self.newest[0].map_or(INTERVAL_NS, |before| last.0 - before.0);
                 // A counter that appears later than the other series of its target began at 0, as an error counter does with the
                 // first error.
-                if first.0.saturating_sub(target_start_ns) > interval_ns / 2 {
+                let is_late = first.0.saturating_sub(target_start_ns) > interval_ns / 2;
+                // So did one of a new process. Without its first value, each release would look like a drop of traffic.
+                let usual_increase =
+                    grid::total(&self.values) * interval_ns as f64 / (last.0 - first.0).max(1) as f64;
+                let is_young =
+                    first.0 - interval_ns > grid.start_ns && first.1 <= FIRST_INCREASES_MAX * usual_increase;
+                if is_late || is_young {
                     spread(grid, &mut self.values, (first.0 - interval_ns, first.0), first.1.max(0.0));
                 }
                 // The next sample is not due yet, so the last increase is extrapolated. Otherwise traffic would seem to fall.

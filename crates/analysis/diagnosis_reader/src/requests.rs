@@ -9,6 +9,7 @@ use crate::inventory::Inventory;
 use crate::metric::{self, HistogramPart, Metric, Reading, SERIES_MAX};
 use base::{ErrorKind, Result};
 use diagnosis::observations::{Aggregates, Calls, Instance, Name, Requests};
+use diagnosis::report::{Language, Query};
 use integrations::meanings::{self, Histogram, Selector, Source};
 use std::collections::BTreeSet;
 use tally::Tally;
@@ -58,7 +59,9 @@ impl MetricTraffic {
         let all = all.chain(&inventory.unknown_counters).collect();
         Box::pin(self.add_requests(context, inventory, all)).await?;
         let mut calls = Box::pin(calls::read(context, inventory, false, traced)).await?;
-        calls.iter_mut().for_each(|one| one.is_unanswered |= !self.known.contains(&one.server));
+        calls
+            .iter_mut()
+            .for_each(|one| one.is_unanswered |= one.is_partial || !self.known.contains(&one.server));
         self.calls.extend(calls);
         Ok(())
     }
@@ -226,6 +229,16 @@ async fn read_requests(
     let (requests, instances) = context.reader.pool.run(job).await?;
     context.hold(series_bytes(grid.steps, requests.len() + instances.len()))?;
     Ok((requests, instances))
+}
+
+fn promql(text: String) -> Query {
+    Query { language: Language::Promql, text }
+}
+
+/// PromQL for a mean duration in seconds, from the rates of a histogram's sum and count.
+fn mean_seconds(sums: &str, counts: &str, unit_seconds: f64) -> String {
+    let factor = if unit_seconds < 1.0 { format!(" * {unit_seconds}") } else { String::new() };
+    format!("sum({sums}) / sum({counts}){factor}")
 }
 
 /// The memory of entries with five series.

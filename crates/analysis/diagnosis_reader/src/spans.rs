@@ -10,10 +10,8 @@ use crate::inventory::Inventory;
 use crate::requests::MetricTraffic;
 use base::unit::MINUTE_NS;
 use base::{ErrorKind, Result};
-use collector::{Collector, SPAN_BYTES};
-use diagnosis::observations::{
-    Aggregates, Grid, Instance, Message, Requests, Series, Span, SpanKind, Weight,
-};
+use collector::{CollectedSpans, Collector, SPAN_BYTES};
+use diagnosis::observations::{Aggregates, Grid, Instance, Requests, Series, SpanKind, Weight};
 use model::{Matcher, Selection, Signal, TimeRange};
 use std::collections::BTreeMap;
 
@@ -26,7 +24,8 @@ const UNCOUNTED_SHARE_MAX: f64 = 0.2;
 
 #[derive(Default)]
 pub struct Traffic {
-    pub spans: Vec<Span>,
+    /// It has exceptions only if the spans were read over the whole grid.
+    pub collected: CollectedSpans,
     /// Whether the spans are only examples of what `aggregates` count.
     pub is_sample: bool,
     pub aggregates: Option<Aggregates>,
@@ -49,17 +48,17 @@ impl Streams {
     }
 }
 
-/// Reads the requests, and the exceptions in the events of spans if these are read over the whole grid.
-pub async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<(Traffic, Vec<Message>)> {
+/// Reads the requests from spans and metrics.
+pub async fn read(context: &Context<'_>, inventory: &Inventory) -> Result<Traffic> {
     let streams = streams(context, inventory).await?;
-    let (traffic, exceptions) = Box::pin(read_grid(context, inventory, streams.as_ref())).await?;
-    if traffic.spans.iter().any(|span| span.weight != Weight::default()) {
+    let traffic = Box::pin(read_grid(context, inventory, streams.as_ref())).await?;
+    if traffic.collected.spans.iter().any(|span| span.weight != Weight::default()) {
         context.note(
             "Traces were sampled, so counts of requests are estimates from their sampling probabilities."
                 .to_owned(),
         );
     }
-    Ok((traffic, exceptions))
+    Ok(traffic)
 }
 
 /// Counts the spans for whose kind `is_request` holds, in a grid of one step. Of many traces, a sample is read.
@@ -76,7 +75,7 @@ pub async fn read_requests(
     let collector = Collector::new(context, inventory, streams.spans_max * 3 / 2, thinning as u64)?;
     let collector = context.scan(streams.selection(context, context.range)?, collector).await?;
     let mut sums = BTreeMap::<_, [f64; 3]>::new();
-    for span in collector.finish(context).await?.0.iter().filter(|span| is_request(span.kind)) {
+    for span in collector.finish(context).await?.spans.iter().filter(|span| is_request(span.kind)) {
         let own = [1.0, f64::from(span.is_failed), span.duration_ns as f64 / 1e9];
         grid::add(
             sums.entry(span.source.service.clone()).or_default(),
@@ -94,7 +93,7 @@ async fn read_grid(
     context: &Context<'_>,
     inventory: &Inventory,
     streams: Option<&Streams>,
-) -> Result<(Traffic, Vec<Message>)> {
+) -> Result<Traffic> {
     let estimate = streams.map_or(f64::INFINITY, |streams| grid::total(&streams.rows));
     let longest = context.reader.limits.max_search_duration;
     // The baseline comes on top of the range that the limit is about.
@@ -132,15 +131,16 @@ async fn read_grid(
         ));
     }
     counted.read_others(context, inventory).await?;
-    let mut spans = Vec::new();
+    let mut collected = CollectedSpans::default();
     if let Some(streams) = streams {
         let sample = Box::pin(sample::read(context, inventory, streams)).await;
-        spans = context.optional("Sample traces", sample)?.unwrap_or_default();
+        collected = context.optional("Sample traces", sample)?.unwrap_or_default();
+        collected.exceptions.clear();
         context.note("Requests were counted by metrics, so exceptions that are not logged may be missing. Choose a shorter range.".into());
     }
     let MetricTraffic { requests, calls, instances, .. } = counted;
     let aggregates = Some(Aggregates { requests, calls });
-    Ok((Traffic { spans, is_sample: true, aggregates, instances }, Vec::new()))
+    Ok(Traffic { collected, is_sample: true, aggregates, instances })
 }
 
 async fn streams(context: &Context<'_>, inventory: &Inventory) -> Result<Option<Streams>> {
@@ -177,7 +177,7 @@ async fn scan(
     inventory: &Inventory,
     streams: &Streams,
     thinning: u64,
-) -> Result<(Traffic, Vec<Message>)> {
+) -> Result<Traffic> {
     // The estimate may be too low.
     let mut collector = Collector::new(context, inventory, streams.spans_max * 3 / 2, thinning)?;
     if inventory.spans.as_ref().is_some_and(|streams| !streams.is_empty()) {
@@ -185,12 +185,12 @@ async fn scan(
     }
     let mut counted = MetricTraffic::default();
     counted.add_traced(collector.services());
-    let (spans, exceptions) = collector.finish(context).await?;
-    if spans.is_empty() {
+    let collected = collector.finish(context).await?;
+    if collected.spans.is_empty() {
         // Span metrics outlive their spans, and may come from a collector.
         counted.read_span_metrics(context, inventory).await?;
     }
     counted.read_others(context, inventory).await?;
     let aggregates = counted.take_aggregates();
-    Ok((Traffic { spans, aggregates, instances: counted.instances, ..Traffic::default() }, exceptions))
+    Ok(Traffic { collected, is_sample: false, aggregates, instances: counted.instances })
 }

@@ -14,6 +14,7 @@ mod id;
 mod listing;
 mod marks;
 mod merges;
+mod occurrences;
 mod pairing;
 mod regrouping;
 mod scan;
@@ -27,6 +28,7 @@ pub use answer::{Detail, ErrorList, Group, Histogram, Occurrence, Query, State, 
 pub use cache::{CacheAccess, Dependency, ListDependencies, Question, SummaryCache};
 pub use id::Aliases;
 pub use marks::{Mark, MarkState, MarkStore, Marks, Subject};
+pub use occurrences::Occurrences;
 pub use watch::{News, Reason, Watch};
 
 use base::unit::{MS_NS, Period, SECOND_NS};

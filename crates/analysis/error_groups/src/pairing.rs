@@ -2,6 +2,7 @@
 
 use crate::context::Context;
 use base::unit::{MS_NS, SECOND_NS};
+use exceptions::Language;
 use model::SpanRef;
 use model::span::{SpanId, TraceId};
 use std::collections::{BTreeMap, HashSet};
@@ -64,6 +65,11 @@ pub struct Tally {
     pub fields: Fields,
 }
 
+/// Whether a runtime prints only the frames that an exception has passed so far, so that each span may give it another group.
+pub fn has_growing_stack(language: Option<Language>) -> bool {
+    matches!(language, Some(Language::Python | Language::Dotnet))
+}
+
 /// The keys under which other events of the same exception find an event.
 pub struct EventKeys {
     pub trace: TraceId,
@@ -92,6 +98,17 @@ impl Recording {
             name_hash: xxh3_64(span.name().as_bytes()),
             start_ns: span.start_ns(),
             end_ns: span.end_ns(),
+            message_hash: xxh3_64(message.as_bytes()),
+        }
+    }
+
+    pub fn of_decoded(span: &model::span::Span, message: &str) -> Self {
+        Self {
+            span: span.span_id,
+            parent: span.parent_id,
+            name_hash: xxh3_64(span.name.as_bytes()),
+            start_ns: span.start_ns,
+            end_ns: span.start_ns.saturating_add(span.duration_ns),
             message_hash: xxh3_64(message.as_bytes()),
         }
     }

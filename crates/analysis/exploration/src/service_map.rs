@@ -5,8 +5,9 @@ use crate::Notes;
 use crate::Querier;
 use crate::name_pattern::any_of;
 use base::Result;
-use base::unit::SECOND_NS;
-use model::{BoxFuture, Labels, MatchOp, Matcher, TimeRange};
+use base::unit::{HOUR_NS, SECOND_NS};
+use model::{BoxFuture, Labels, MatchOp, Matcher, Signal, TimeRange};
+use peer::{Database, DatabaseNames};
 use promql::run::sample::bucket::{CumulativeBucket, quantile};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,7 +20,10 @@ pub const UNATTRIBUTED_NOTE: &str = "Some requests between services are not show
     Raise metrics_generator_max_active_series.";
 
 /// Labels that tell requests apart.
-const LABELS: &str = "client, server, connection_type";
+const LABELS: &str = "client, server, connection_type, db_system_name, server_address, server_port";
+
+/// The value of `connection_type` for calls of a database.
+const DATABASE: &str = "database";
 
 /// Requests from one service to another.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
@@ -29,6 +33,12 @@ struct Calls {
     server: String,
     /// `database`, `messaging_system`, `virtual_node` for a side that sends no spans, or empty.
     connection_type: String,
+    /// A condition of TraceQL for the spans that call the server, if it is a database.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    call_selector: Option<String>,
+    /// The values of the label `server` in the series of these calls.
+    #[serde(skip)]
+    stored_servers: BTreeSet<String>,
     requests_per_second: f64,
     failures_per_second: f64,
     /// Mean duration that the server measured or, if it sends no spans, the client. Like the next, it is missing with
@@ -70,11 +80,12 @@ pub struct ServiceMap {
     notes: Notes,
 }
 
-/// Values of [`LABELS`].
+/// Client, server and the type of their connection.
 type Connection = [String; 3];
 
-fn connection_of(labels: &Labels) -> Connection {
-    ["client", "server", "connection_type"].map(|name| labels.get(name).unwrap_or_default().to_owned())
+fn database_of(labels: &Labels) -> Option<Database> {
+    let server = labels.get("server").filter(|_| labels.get("connection_type") == Some(DATABASE))?;
+    Some(Database::of_series(labels.as_ref(), server))
 }
 
 /// Returns the requests from and to `service`, or between all services if it is empty. The histograms, which are most of the samples,
@@ -88,29 +99,35 @@ pub fn read<'a>(
     service: &'a str,
     has_durations: bool,
 ) -> BoxFuture<'a, Result<ServiceMap>> {
-    Box::pin(async move { map_of(Graph::new(querier, range, service)?, has_durations).await })
+    Box::pin(async move { map_of(Graph::new(querier, range, service)?, service, has_durations).await })
 }
 
-async fn map_of(graph: Graph<'_>, has_durations: bool) -> Result<ServiceMap> {
-    let requests = graph.values(graph.rate("total", LABELS)).await?;
-    let failures = graph.values(graph.rate("failed_total", LABELS)).await?;
-    let (mut calls, mut notes) = (BTreeMap::new(), Notes::default());
-    for (connection, requests_per_second) in requests.into_iter().filter(|(_, rate)| *rate > 0.0) {
+async fn map_of(mut graph: Graph<'_>, service: &str, has_durations: bool) -> Result<ServiceMap> {
+    let (mut calls, mut notes) = (BTreeMap::<Connection, Calls>::new(), Notes::default());
+    let mut requests = graph.series(graph.rate("total", LABELS)).await?;
+    requests.retain(|(_, rate)| *rate > 0.0);
+    graph.name_databases(&requests, &mut notes).await?;
+    let failures = graph.sums(graph.rate("failed_total", LABELS)).await?;
+    for (labels, rate) in requests {
+        let connection = graph.connection_of(&labels);
         let [client, server, connection_type] = connection.clone();
         if client.is_empty() && server.is_empty() {
             notes.add_cut(UNATTRIBUTED_NOTE.to_owned());
-            continue;
+        } else if ["", client.as_str(), server.as_str()].contains(&service) {
+            let failures_per_second = failures.get(&connection).copied().unwrap_or(0.0);
+            let one = calls.entry(connection).or_insert_with(|| Calls {
+                call_selector: (connection_type == DATABASE)
+                    .then(|| graph.databases.calls_to(&server))
+                    .flatten(),
+                client,
+                server,
+                connection_type,
+                failures_per_second,
+                ..Calls::default()
+            });
+            one.requests_per_second += rate;
+            one.stored_servers.extend(labels.get("server").map(str::to_owned));
         }
-        let failures_per_second = failures.get(&connection).copied().unwrap_or(0.0);
-        let rates = Calls {
-            client,
-            server,
-            connection_type,
-            requests_per_second,
-            failures_per_second,
-            ..Calls::default()
-        };
-        calls.insert(connection, rates);
     }
     if has_durations {
         add_durations(graph, &mut calls).await?;
@@ -124,11 +141,11 @@ async fn add_durations(graph: Graph<'_>, calls: &mut BTreeMap<Connection, Calls>
     if calls.is_empty() {
         return Ok(());
     }
+    let graph = graph.narrowed_to(calls.values())?;
     graph.fill_durations("server", calls).await?;
-    let unmeasured = calls.values().filter(|one| one.mean_seconds.is_none() || one.p95_seconds.is_none());
-    let servers: BTreeSet<&str> = unmeasured.map(|one| one.server.as_str()).collect();
-    if !servers.is_empty() {
-        graph.narrowed_to(&servers)?.fill_durations("client", calls).await?;
+    let unmeasured = || calls.values().filter(|one| one.mean_seconds.is_none() || one.p95_seconds.is_none());
+    if unmeasured().next().is_some() {
+        graph.narrowed_to(unmeasured())?.fill_durations("client", calls).await?;
     }
     for one in calls.values_mut() {
         one.mean_seconds.get_or_insert(0.0);
@@ -143,6 +160,7 @@ struct Graph<'a> {
     range: TimeRange,
     /// A series belongs to the part if it matches one of these.
     selectors: Vec<Vec<Matcher>>,
+    databases: DatabaseNames,
 }
 
 impl<'a> Graph<'a> {
@@ -150,17 +168,53 @@ impl<'a> Graph<'a> {
         let equal = |label, value| Matcher::new(label, MatchOp::Equal, value);
         let selectors = match service {
             "" => vec![Vec::new()],
-            // The third selector matches series without a client and a server, which may count requests of any service.
+            // Series without a client and a server may count requests of any service, and the name of a database depends on the
+            // other databases.
             service => vec![
                 vec![equal("client", service)?],
                 vec![equal("server", service)?],
                 vec![equal("client", "")?, equal("server", "")?],
+                vec![equal("connection_type", DATABASE)?],
             ],
         };
-        Ok(Self { querier, range, selectors })
+        Ok(Self { querier, range, selectors, databases: DatabaseNames::default() })
     }
 
-    fn narrowed_to(mut self, servers: &BTreeSet<&str>) -> Result<Self> {
+    /// Finds the names of the databases in `series`. A quiet database may have logged only before the range.
+    async fn name_databases(&mut self, series: &[(Labels, f64)], notes: &mut Notes) -> Result<()> {
+        let databases = BTreeSet::from_iter(series.iter().filter_map(|(labels, _)| database_of(labels)));
+        let mut streams = None;
+        if let Some(pattern) = peer::server_pattern(databases.iter()) {
+            let start_ns = self.range.start_ns.saturating_sub(self.range.length_ns().max(HOUR_NS)).max(0);
+            let matchers = [Matcher::new("service_name", MatchOp::Regex, &pattern)?];
+            match self
+                .querier
+                .streams(Signal::Line, TimeRange::new(start_ns, self.range.end_ns), &matchers)
+                .await
+            {
+                Ok(found) => streams = Some(found),
+                Err(error) => {
+                    notes.add_cut(format!("Databases may lack the names of their logs: {}.", error.message()))
+                }
+            }
+        }
+        let logging =
+            streams.iter().flat_map(|(all, _)| all).filter_map(|one| one.stream.labels.get("service_name"));
+        self.databases = DatabaseNames::new(databases, &logging.collect());
+        Ok(())
+    }
+
+    fn connection_of(&self, labels: &Labels) -> Connection {
+        let mut connection = ["client", "server", "connection_type"]
+            .map(|name| labels.get(name).unwrap_or_default().to_owned());
+        if let Some(database) = database_of(labels) {
+            self.databases.name(&database).clone_into(&mut connection[1]);
+        }
+        connection
+    }
+
+    fn narrowed_to<'c>(mut self, calls: impl Iterator<Item = &'c Calls>) -> Result<Self> {
+        let servers = BTreeSet::from_iter(calls.flat_map(|one| &one.stored_servers).map(String::as_str));
         if servers.len() <= NAMED_SERVERS_MAX {
             let matcher = Matcher::new("server", MatchOp::Regex, &any_of(servers.iter().copied()))?;
             self.selectors.iter_mut().for_each(|selector| selector.push(matcher.clone()));
@@ -178,19 +232,31 @@ impl<'a> Graph<'a> {
         format!("sum by ({labels}) ({})", Vec::from_iter(rates).join(" or "))
     }
 
-    /// The finite values of the query `text`.
-    async fn values(&self, text: String) -> Result<BTreeMap<Connection, f64>> {
-        let values = self.querier.instant_values(text, self.range.end_ns).await?;
-        let finite = values.into_iter().filter(|(_, value)| value.is_finite());
-        Ok(finite.map(|(labels, value)| (connection_of(&labels), value)).collect())
+    /// The series of the query `text` that have a finite value.
+    async fn series(&self, text: String) -> Result<Vec<(Labels, f64)>> {
+        let mut series = self.querier.instant_values(text, self.range.end_ns).await?;
+        series.retain(|(_, value)| value.is_finite());
+        Ok(series)
+    }
+
+    /// The values of the query `text`, added up for each connection.
+    async fn sums(&self, text: String) -> Result<BTreeMap<Connection, f64>> {
+        let mut sums = BTreeMap::new();
+        for (labels, value) in self.series(text).await? {
+            *sums.entry(self.connection_of(&labels)).or_default() += value;
+        }
+        Ok(sums)
     }
 
     /// The buckets of each connection, from the query `text`.
     async fn buckets(&self, text: String) -> Result<BTreeMap<Connection, Vec<CumulativeBucket>>> {
-        let mut buckets: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for (labels, count) in self.querier.instant_values(text, self.range.end_ns).await? {
-            if let Some(upper) = labels.get("le").and_then(|bound| bound.parse().ok()) {
-                buckets.entry(connection_of(&labels)).or_default().push(CumulativeBucket { upper, count });
+        let mut buckets: BTreeMap<_, Vec<CumulativeBucket>> = BTreeMap::new();
+        for (labels, count) in self.series(text).await? {
+            let Some(upper) = labels.get("le").and_then(|bound| bound.parse::<f64>().ok()) else { continue };
+            let own = buckets.entry(self.connection_of(&labels)).or_default();
+            match own.iter_mut().find(|bucket| bucket.upper.total_cmp(&upper).is_eq()) {
+                Some(bucket) => bucket.count += count,
+                None => own.push(CumulativeBucket { upper, count }),
             }
         }
         Ok(buckets)
@@ -199,10 +265,11 @@ impl<'a> Graph<'a> {
     /// Gives the `calls` that lack durations those that `side` has measured.
     async fn fill_durations(&self, side: &str, calls: &mut BTreeMap<Connection, Calls>) -> Result<()> {
         let rate = |suffix: &str, labels: &str| self.rate(&format!("{side}_seconds_{suffix}"), labels);
-        let means = self.values(format!("{} / {}", rate("sum", LABELS), rate("count", LABELS))).await?;
+        let (sums, counts) = (self.sums(rate("sum", LABELS)).await?, self.sums(rate("count", LABELS)).await?);
         let mut buckets = self.buckets(rate("bucket", &format!("le, {LABELS}"))).await?;
         for (connection, one) in calls {
-            one.mean_seconds = one.mean_seconds.or(means.get(connection).copied());
+            let mean = sums.get(connection).zip(counts.get(connection)).map(|(sum, count)| sum / count);
+            one.mean_seconds = one.mean_seconds.or(mean.filter(|mean| mean.is_finite()));
             if one.p95_seconds.is_none() {
                 one.set_p95(buckets.remove(connection).unwrap_or_default());
             }

@@ -22,6 +22,7 @@ use hashbrown::HashMap;
 use model::span::{Span, SpanHead, SpanId, TraceId};
 use model::varint;
 use model::{Labels, LabelsRef, RowRef, semconv};
+use peer::Database;
 use recent::RecentSpans;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -144,6 +145,8 @@ struct Request<'a> {
     client: &'a str,
     server: &'a str,
     connection: &'static str,
+    /// The values of [`Database::IDENTITY`], if the server is a database.
+    database: [&'a str; 3],
     client_side: Option<&'a Side>,
     server_side: Option<&'a Side>,
     trace: TraceId,
@@ -250,8 +253,9 @@ impl ServiceGraph {
     ) {
         let (trace, key) = (span.trace_id, (span.trace_id, span.span_id));
         if let Some(database) = database(metadata) {
-            let request =
-                Request { server: &database, connection: DATABASE, ..Request::of_side(&side, trace) };
+            let identity = Database::identity_of(|names| first_attribute(metadata, names));
+            let request = Request::of_side(&side, trace);
+            let request = Request { server: &database, connection: DATABASE, database: identity, ..request };
             return request.count(settings, table, now_ns);
         }
         if span.parent_id != [0; 8]
@@ -488,7 +492,7 @@ fn is_shared_without_parent(span: &SpanHead<'_>, metadata: LabelsRef<'_>) -> boo
     span.kind == SERVER && span.parent_id == [0; 8] && attribute(metadata, SHARED_ATTRIBUTE).is_some()
 }
 
-/// Name of the database that a client queries; `None` for other requests.
+/// The label `server` for the database that a client queries, as Tempo gives it; `None` for other requests.
 fn database(metadata: LabelsRef<'_>) -> Option<String> {
     // Most spans have none, and one pass tells.
     metadata.pairs().any(|(label, _)| label.starts_with(DATABASE_PREFIX)).then_some(())?;
@@ -548,6 +552,7 @@ impl<'a> Request<'a> {
             client: &side.service,
             server: &side.service,
             connection: VIRTUAL,
+            database: [""; 3],
             client_side: Some(side),
             server_side: Some(side),
             trace,
@@ -565,6 +570,7 @@ impl<'a> Request<'a> {
             is_filtered: parent.is_filtered || server.side.is_filtered,
             server: &server.side.service,
             connection: if server.is_messaging { MESSAGING } else { "" },
+            database: [""; 3],
             client_side: None,
             server_side: Some(&server.side),
             trace,
@@ -580,6 +586,7 @@ impl<'a> Request<'a> {
             is_filtered: client.is_filtered || server.side.is_filtered,
             server: &server.side.service,
             connection: if is_producer || server.is_messaging { MESSAGING } else { "" },
+            database: [""; 3],
             client_side: Some(client),
             server_side: Some(&server.side),
             trace,
@@ -597,7 +604,7 @@ impl<'a> Request<'a> {
         }));
         let mut key = Vec::with_capacity(KEY_BYTES);
         key.push(GRAPH_KEY);
-        for text in [self.client, self.server, self.connection] {
+        for text in [self.client, self.server, self.connection].into_iter().chain(self.database) {
             varint::put_bytes(&mut key, text.as_bytes());
         }
         end_key(&mut key, &self.access, &dimensions);
@@ -613,6 +620,10 @@ impl<'a> Request<'a> {
             set(labels, "client", self.client);
             set(labels, "server", self.server);
             set(labels, "connection_type", self.connection);
+            Database::IDENTITY
+                .iter()
+                .zip(self.database)
+                .for_each(|((label, _), value)| set(labels, label, value));
             dimensions.iter().for_each(|(label, value)| set(labels, label, value));
         });
         let sides = [self.server_side, self.client_side];

@@ -107,9 +107,13 @@ fn finding_lines(finding: &Value, colors: Colors) -> Vec<String> {
     );
     facts.extend((finding["confidence"] == "weak").then(|| "weak evidence".to_owned()));
     facts.extend((finding["isExpected"] == true).then(|| "expected".to_owned()));
+    facts
+        .extend(finding["partOf"].as_str().map(|_| format!("probably part of {}", text(&finding["partOf"]))));
     facts.push(format!("id {}", text(&finding["id"])));
     let summary = if finding["section"] == "now" { colors.error(&summary) } else { summary };
-    let mut lines = vec![summary, colors.dim(&facts.join(", "))];
+    // An older server sends no headline.
+    let mut lines = Vec::from_iter(finding.get("headline").map(|headline| colors.bold(&text(headline))));
+    lines.extend([summary, colors.dim(&facts.join(", "))]);
     for (field, label) in [("affected", "Affected"), ("candidates", "Other candidates")] {
         let names: Vec<_> = items(&services[field]).iter().map(text).collect();
         lines.extend((!names.is_empty()).then(|| format!("{label}: {}", names.join(", "))));

@@ -1,6 +1,7 @@
 //! A small incident from the push to its findings and errors, by HTTP, tools, the command line and a file.
 
 mod laws;
+pub mod queries;
 mod sharing;
 
 use crate::harness::{DAY, Server, TestClock, now_ns, run, run_on, trefoil};

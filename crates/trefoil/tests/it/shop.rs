@@ -1,5 +1,6 @@
 //! The answers about the recording of real programs in `tests/shop` equal the ledger that these programs kept.
 
+use crate::diagnosis::queries::check_facts;
 use crate::harness::Server;
 use crate::harness::shop::{Entry, Fact, FactKind, OtlpTarget, Shop};
 use base::unit::{MINUTE_NS, SECOND_NS};
@@ -66,6 +67,7 @@ async fn compare(otlp_target: OtlpTarget, known: &[KnownDifference]) {
     compare_exceptions(&shop, &mut differences).await;
     compare_spans(&shop, &mut differences).await;
     compare_metrics(&shop, &mut differences).await;
+    compare_diagnosis(&shop, &mut differences).await;
 
     let mut report = Vec::new();
     for (name, cause) in known {
@@ -226,6 +228,23 @@ async fn compare_metrics(shop: &Shop, differences: &mut Differences) {
     }
     let exporters = value(r#"count(count by (job) ({__name__=~"(pg|redis|nginx)_up"}))"#).await;
     differences.expect_count("exporters".to_owned(), exporters, 3..=3);
+}
+
+/// Each database is one node under the name of its log, and the queries of the findings return what these state.
+async fn compare_diagnosis(shop: &Shop, differences: &mut Differences) {
+    let map = shop.query("/trefoil/api/v1/service-map", &[("durations", "false")]).await;
+    let calls = map["calls"].as_array().unwrap().iter().filter(|call| call["connectionType"] == "database");
+    let databases = BTreeSet::from_iter(calls.map(|call| call["server"].as_str().unwrap()));
+    let expected = BTreeSet::from(["postgres", "redis"]);
+    let wrong = Vec::from_iter(databases.symmetric_difference(&expected));
+    differences.expect_none("names of databases".to_owned(), &wrong);
+
+    let answer = shop.get("/trefoil/api/v1/findings", &[("since", "15m")]).await;
+    let checked = check_facts(answer["findings"].as_array().unwrap(), async |path, params| {
+        shop.get(path, params).await
+    })
+    .await;
+    differences.expect_count("facts with a query".to_owned(), checked, 3..=usize::MAX);
 }
 
 fn precedes_crash(shop: &Shop, fact: &Fact, by_ms: i64) -> bool {

@@ -10,24 +10,12 @@ use crate::observations::{OTHER_OPERATIONS, Series};
 use crate::report::Kind;
 use crate::symptom::{Subject, Symptom};
 use crate::system::{Load, Node, System};
+use crate::thresholds::day_before::{
+    BAD_PARTS_MIN, FAILED_SHARE_RISE_MIN, FAILURES_FACTOR, HEALTHY_REQUESTS_MIN, LASTING_SECONDS_MIN,
+    MEAN_REQUESTS_MIN, PART_REQUESTS_MIN, PART_SHARE_MIN, PARTS, SEVERITY, SLOWER_FACTOR, SLOWER_SECONDS_MIN,
+};
 use crate::timeline::{ratio, total};
 use std::ops::Range;
-
-/// Minimum ratio and minimum rise of the mean duration, in seconds. [`MORE_FAILURES`] has the ratio and the rise for the failed
-/// share. Days differ more than minutes do, so the thresholds are high.
-const SLOWER: (f64, f64) = (4.0, 0.25);
-const MORE_FAILURES: (f64, f64) = (5.0, 0.05);
-/// Time for which there must be data today.
-const LASTING_SECONDS_MIN: f64 = 600.0;
-/// Number of parts into which today's data is divided, and how many of the last parts must each show the problem. The first third
-/// may be healthy: it defines which spans count as slow, so the other detectors cannot see an onset within it.
-const PARTS: (usize, usize) = (6, 4);
-/// Number of healthy requests at the start of the data that prove that the problem began later.
-const HEALTHY_REQUESTS_MIN: f64 = 20.0;
-/// Requests that a part needs for a level.
-const PART_REQUESTS_MIN: f64 = 3.0;
-/// Requests that the day before needs if only their mean is known. Fewer may lack the rare slow ones by chance.
-const MEAN_REQUESTS_MIN: f64 = 200.0;
 
 /// Adds the symptoms of requests that have been much worse than a day before for most of the data.
 pub fn detect(system: &mut System<'_>, baseline: &Baseline<'_>, symptoms: &mut Vec<Symptom>) {
@@ -73,7 +61,7 @@ pub fn detect(system: &mut System<'_>, baseline: &Baseline<'_>, symptoms: &mut V
         symptoms.retain(|one| (one.subject, one.sign) != (subject, sign) || !one.episode.baseline.is_empty());
         symptoms.push(Symptom {
             is_harmful: true,
-            severity: 0.5,
+            severity: SEVERITY,
             ..describe(system, subject, sign, episode)
         });
     }
@@ -96,9 +84,9 @@ fn level(load: &Load, sign: Kind, steps: &Range<usize>) -> Option<f64> {
 
 /// The first step of a problem that fills the last parts of `data`.
 fn onset(load: &Load, data: &Range<usize>, is_worse: &dyn Fn(&Range<usize>) -> bool) -> Option<usize> {
-    let bound = |part: usize| data.start + data.len() * part / PARTS.0;
-    let healthy = (0..PARTS.0).rfind(|part| !is_worse(&(bound(*part)..bound(part + 1))));
-    if healthy.is_some_and(|part| part >= PARTS.0 - PARTS.1) {
+    let bound = |part: usize| data.start + data.len() * part / PARTS;
+    let healthy = (0..PARTS).rfind(|part| !is_worse(&(bound(*part)..bound(part + 1))));
+    if healthy.is_some_and(|part| part >= PARTS - BAD_PARTS_MIN) {
         return None;
     }
     let first = bound(healthy.unwrap_or(0));
@@ -123,13 +111,17 @@ fn episode(
     let all = 0..earlier.timeline.steps;
     // The last third of the day before is closest to the current time of day, at which a daily peak may have begun.
     let usual = level(old, sign, &all)?.max(level(old, sign, &(all.end * 2 / 3..all.end)).unwrap_or(0.0));
-    let (factor, rise) = if sign == Kind::Errors { MORE_FAILURES } else { SLOWER };
+    let (factor, rise) = if sign == Kind::Errors {
+        (FAILURES_FACTOR, FAILED_SHARE_RISE_MIN)
+    } else {
+        (SLOWER_FACTOR, SLOWER_SECONDS_MIN)
+    };
     let is_worse = |steps: &Range<usize>, share: f64| {
         level(load, sign, steps)
             .is_some_and(|level| level >= share * factor * usual && level - usual >= share * rise)
     };
-    let steps = &(onset(load, data, &|steps| is_worse(steps, 0.5))?..data.end);
-    if !is_worse(steps, 1.0) || !is_worse(&system.timeline.present(), 0.5) {
+    let steps = &(onset(load, data, &|steps| is_worse(steps, PART_SHARE_MIN))?..data.end);
+    if !is_worse(steps, 1.0) || !is_worse(&system.timeline.present(), PART_SHARE_MIN) {
         return None;
     }
     let (count, old_count) = (total(&load.count, steps), total(&old.count, &all));

@@ -5,32 +5,17 @@ use crate::observations::{Measure, MeasureKind};
 use crate::report::{Chart, Kind, Unit};
 use crate::symptom::{Standing, Subject, Symptom, chart};
 use crate::system::{Role, System, WHOLE, owner_of};
+use crate::thresholds::measures::{
+    CONTENTION_SEVERITY_MIN, CPU_FACTOR, CPU_FLOOR_CORES, EXHAUSTED_SHARE, FILLING_SHARE_MIN,
+    FULL_SECONDS_MIN, FULL_SHARE, GAUGE_FACTOR, GROWING_LAG_FLOOR_MESSAGES, HIGH_SHARE, LAG_FLOOR_MESSAGES,
+    LASTING_SECONDS_MIN, LOOP_OOM_KILLS_MIN, LOOP_RESTARTS_MIN, LOOP_SECONDS_MAX, MEMORY_FACTOR,
+    MEMORY_FLOOR_BYTES, NOISE_SHARE_MAX, SAMPLE_DELAY_SECONDS, SATURATION_FACTOR, SATURATION_FLOOR_SHARE,
+    SETBACK_SHARE_MAX, UNTIL_FULL_SECONDS_MAX,
+};
 use crate::timeline::{PRESENT_SECONDS, Timeline, quantile, total};
 use crate::wording::{self, amount, counted, window};
 use std::collections::BTreeMap;
 use std::ops::Range;
-
-/// Share of a limit that is nearly all of it.
-const FULL_SHARE: f64 = 0.9;
-/// Restarts that are at most this far apart belong to one loop.
-const LOOP_SECONDS_MAX: f64 = 1_800.0;
-/// Time for which a queue must lag before that is an incident.
-const LASTING_SECONDS_MIN: f64 = 120.0;
-/// Time for which a resource must have filled or been full before that is an incident. Batch jobs fill it for a while.
-const FULL_SECONDS_MIN: f64 = 600.0;
-/// Minimum rise of a share that is more than noise, and minimum rise for a resource to count as filling up.
-const RISE_SHARES: (f64, f64) = (0.005, 0.05);
-/// Largest fall of a share that rises steadily.
-const SETBACK_SHARE_MAX: f64 = 0.03;
-/// A steady rise is an incident if it reaches the limit within this time.
-const UNTIL_FULL_SECONDS_MAX: f64 = 86_400.0;
-/// A sample of CPU usage describes about this much time before its timestamp.
-const SAMPLE_DELAY_SECONDS: f64 = 60.0;
-/// Share of the CPU usage that must be new for it to count as contention.
-const CONTENTION_SEVERITY_MIN: f64 = 0.7;
-
-/// Numbers of messages far below which a lag does not matter: the first for a lag that keeps growing, the second for other lags.
-const LAG_FLOORS: (f64, f64) = (3.0, 20.0);
 
 /// The series of one metric for all instances of a workload.
 pub struct Workload<'a> {
@@ -105,11 +90,11 @@ pub fn confirm(system: &System<'_>, symptoms: &mut [Symptom]) {
 /// The unit of a gauge, the size below which its changes do not matter, and the least ratio that does.
 fn scale_of(kind: MeasureKind) -> (Unit, f64, f64) {
     match kind {
-        MeasureKind::CpuCores => (Unit::Cores, 0.1, 2.0),
-        MeasureKind::MemoryBytes => (Unit::Bytes, 64e6, 1.6),
-        MeasureKind::Saturation => (Unit::Share, 0.1, 1.25),
-        MeasureKind::QueueLag => (Unit::Number, LAG_FLOORS.0, 3.0),
-        _ => (Unit::Number, 1.0, 3.0),
+        MeasureKind::CpuCores => (Unit::Cores, CPU_FLOOR_CORES, CPU_FACTOR),
+        MeasureKind::MemoryBytes => (Unit::Bytes, MEMORY_FLOOR_BYTES, MEMORY_FACTOR),
+        MeasureKind::Saturation => (Unit::Share, SATURATION_FLOOR_SHARE, SATURATION_FACTOR),
+        MeasureKind::QueueLag => (Unit::Number, GROWING_LAG_FLOOR_MESSAGES, GAUGE_FACTOR),
+        _ => (Unit::Number, 1.0, GAUGE_FACTOR),
     }
 }
 
@@ -123,7 +108,8 @@ fn is_backlog(values: &[f64], steps: &Range<usize>, usual: f64) -> bool {
     let bound = |third: usize| steps.start + steps.len() * third / 3;
     let [first, second, last] =
         [0, 1, 2].map(|third| median(values, std::slice::from_ref(&(bound(third)..bound(third + 1)))));
-    second + LAG_FLOORS.1 >= 3.0 * (usual + LAG_FLOORS.1) || first < second && second < last
+    second + LAG_FLOOR_MESSAGES >= GAUGE_FACTOR * (usual + LAG_FLOOR_MESSAGES)
+        || first < second && second < last
 }
 
 /// The time in which a share has risen steadily towards its limit. A test for a change takes the start of such a ramp for noise.
@@ -136,13 +122,13 @@ fn steady_rise(timeline: &Timeline, values: &[f64]) -> Option<Episode> {
         if *value > lowest + SETBACK_SHARE_MAX {
             return None;
         }
-        if *value < lowest - RISE_SHARES.0 {
+        if *value < lowest - NOISE_SHARE_MAX {
             (lowest, start) = (*value, step);
         }
     }
     let (steps, rise) = (start..timeline.steps, level - lowest);
     let seconds = timeline.seconds_of(&steps);
-    let is_filling = rise >= RISE_SHARES.1.max(1.0 - level)
+    let is_filling = rise >= FILLING_SHARE_MIN.max(1.0 - level)
         && seconds >= FULL_SECONDS_MIN
         && (1.0 - level) / rise * seconds <= UNTIL_FULL_SECONDS_MAX;
     is_filling.then(|| Episode::new(steps, Some(first..start), 2.0 * SIGNIFICANCE_STRONG))
@@ -193,9 +179,11 @@ impl Workload<'_> {
             let restarted = Vec::from_iter(self.measures.iter().filter(|one| count_of(one) > 0.0));
             let mut of_each = restarted.iter().map(|one| count_of(one));
             let (verb, title, is_loop) = match kind {
-                Kind::OomKills => ("ran out of memory", "OOM kills", of_each.sum::<f64>() >= 2.0),
+                Kind::OomKills => {
+                    ("ran out of memory", "OOM kills", of_each.sum::<f64>() >= LOOP_OOM_KILLS_MIN)
+                }
                 // A release restarts each instance once.
-                _ => ("restarted", "Restarts", of_each.any(|count| count >= 3.0)),
+                _ => ("restarted", "Restarts", of_each.any(|count| count >= LOOP_RESTARTS_MIN)),
             };
             let mut symptom = of_loop(self.system, self.node, (kind, verb), &counts, run, is_loop);
             symptom.chart.title = format!("{title} of {name}");
@@ -273,7 +261,7 @@ impl Workload<'_> {
             });
             let is_share = measure.kind == MeasureKind::Saturation;
             episodes.retain(|episode| {
-                !is_share || values[episode.steps.clone()].iter().any(|value| *value >= 0.75)
+                !is_share || values[episode.steps.clone()].iter().any(|value| *value >= HIGH_SHARE)
             });
             let is_full = is_share && median(&values, &[timeline.present()]) >= FULL_SHARE;
             if is_full && !episodes.iter().any(|episode| timeline.is_ongoing(&episode.steps)) {
@@ -328,7 +316,7 @@ impl Workload<'_> {
             && timeline.seconds_of(&episode.steps) >= FULL_SECONDS_MIN;
         // CPU time does not run out, nor does memory that has stopped growing. If requests are measured, they show any harm.
         let is_memory = measure.title.contains("memory");
-        let is_only_busy = (self.is_cpu_of_host(measure) || is_memory && level < before + RISE_SHARES.0)
+        let is_only_busy = (self.is_cpu_of_host(measure) || is_memory && level < before + NOISE_SHARE_MAX)
             && self.system.nodes[WHOLE].requests.count.iter().any(|count| *count > 0.0);
         let is_backlog = is_lag && is_backlog(values, &episode.steps, usual.unwrap_or(0.0));
         let severity = usual.map_or(0.0, |usual| 1.0 - (usual + floor) / (peak + floor));
@@ -347,7 +335,7 @@ impl Workload<'_> {
             is_harmful: is_lasting
                 && !is_cache
                 && (is_backlog || is_only_sign || has_filled && !is_only_busy),
-            is_minor: is_lag && !is_backlog && peak < 3.0 * LAG_FLOORS.1,
+            is_minor: is_lag && !is_backlog && peak < GAUGE_FACTOR * LAG_FLOOR_MESSAGES,
             is_old: usual.is_none()
                 && episode.steps.start <= self.system.first_data + timeline.steps_in(LASTING_SECONDS_MIN),
             standing: if episode.is_recurring {
@@ -355,7 +343,7 @@ impl Workload<'_> {
             } else {
                 self.standing(measure, level / limit, severity)
             },
-            strikes: [FULL_SHARE, 0.99].into_iter().filter_map(reaches).collect(),
+            strikes: [FULL_SHARE, EXHAUSTED_SHARE].into_iter().filter_map(reaches).collect(),
             severity,
             ..self.symptom(measure, kind, episode, text, chart)
         }

@@ -9,23 +9,14 @@ use crate::report::{Kind, Unit};
 use crate::signs::{is_dropped_connection, is_failed_call, is_failure};
 use crate::symptom::{Standing, Symptom, chart};
 use crate::system::{RELEASE_SECONDS, Role, System, is_slow_statement};
+use crate::thresholds::messages::{
+    DISPLACED_SHARE_MAX, ERRORS_PER_REQUEST_MIN, FACTOR, HARMFUL_CRASHES_MIN, INCIDENT_FACTOR,
+    QUIET_ERROR_SHARE_MIN, SPREAD_SECONDS_MIN, STRAY_ERRORS_SHARE_MIN, UNMEASURED_ERRORS_MIN,
+    UNMEASURED_ERRORS_PER_SECOND_MIN,
+};
 use crate::timeline::{Timeline, first_step, largest, ratio, total};
 use crate::wording::{counted, quote_line, window};
 use std::collections::BTreeMap;
-
-/// Minimum ratio of rates for a finding, and for an incident: known errors come and go with their clients.
-const FACTOR: f64 = 3.0;
-const INCIDENT_FACTOR: f64 = 10.0;
-/// Errors for each request from which they count as an effect on requests.
-const ERRORS_PER_REQUEST_MIN: f64 = 0.05;
-/// Errors must be spread over this time to be an incident; one failure often writes many lines at once.
-const SPREAD_SECONDS_MIN: f64 = 60.0;
-/// Share of errors among the lines of a service from which it is taken to log only when something is wrong.
-const QUIET_ERROR_SHARE_MIN: f64 = 0.25;
-/// Errors that a service without requests needs for an incident: in total, and a second.
-const UNMEASURED_ERRORS_MIN: (f64, f64) = (10.0, 0.02);
-/// Largest share of its usual lines that a service still writes if a new pattern has displaced them.
-const DISPLACED_SHARE_MAX: f64 = 0.2;
 
 pub fn detect(system: &System<'_>, baseline: &Baseline<'_>, symptoms: &mut Vec<Symptom>) {
     let start = symptoms.len();
@@ -64,7 +55,8 @@ pub fn detect(system: &System<'_>, baseline: &Baseline<'_>, symptoms: &mut Vec<S
                 .text
                 .extend(message.writer.iter().map(|name| format!("; the lines came mainly from {name}")));
             let query = message.query.clone().or(symptom.query);
-            Symptom { message: Some(index), query, trace_ids: message.trace_ids.clone(), ..symptom }
+            let rows = message.query.as_ref().map(|_| symptom.episode.during(&counts));
+            Symptom { message: Some(index), query, rows, trace_ids: message.trace_ids.clone(), ..symptom }
         }));
     }
     for (id, node) in system.services() {
@@ -78,7 +70,7 @@ pub fn detect(system: &System<'_>, baseline: &Baseline<'_>, symptoms: &mut Vec<S
                 one.node == id && one.overlaps(&symptom) && 2.0 * one.events >= symptom.events
             };
             if !symptoms[start..].iter().any(is_quoted) {
-                symptoms.push(symptom);
+                symptoms.push(Symptom { rows: Some(symptom.episode.during(&node.error_lines)), ..symptom });
             }
         }
     }
@@ -109,7 +101,7 @@ fn older_than_grid(
     let (timeline, steps) = (&system.timeline, first_step(counts)..counts.len());
     let rate = |steps| ratio(total(counts, &steps), timeline.seconds_of(&steps));
     let rate = Some(rate(0..steps.end).min(rate(timeline.present())))
-        .filter(|rate| *rate >= UNMEASURED_ERRORS_MIN.1)?;
+        .filter(|rate| *rate >= UNMEASURED_ERRORS_PER_SECOND_MIN)?;
     let (age, (day, _)) =
         baseline.rates_of(message).enumerate().find(|(_, old)| INCIDENT_FACTOR * old.1 <= rate)?;
     let symptom =
@@ -119,7 +111,7 @@ fn older_than_grid(
 }
 
 /// The text that a message had most often in an episode, and the number of its lines with that text.
-fn wording<'a>(message: &'a Message, counts: &[f64], episode: &Episode) -> (&'a str, f64) {
+pub fn wording<'a>(message: &'a Message, counts: &[f64], episode: &Episode) -> (&'a str, f64) {
     let all = message.wordings.iter().map(|(text, own)| (text.as_str(), episode.during(own)));
     largest(all).unwrap_or((&message.text, episode.during(counts)))
 }
@@ -140,14 +132,15 @@ fn of_message(
     let mut symptom = describe(system, node, &what, counts, episode);
     // A scanner's requests explain as many errors as there are of them, whatever their words.
     let strays = symptom.episode.during(&system.nodes[node].requests.strays);
-    let is_stray =
-        (0.8 * symptom.events..1.25 * symptom.events).contains(&strays) && message.dependency.is_none();
+    let is_stray = (STRAY_ERRORS_SHARE_MIN * symptom.events..symptom.events / STRAY_ERRORS_SHARE_MIN)
+        .contains(&strays)
+        && message.dependency.is_none();
     let (role, is_excused) = (system.nodes[node].role, message.is_client_error || is_stray);
     // Only a pattern that has displaced the usual lines gets here without being a warning or an error.
     symptom.is_indirect = message.level == Level::Info && !message.is_exception;
     let (usual, rate) = symptom.episode.rates(counts);
     let is_frequent =
-        symptom.is_harmful || symptom.events >= UNMEASURED_ERRORS_MIN.0 && rate >= INCIDENT_FACTOR * usual;
+        symptom.is_harmful || symptom.events >= UNMEASURED_ERRORS_MIN && rate >= INCIDENT_FACTOR * usual;
     let is_slow = is_slow_statement(message) && !system.nodes[node].is_instrumented();
     symptom.standing = match role {
         _ if is_excused => Standing::Unclear,
@@ -188,7 +181,7 @@ fn crashes(system: &System<'_>, node: usize, message: &Message, counts: &[f64]) 
         let mut symptom = of_loop(system, node, (Kind::Restarts, verb), counts, run, repeats);
         symptom.text += &format!(" with {}", quote_line(wording(message, counts, &symptom.episode).0));
         symptom.episode.significance = SIGNIFICANCE_STRONG * (1.0 + symptom.events);
-        Symptom { is_harmful, is_indirect: symptom.events < 2.0, is_old, standing, ..symptom }
+        Symptom { is_harmful, is_indirect: symptom.events < HARMFUL_CRASHES_MIN, is_old, standing, ..symptom }
     };
     loops(&system.timeline, counts).into_iter().map(describe).collect()
 }
@@ -232,7 +225,7 @@ fn describe(system: &System<'_>, node: usize, what: &str, counts: &[f64], episod
     );
     let is_spread = seconds >= SPREAD_SECONDS_MIN && episode.steps.len() > 1;
     let is_enough =
-        requests > 0.0 || events >= UNMEASURED_ERRORS_MIN.0.max(UNMEASURED_ERRORS_MIN.1 * seconds);
+        requests > 0.0 || events >= UNMEASURED_ERRORS_MIN.max(UNMEASURED_ERRORS_PER_SECOND_MIN * seconds);
     Symptom {
         is_harmful: is_spread
             && is_enough

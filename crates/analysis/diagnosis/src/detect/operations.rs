@@ -6,25 +6,19 @@ use crate::queries;
 use crate::report::{Kind, Unit};
 use crate::symptom::{Symptom, chart};
 use crate::system::System;
+use crate::thresholds::operations::{
+    LAST_CALLEE_SHARE_MIN, LASTING_SECONDS_MIN, MISSING_FACTOR, MISSING_INCIDENT_SHARE_MIN,
+    MISSING_SHARE_MIN, MISSING_SPANS_MIN, SPANS_MIN, USUAL_SHARE_MAX,
+};
 use crate::timeline::{largest, ratios};
 use crate::traces::{DEPTH_MAX, Traces};
 use crate::wording::{amount, window};
 use std::collections::BTreeMap;
 
-/// Spans that an operation needs before its continuations are judged.
-const SPANS_MIN: usize = 12;
 /// Continuations of one operation that are judged.
 const CONTINUATIONS_MAX: usize = 32;
-/// Share of spans that may usually lack a continuation.
-const USUAL_SHARE_MAX: f64 = 0.3;
-/// Minimum rise of that share, and the share from which it is an incident.
-const MISSING_SHARES: (f64, f64) = (0.2, 0.4);
-/// Spans that must lack an operation for a finding.
-const MISSING_SPANS_MIN: f64 = 10.0;
 /// Spans that are kept as examples, and in which the last call is looked for.
 const EXAMPLES_MAX: usize = 200;
-/// Time for which an operation must be missing before that is an incident.
-const LASTING_SECONDS_MIN: f64 = 60.0;
 
 pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
     let (traces, start) = (&system.traces, symptoms.len());
@@ -58,8 +52,8 @@ pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
             for span in parents.iter().map(|parent| parent.1).filter(lacks) {
                 missing[traces.steps[span]] += traces.weight(span);
             }
-            let test = Test::new(Noise::Binomial, &missing, &counts, 4.0, &system.timeline);
-            for mut episode in (Test { difference: MISSING_SHARES.0, unit, ..test }).episodes() {
+            let test = Test::new(Noise::Binomial, &missing, &counts, MISSING_FACTOR, &system.timeline);
+            for mut episode in (Test { difference: MISSING_SHARE_MIN, unit, ..test }).episodes() {
                 let spans = parents
                     .iter()
                     .map(|parent| parent.1)
@@ -102,7 +96,7 @@ fn with_examples(
         shares
     };
     if let Some((callee, share)) = largest(shares(lacking))
-        && share - shares(complete).get(&callee).unwrap_or(&0.0) >= 0.6
+        && share - shares(complete).get(&callee).unwrap_or(&0.0) >= LAST_CALLEE_SHARE_MIN
     {
         symptom.text += &format!("; most of these ended after an answer of {}", system.name(callee));
         symptom.candidates.insert(0, callee);
@@ -176,7 +170,7 @@ fn describe(
     let chart = chart(timeline, title, Unit::Share, ratios(missing, counts), Some(usual));
     Some(Symptom {
         is_minor: events < MISSING_SPANS_MIN * unit,
-        is_harmful: share - usual >= MISSING_SHARES.1
+        is_harmful: share - usual >= MISSING_INCIDENT_SHARE_MIN
             && events >= MISSING_SPANS_MIN * unit
             && !episode.is_recurring
             && timeline.seconds_of(&episode.steps) >= LASTING_SECONDS_MIN,

@@ -1,44 +1,23 @@
 //! Requests and calls that fail or are slow, and calls that multiply.
 
 use crate::change::{
-    Episode, Noise, SIGNIFICANCE_MIN, SIGNIFICANCE_STRONG, Test, contrast_of_shares, logarithms,
+    Episode, Noise, SIGNIFICANCE_MIN, SIGNIFICANCE_STRONG, Test, contrast_of_shares, logarithms, runs_of,
 };
 use crate::describe::describe;
 use crate::report::Kind;
 use crate::symptom::{Subject, Symptom};
 use crate::system::{Load, System};
+use crate::thresholds::requests::{
+    ADDED_CALLS_MIN, ADDED_SECONDS_MIN, BRIEF_NOTABLE_SECONDS_MIN, CHRONIC_FAILURES_MIN,
+    CHRONIC_INCIDENT_SHARE_MIN, CHRONIC_SHARE_MIN, CLEAR_FACTOR, CLEAR_SECONDS_MIN, FAILURES_FACTOR,
+    FELT_FACTOR, FELT_SECONDS_MIN, HARMFUL_FAILURES_MIN, HEALTHY_START_SECONDS_MIN, HICCUP_REQUESTS_MAX,
+    HICCUP_SECONDS_MAX, LASTING_NOTABLE_SECONDS_MIN, LASTING_SECONDS_MIN, MULTIPLIED_FACTOR,
+    MULTIPLIED_REQUESTS_MIN, MULTIPLIED_SECONDS_MIN, PHASE_PAUSE_SECONDS_MIN, PHASE_SHARE_MIN,
+    PHASES_SHARE_MIN, RETRIES_FACTOR, ROUTINE_SECONDS_MAX, SHARE_RISE_MIN, SLOW_ODDS_FACTOR, SLOWER_FACTOR,
+    STARK_FACTOR, STARK_SECONDS_MIN, STARK_SHARE_MIN, STEP_WEIGHT_MAX, WAIT_SECONDS_MIN,
+};
 use crate::timeline::{first_step, ratio, ratios, total};
-
-/// Minimum rise of the share of failed or slow requests.
-const SHARE_RISE_MIN: f64 = 0.01;
-/// Failed share that is reported even if it is as old as the data, and the share from which that is an incident.
-const CHRONIC_SHARES: (f64, f64) = (0.1, 0.25);
-/// Time without failures at the start of the data from which later failures are not as old as the data.
-const HEALTHY_START_SECONDS_MIN: f64 = 60.0;
-/// Rise of the mean duration that is reported, and the rise from which users feel it.
-const ADDED_SECONDS: (f64, f64) = (0.01, 0.04);
-/// Minimum ratio of mean durations.
-const SLOWER_FACTOR: f64 = 1.4;
-/// Slowness of a shorter time may be a pause for garbage collection or a cold cache.
-const LASTING_SECONDS_MIN: f64 = 150.0;
-/// Shorter slowness also counts as lasting if it takes this many seconds, hits most requests, and multiplies their duration by
-/// this factor.
-const STARK: (f64, f64) = (60.0, 5.0);
-/// Lasting slowness of a fast service is felt from this rise in seconds, if the duration grows by this factor and at least this
-/// many requests are affected.
-const MULTIPLIED: (f64, f64, f64) = (0.015, 3.0, 1_000.0);
-/// Lasting slowness is felt if the duration doubles, or if it grows by this time and this factor.
-const CLEARLY_SLOWER: (f64, f64) = (0.15, 1.75);
-/// Slowness of less than this time and this number of requests is never an incident.
-const HICCUP: (f64, f64) = (45.0, 30.0);
-/// Minimum rise of the mean duration that is listed, in seconds: the first value if it lasts, the second if it does not.
-const NOTABLE_SECONDS: (f64, f64) = (0.025, 0.25);
-/// Slowness that is short or comes back again and again is taken for routine below this rise.
-const ROUTINE_SECONDS_MAX: f64 = 0.5;
-/// Rise of the time that messages wait from which it is an incident.
-const WAIT_SECONDS_MIN: f64 = 5.0;
-/// Beyond this number of requests, the mean of a step does not get steadier.
-const STEP_WEIGHT_MAX: f64 = 100.0;
+use std::ops::Range;
 
 pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
     for (id, node) in system.services().filter(|(_, node)| node.is_instrumented()) {
@@ -48,7 +27,9 @@ pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
             slowness(system, Subject::Requests(id, operation), Kind::Latency, load, symptoms);
         }
     }
-    for (id, edge) in system.edges.iter().enumerate().filter(|(_, edge)| !edge.calls.count.is_empty()) {
+    for (id, edge) in
+        system.edges.iter().enumerate().filter(|(_, edge)| !edge.calls.count.is_empty() && !edge.is_auxiliary)
+    {
         let subject = Subject::Calls(id);
         if system.is_asynchronous(edge) {
             slowness(system, subject, Kind::QueueLag, &edge.gaps, symptoms);
@@ -61,9 +42,9 @@ pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
             slowness(system, subject, Kind::Latency, &edge.calls, symptoms);
         }
         let requests = system.requests_behind(edge);
-        let test = Test::new(Noise::Poisson, &edge.calls.count, requests, 1.7, &system.timeline);
+        let test = Test::new(Noise::Poisson, &edge.calls.count, requests, RETRIES_FACTOR, &system.timeline);
         let unit = edge.calls.unit(&system.traces);
-        for episode in (Test { difference: 0.5, episode_steps: 2, unit, ..test }).episodes() {
+        for episode in (Test { difference: ADDED_CALLS_MIN, episode_steps: 2, unit, ..test }).episodes() {
             let is_minor = system.timeline.seconds_of(&episode.steps) < LASTING_SECONDS_MIN;
             symptoms.push(Symptom { is_minor, ..describe(system, subject, Kind::Retries, episode) });
         }
@@ -71,7 +52,7 @@ pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
 }
 
 fn failures(system: &System<'_>, subject: Subject, load: &Load, symptoms: &mut Vec<Symptom>) {
-    let test = Test::new(Noise::Binomial, &load.failed, &load.count, 3.0, &system.timeline);
+    let test = Test::new(Noise::Binomial, &load.failed, &load.count, FAILURES_FACTOR, &system.timeline);
     let unit = load.unit_of_failures(&system.traces);
     let mut episodes = Test { difference: SHARE_RISE_MIN, unit, ..test }.episodes();
     let is_chronic = episodes.is_empty();
@@ -85,9 +66,9 @@ fn failures(system: &System<'_>, subject: Subject, load: &Load, symptoms: &mut V
             matches!(subject, Subject::Calls(edge) if system.is_new(&system.edges[edge], &symptom.episode));
         symptom.is_old = symptom.episode.baseline.is_empty() && !is_new;
         symptom.is_harmful = if is_chronic {
-            share >= CHRONIC_SHARES.1 && matches!(subject, Subject::Requests(_, None))
+            share >= CHRONIC_INCIDENT_SHARE_MIN && matches!(subject, Subject::Requests(_, None))
         } else {
-            symptom.events >= 5.0 * unit
+            symptom.events >= HARMFUL_FAILURES_MIN * unit
         };
         symptom.severity = (share - usual).max(0.0).sqrt();
         symptoms.push(symptom);
@@ -97,9 +78,10 @@ fn failures(system: &System<'_>, subject: Subject, load: &Load, symptoms: &mut V
 /// Failures that still go on, and began too early to be tested against a baseline.
 fn chronic_failures(system: &System<'_>, load: &Load, unit: f64) -> Option<Episode> {
     let steps = first_step(&load.count)..system.timeline.steps;
-    let is_high = |steps| ratio(total(&load.failed, steps), total(&load.count, steps)) >= CHRONIC_SHARES.0;
+    let is_high = |steps| ratio(total(&load.failed, steps), total(&load.count, steps)) >= CHRONIC_SHARE_MIN;
     let present = system.timeline.present();
-    let is_chronic = is_high(&steps) && is_high(&present) && total(&load.failed, &steps) >= 10.0 * unit;
+    let is_chronic =
+        is_high(&steps) && is_high(&present) && total(&load.failed, &steps) >= CHRONIC_FAILURES_MIN * unit;
     if !is_chronic {
         return None;
     }
@@ -116,46 +98,82 @@ fn slowness(system: &System<'_>, subject: Subject, sign: Kind, load: &Load, symp
     let (timeline, unit) = (&system.timeline, load.unit(&system.traces));
     let episodes = if load.slow.is_empty() {
         let weight = |step: usize| (load.count[step] / unit).min(STEP_WEIGHT_MAX);
-        let (sums, weights) = logarithms(&ratios(&load.seconds, &load.count), ADDED_SECONDS.0, &weight);
+        let (sums, weights) = logarithms(&ratios(&load.seconds, &load.count), ADDED_SECONDS_MIN, &weight);
         Test { episode_steps: 2, ..Test::new(Noise::Gaussian, &sums, &weights, SLOWER_FACTOR, timeline) }
             .episodes()
     } else {
-        let test = Test::new(Noise::Binomial, &load.slow, &load.count, 2.5, timeline);
+        let test = Test::new(Noise::Binomial, &load.slow, &load.count, SLOW_ODDS_FACTOR, timeline);
         Test { difference: SHARE_RISE_MIN, unit, ..test }.episodes()
     };
     let has_onset =
         |one: &Episode| timeline.is_ongoing(&one.steps) && one.significance >= SIGNIFICANCE_STRONG;
     let climb = climb(system, load).filter(|_| !episodes.iter().any(has_onset));
-    for mut episode in climb.map_or(episodes, |climb| vec![climb]) {
+    let divided = || episodes.into_iter().flat_map(|episode| phases(system, load, episode)).collect();
+    for mut episode in climb.map_or_else(divided, |climb| vec![climb]) {
         let (usual, mean) = episode.levels(&load.seconds, &load.count);
         let added = mean - usual;
         episode.significance *= independence(system, load, &episode);
-        if added < ADDED_SECONDS.0 || mean < usual * SLOWER_FACTOR || episode.significance < SIGNIFICANCE_MIN
+        if added < ADDED_SECONDS_MIN
+            || mean < usual * SLOWER_FACTOR
+            || episode.significance < SIGNIFICANCE_MIN
         {
             continue;
         }
         let seconds = timeline.seconds_of(&episode.steps);
-        let is_stark = seconds >= STARK.0
-            && mean >= STARK.1 * usual
-            && episode.levels(&load.slow, &load.count).1 >= 0.75;
+        let is_stark = seconds >= STARK_SECONDS_MIN
+            && mean >= STARK_FACTOR * usual
+            && episode.levels(&load.slow, &load.count).1 >= STARK_SHARE_MIN;
         let is_lasting = seconds >= LASTING_SECONDS_MIN || is_stark;
-        let is_multiplied = mean >= MULTIPLIED.1 * usual && episode.during(&load.count) >= MULTIPLIED.2;
-        let is_clear = added >= CLEARLY_SLOWER.0 && mean >= CLEARLY_SLOWER.1 * usual;
+        let is_multiplied =
+            mean >= MULTIPLIED_FACTOR * usual && episode.during(&load.count) >= MULTIPLIED_REQUESTS_MIN;
+        let is_clear = added >= CLEAR_SECONDS_MIN && mean >= CLEAR_FACTOR * usual;
         let least = match sign {
             Kind::QueueLag => WAIT_SECONDS_MIN,
             _ if episode.is_recurring || !is_lasting => ROUTINE_SECONDS_MAX,
-            _ if is_multiplied => MULTIPLIED.0,
-            _ => ADDED_SECONDS.1,
+            _ if is_multiplied => MULTIPLIED_SECONDS_MIN,
+            _ => FELT_SECONDS_MIN,
         };
-        let is_hiccup = seconds < HICCUP.0 && episode.during(&load.count) < HICCUP.1 * unit;
+        let is_hiccup =
+            seconds < HICCUP_SECONDS_MAX && episode.during(&load.count) < HICCUP_REQUESTS_MAX * unit;
         let mut symptom = describe(system, subject, sign, episode);
-        symptom.is_harmful =
-            !is_hiccup && added >= least && (mean >= 2.0 * usual || is_clear || added >= ROUTINE_SECONDS_MAX);
+        symptom.is_harmful = !is_hiccup
+            && added >= least
+            && (mean >= FELT_FACTOR * usual || is_clear || added >= ROUTINE_SECONDS_MAX);
         symptom.is_minor = !(symptom.is_harmful || is_lasting && is_multiplied)
-            && added < if is_lasting { NOTABLE_SECONDS.0 } else { NOTABLE_SECONDS.1 };
+            && added < if is_lasting { LASTING_NOTABLE_SECONDS_MIN } else { BRIEF_NOTABLE_SECONDS_MIN };
         symptom.severity = added / (added + least.max(ROUTINE_SECONDS_MAX));
         symptoms.push(symptom);
     }
+}
+
+/// Divides an episode in which slight slowness, as on a busy host, surrounds or connects much worse phases. Its mean would describe
+/// none of them, and separate incidents would become one.
+fn phases(system: &System<'_>, load: &Load, episode: Episode) -> Vec<Episode> {
+    let (usual, mean) = episode.levels(&load.seconds, &load.count);
+    let is_bad = |step: usize| {
+        episode.steps.contains(&step)
+            && ratio(load.seconds[step], load.count[step]) - usual >= PHASE_SHARE_MIN * (mean - usual)
+    };
+    let is_pause = |steps: Range<usize>| {
+        system.timeline.seconds_of(&steps) >= PHASE_PAUSE_SECONDS_MIN
+            && total(&load.count, &steps) >= HICCUP_REQUESTS_MAX
+    };
+    let runs = runs_of(&Vec::from_iter((0..system.timeline.steps).map(is_bad)));
+    let phases = Vec::from_iter(
+        runs.chunk_by(|a, b| !is_pause(a.end..b.start)).map(|runs| runs[0].start..runs[runs.len() - 1].end),
+    );
+    let (Some(first), Some(last)) = (phases.first(), phases.last()) else { return vec![episode] };
+    let has_pause = phases.len() > 1
+        || is_pause(episode.steps.start..first.start)
+        || is_pause(last.end..episode.steps.end);
+    // Single slow steps are rare slow requests, and no phases.
+    let is_lasting = |steps: &Range<usize>| system.timeline.seconds_of(steps) >= PHASE_PAUSE_SECONDS_MIN;
+    let lasting_seconds: f64 =
+        phases.iter().filter(|steps| is_lasting(steps)).map(|steps| total(&load.seconds, steps)).sum();
+    if !has_pause || lasting_seconds < PHASES_SHARE_MIN * episode.during(&load.seconds) {
+        return vec![episode];
+    }
+    phases.into_iter().filter(is_lasting).map(|steps| Episode { steps, ..episode.clone() }).collect()
 }
 
 /// Durations that grow from each sixth of the data to the next until they have multiplied. A test for a change takes that for noise.
@@ -164,8 +182,8 @@ fn climb(system: &System<'_>, load: &Load) -> Option<Episode> {
     let part = |sixth: usize| first + (end - first) * sixth / 6..first + (end - first) * (sixth + 1) / 6;
     let mean = |sixth| ratio(total(&load.seconds, &part(sixth)), total(&load.count, &part(sixth)));
     let is_climbing = (1..6).all(|sixth| mean(sixth) > mean(sixth - 1))
-        && total(&load.count, &part(0)) >= HICCUP.1
-        && mean(5) >= MULTIPLIED.1 * mean(0) + ROUTINE_SECONDS_MAX;
+        && total(&load.count, &part(0)) >= HICCUP_REQUESTS_MAX
+        && mean(5) >= MULTIPLIED_FACTOR * mean(0) + ROUTINE_SECONDS_MAX;
     is_climbing.then(|| Episode::new(part(1).start..end, Some(part(0)), 2.0 * SIGNIFICANCE_STRONG))
 }
 

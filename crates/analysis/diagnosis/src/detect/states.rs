@@ -6,19 +6,14 @@ use crate::observations::{Measure, MeasureKind};
 use crate::report::{Kind, Unit};
 use crate::symptom::{Standing, Symptom, chart};
 use crate::system::{Node, Role};
+use crate::thresholds::states::{
+    EVENT_FACTOR, EVENT_INCIDENT_FACTOR, EVENT_SEVERITY, EVENT_SPREAD_SECONDS_MIN, EVENTS_MIN,
+    FAULT_INCIDENT_SECONDS_MIN, FAULT_SECONDS_MIN, FAULT_SEVERITY, SCRAPE_DOWN_SECONDS_MIN, SCRAPE_SEVERITY,
+    UNAVAILABLE_SECONDS_MIN, UNAVAILABLE_WEIGHT,
+};
 use crate::timeline::{quantile, total};
 use crate::wording::{duration, number, window};
 use std::ops::Range;
-
-/// Time for which a scrape target must be down before that is an incident, and the time for which the monitored service itself
-/// must be unavailable.
-const DOWN_SECONDS_MIN: (f64, f64) = (120.0, 60.0);
-/// Time for which something must be wrong to be listed, and to be an incident. A rollout has unavailable replicas for a while.
-const FAULT_SECONDS_MIN: (f64, f64) = (120.0, 300.0);
-/// Minimum ratio of event rates for a finding, and for an incident.
-const EVENT_FACTORS: (f64, f64) = (3.0, 10.0);
-/// Events that an incident needs, and the time over which they must be spread.
-const EVENTS_MIN: (f64, f64) = (10.0, 60.0);
 
 /// The times in which `holds` is true of the latest value. Each ends with its last sample.
 fn times_of(values: &[f64], holds: impl Fn(f64) -> bool) -> Vec<Range<usize>> {
@@ -48,7 +43,7 @@ impl Workload<'_> {
         for measure in &self.measures {
             let (values, is_scrape) = (timeline.values(&measure.values), measure.kind == MeasureKind::Up);
             for steps in times_of(&values, |value| value < 0.5) {
-                let least = if is_scrape { DOWN_SECONDS_MIN.0 } else { DOWN_SECONDS_MIN.1 };
+                let least = if is_scrape { SCRAPE_DOWN_SECONDS_MIN } else { UNAVAILABLE_SECONDS_MIN };
                 let is_lasting = timeline.seconds_of(&steps) >= least;
                 if !is_lasting && steps.end < timeline.settled {
                     continue;
@@ -71,7 +66,7 @@ impl Workload<'_> {
                     )
                 };
                 let chart = chart(timeline, title, Unit::Number, values.clone(), Some(1.0));
-                let significance = SIGNIFICANCE_STRONG * if is_scrape { 1.0 } else { 8.0 };
+                let significance = SIGNIFICANCE_STRONG * if is_scrape { 1.0 } else { UNAVAILABLE_WEIGHT };
                 let cause = self.silent_host(measure, &steps).unwrap_or(self.node);
                 if cause != self.node {
                     text += &format!(", and no metrics arrived from its host {}", self.system.name(cause));
@@ -84,7 +79,7 @@ impl Workload<'_> {
                     cause,
                     path: if cause == self.node { Vec::new() } else { vec![self.node] },
                     standing: if is_lasting { Standing::Down } else { Standing::Suspect },
-                    severity: if is_scrape { 0.3 } else { 1.0 },
+                    severity: if is_scrape { SCRAPE_SEVERITY } else { 1.0 },
                     ..self.symptom(measure, Kind::Unreachable, episode, text, chart)
                 });
             }
@@ -109,7 +104,7 @@ impl Workload<'_> {
         let (timeline, name) = (&self.system.timeline, self.system.name(self.node));
         let counts = self.sums();
         let first = self.system.first_data.min(timeline.steps);
-        let early = first..(first + timeline.steps_in(FAULT_SECONDS_MIN.0)).min(timeline.steps);
+        let early = first..(first + timeline.steps_in(FAULT_SECONDS_MIN)).min(timeline.steps);
         let usual = quantile(&mut counts[early].to_vec(), 0.5).max(0.0);
         let mut times: Vec<_> =
             times_of(&counts, |count| count > usual).into_iter().map(|steps| (steps, false)).collect();
@@ -118,7 +113,7 @@ impl Workload<'_> {
         }
         for (steps, is_old) in times {
             let seconds = timeline.seconds_of(&steps);
-            let Some(measure) = self.active_in(&steps).filter(|_| seconds >= FAULT_SECONDS_MIN.0) else {
+            let Some(measure) = self.active_in(&steps).filter(|_| seconds >= FAULT_SECONDS_MIN) else {
                 continue;
             };
             let peak = number(counts[steps.clone()].iter().copied().fold(0.0, f64::max));
@@ -140,13 +135,13 @@ impl Workload<'_> {
                 Some(usual),
             );
             let episode = Episode { steps, significance: 2.0 * SIGNIFICANCE_STRONG, ..Episode::default() };
-            let is_harmful = !is_old && seconds >= FAULT_SECONDS_MIN.1;
+            let is_harmful = !is_old && seconds >= FAULT_INCIDENT_SECONDS_MIN;
             symptoms.push(Symptom {
                 is_harmful,
                 is_indirect: true,
                 is_old,
                 standing: if is_harmful { Standing::Exhausted } else { Standing::Suspect },
-                severity: 0.5,
+                severity: FAULT_SEVERITY,
                 ..self.symptom(measure, Kind::Errors, episode, text, chart)
             });
         }
@@ -156,7 +151,7 @@ impl Workload<'_> {
         let (timeline, name) = (&self.system.timeline, self.system.name(self.node));
         let counts = self.sums();
         let weights = timeline.ones(self.system.first_data..timeline.steps);
-        for episode in Test::new(Noise::Poisson, &counts, &weights, EVENT_FACTORS.0, timeline).episodes() {
+        for episode in Test::new(Noise::Poisson, &counts, &weights, EVENT_FACTOR, timeline).episodes() {
             let Some(measure) = self.active_in(&episode.steps) else { continue };
             let ((usual, rate), events) = (episode.rates(&counts), episode.during(&counts));
             let text = format!(
@@ -171,12 +166,12 @@ impl Workload<'_> {
                 chart(timeline, format!("{} of {name}", measure.title), Unit::PerSecond, values, baseline);
             let is_database = self.system.nodes[self.node].role == Role::Database;
             symptoms.push(Symptom {
-                is_harmful: rate >= EVENT_FACTORS.1 * usual
-                    && events >= EVENTS_MIN.0
-                    && timeline.seconds_of(&episode.steps) > EVENTS_MIN.1
+                is_harmful: rate >= EVENT_INCIDENT_FACTOR * usual
+                    && events >= EVENTS_MIN
+                    && timeline.seconds_of(&episode.steps) > EVENT_SPREAD_SECONDS_MIN
                     && !episode.is_recurring,
                 standing: if is_database { Standing::Complaint } else { Standing::OwnError },
-                severity: 0.3,
+                severity: EVENT_SEVERITY,
                 events,
                 ..self.symptom(measure, Kind::NewErrors, episode, text, chart)
             });

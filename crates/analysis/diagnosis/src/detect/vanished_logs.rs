@@ -7,6 +7,10 @@ use crate::observations::{Level, Message, Observations, Series};
 use crate::report::{Kind, Unit};
 use crate::symptom::{Subject, Symptom, chart};
 use crate::system::{RELEASE_SECONDS, System};
+use crate::thresholds::vanished_logs::{
+    LASTING_SECONDS_MIN, LINES_MIN, MISSING_FACTOR, MISSING_LINES_MIN, MISSING_SHARE_MIN,
+    STEP_MISMATCH_SHARE_MAX, TOTAL_MISMATCH_SHARE_MAX,
+};
 use crate::timeline::{Timeline, first_step, largest, ratio, ratios, total};
 use crate::wording::{amount, quote_line, window, words_of};
 use std::collections::BTreeMap;
@@ -14,15 +18,6 @@ use std::ops::Range;
 
 /// Patterns of a service that are judged.
 const PATTERNS_MAX: usize = 200;
-/// Lines that a statement needs in the first half of its service's time.
-const LINES_MIN: f64 = 30.0;
-/// Shares by which the numbers of lines and requests may differ in that first half: in total, and step by step. A request near
-/// the end of a step logs in the next step.
-const MISMATCHES_MAX: (f64, f64) = (0.03, 0.25);
-/// Minimum share and minimum number of lines that must be missing.
-const MISSING_MIN: (f64, f64) = (0.3, 10.0);
-/// Time for which lines must be missing before that is an incident.
-const LASTING_SECONDS_MIN: f64 = 45.0;
 
 /// The patterns of a service, and the counts that its statements may follow.
 struct Logger<'a> {
@@ -112,8 +107,8 @@ impl<'a> Logger<'a> {
         let follows = |index: &usize| {
             let (counts, sum) = self.references[*index];
             let differences = self.early.clone().map(|step| (lines[step] - counts[step]).abs());
-            (count - sum).abs() <= MISMATCHES_MAX.0 * count + 1.0
-                && differences.sum::<f64>() <= MISMATCHES_MAX.1 * count
+            (count - sum).abs() <= TOTAL_MISMATCH_SHARE_MAX * count + 1.0
+                && differences.sum::<f64>() <= STEP_MISMATCH_SHARE_MAX * count
         };
         let followed: Vec<usize> = (0..self.references.len()).filter(follows).collect();
         let least = self.shared[family.start..family.end - 1].iter().min();
@@ -141,7 +136,7 @@ impl<'a> Logger<'a> {
         let (timeline, node) = (&self.system.timeline, &self.system.nodes[self.node]);
         let (counts, _) = self.references[followed[0]];
         if (self.early.start..timeline.settled)
-            .all(|step| lines[step] >= (1.0 - MISSING_MIN.0) * counts[step])
+            .all(|step| lines[step] >= (1.0 - MISSING_SHARE_MIN) * counts[step])
         {
             return;
         }
@@ -151,8 +146,8 @@ impl<'a> Logger<'a> {
             missing[step] = due[step] - lines[step];
         }
         settle(&mut missing);
-        let test = Test::new(Noise::Binomial, &missing, &due, 4.0, timeline);
-        for episode in (Test { difference: MISSING_MIN.0, episode_steps: 2, ..test }).episodes() {
+        let test = Test::new(Noise::Binomial, &missing, &due, MISSING_FACTOR, timeline);
+        for episode in (Test { difference: MISSING_SHARE_MIN, episode_steps: 2, ..test }).episodes() {
             let lost = episode.during(&due) - episode.during(lines);
             let share = ratio(lost, episode.during(&due)).min(1.0);
             let without =
@@ -162,7 +157,7 @@ impl<'a> Logger<'a> {
             // If the other lines are missing as well, the collector has lost them.
             let (usual, level) = episode.levels(&without(&node.lines), &node.requests.count);
             let is_alone = episode.during(&node.lines) > 0.0 && level >= usual * (1.0 - share / 2.0);
-            if share >= MISSING_MIN.0 && lost >= MISSING_MIN.1 && is_alone && !is_replaced {
+            if share >= MISSING_SHARE_MIN && lost >= MISSING_LINES_MIN && is_alone && !is_replaced {
                 let symptom = self.describe(family, [lines, &due], share, episode);
                 symptoms.extend(symptom.map(|symptom| Symptom { events: lost, ..symptom }));
             }

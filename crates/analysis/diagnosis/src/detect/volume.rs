@@ -8,27 +8,15 @@ use crate::queries;
 use crate::report::{Kind, Unit};
 use crate::symptom::{Standing, Subject, Symptom, chart};
 use crate::system::{Node, System, WHOLE};
+use crate::thresholds::volume::{
+    BASELINE_FACTOR_MAX, FALL_FACTOR, HARMFUL_FALL_SECONDS_MIN, NOTABLE_FACTOR, NOTABLE_REQUESTS_MIN,
+    NOTABLE_SECONDS_MIN, ONSET_SECONDS, PAUSE_SECONDS_MIN, SILENT_FACTOR, STEADY_SECONDS_MIN, SURGE_FACTOR,
+    WORKING_REQUESTS_MIN,
+};
 use crate::timeline::{Timeline, first_step, overlap, quantile, ratio, total};
 use crate::wording::{duration, number, window};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-
-const FALL_FACTOR: f64 = 0.55;
-/// Share of the usual rate below which a source is silent.
-const SILENT_FACTOR: f64 = 0.02;
-const SURGE_FACTOR: f64 = 2.0;
-/// A change of traffic must be visible between the windows of this length before and after its start. A daily curve changes too
-/// slowly for that.
-const ONSET_SECONDS: f64 = 600.0;
-/// Users come in bursts, so a change of traffic that is below all of these is minor: seconds, requests, and ratio of the rates.
-const NOTABLE: (f64, f64, f64) = (240.0, 300.0, 5.0);
-/// If the baseline is shorter than [`ONSET_SECONDS`] and a fall lasts more than this many times as long, the fall may be just the
-/// end of a burst. This does not apply to a fall that reaches the ratio in [`NOTABLE`].
-const BASELINE_FACTOR_MAX: usize = 6;
-/// Shorter pauses are the normal delay of batches.
-const PAUSE_SECONDS_MIN: f64 = 60.0;
-/// A service that only logs must have done so for this time before its silence is an incident; a job that ends looks the same.
-const STEADY_SECONDS_MIN: f64 = 1_800.0;
 
 pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
     let (timeline, whole) = (&system.timeline, &system.nodes[WHOLE]);
@@ -55,7 +43,7 @@ pub fn detect(system: &System<'_>, symptoms: &mut Vec<Symptom>) {
         }
         for episode in silences(timeline, (&node.lines, 1.0), first_step(&whole.lines)) {
             let lived = timeline.seconds_of(&(first_step(&node.lines)..episode.steps.start));
-            let is_working = episode.during(&node.requests.count) >= 10.0;
+            let is_working = episode.during(&node.requests.count) >= WORKING_REQUESTS_MIN;
             let is_steady = lived >= STEADY_SECONDS_MIN
                 && first_step(&node.lines) <= system.first_step() + timeline.steps_in(PAUSE_SECONDS_MIN);
             let is_harmful = !episode.is_recurring && (is_working || is_steady);
@@ -146,9 +134,9 @@ fn traffic(system: &System<'_>, node: usize, symptoms: &mut Vec<Symptom>) {
     let (subject, unit) = (Subject::Requests(node, None), system.nodes[node].requests.unit(&system.traces));
     let is_minor = |episode: &Episode| {
         let (usual, rate) = episode.rates(counts);
-        timeline.seconds_of(&episode.steps) < NOTABLE.0
-            && (rate - usual).abs() * (episode.steps.len() as f64) < NOTABLE.1 * unit
-            && usual.max(rate) < NOTABLE.2 * usual.min(rate)
+        timeline.seconds_of(&episode.steps) < NOTABLE_SECONDS_MIN
+            && (rate - usual).abs() * (episode.steps.len() as f64) < NOTABLE_REQUESTS_MIN * unit
+            && usual.max(rate) < NOTABLE_FACTOR * usual.min(rate)
     };
     for episode in
         changes(timeline, (counts, unit), first_step(&system.nodes[WHOLE].requests.count), FALL_FACTOR)
@@ -158,11 +146,11 @@ fn traffic(system: &System<'_>, node: usize, symptoms: &mut Vec<Symptom>) {
         let baseline_steps: usize = episode.baseline.iter().map(Range::len).sum();
         let is_end_of_burst = baseline_steps < timeline.steps_in(ONSET_SECONDS)
             && episode.steps.len() > BASELINE_FACTOR_MAX * baseline_steps
-            && usual < NOTABLE.2 * rate;
+            && usual < NOTABLE_FACTOR * rate;
         let is_harmful = !is_minor
             && !is_end_of_burst
             && !episode.is_recurring
-            && timeline.seconds_of(&episode.steps) >= 2.0 * PAUSE_SECONDS_MIN;
+            && timeline.seconds_of(&episode.steps) >= HARMFUL_FALL_SECONDS_MIN;
         let severity = (1.0 - ratio(rate, usual)) / 2.0;
         symptoms.push(Symptom {
             is_harmful,
@@ -194,7 +182,7 @@ fn fewer_lines(system: &System<'_>, node: usize, symptoms: &mut Vec<Symptom>) {
     for episode in changes(timeline, (lines, 1.0), first_step(&system.nodes[WHOLE].lines), FALL_FACTOR) {
         let (usual, rate) = episode.rates(lines);
         if rate > SILENT_FACTOR * usual
-            && timeline.seconds_of(&episode.steps) >= NOTABLE.0
+            && timeline.seconds_of(&episode.steps) >= NOTABLE_SECONDS_MIN
             && !episode.is_recurring
         {
             let [before, now] = [usual, rate].map(|count| number(count / timeline.step_seconds));

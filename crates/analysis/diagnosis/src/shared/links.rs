@@ -1,13 +1,12 @@
 //! Merges problems that began together if a place, a call or an error links them. The others stay apart, and only refer to each other.
 
-use super::{Inquiry, Suspect};
+use super::{Inquiry, Period, Suspect};
 use crate::report::Kind;
 use crate::signs::is_connection_failure;
 use crate::symptom::Standing;
-use crate::system::{Role, is_anonymous};
-
-/// Services with traces that must have one error for it to count as shared. Two may be a caller and its callee, which traces relate.
-const TRACED_SERVICES_MIN: usize = 3;
+use crate::system::Role;
+use crate::thresholds::links::{CALLED_DATABASE_SIZE, TRACED_SERVICES_MIN};
+use peer::address::is_anonymous;
 
 pub fn blame(inquiry: &mut Inquiry<'_>) {
     let system = inquiry.system;
@@ -27,7 +26,7 @@ pub fn blame(inquiry: &mut Inquiry<'_>) {
             suspect.standing = Standing::Relayed;
         } else if node.role == Role::Database && !node.incoming.is_empty() && suspect.is_incident {
             // This node is the name under which clients call the database, so it also represents its log and its exporter.
-            (suspect.standing, suspect.size) = (Standing::Down, 2.0);
+            (suspect.standing, suspect.size) = (Standing::Down, CALLED_DATABASE_SIZE);
         } else if sharers > 1 && suspect.standing == Standing::OwnError {
             suspect.standing = Standing::Unclear;
         }
@@ -46,7 +45,10 @@ pub fn blame(inquiry: &mut Inquiry<'_>) {
                 || is_linked(inquiry, &all[**origin], own)
         };
         if let Some(origin) = origins.iter().find(has_link) {
-            inquiry.attach(effect, *origin);
+            let origin = *origin;
+            if inquiry.attach(effect, origin) {
+                keep_as_rival(inquiry, origin, effect);
+            }
         } else if let Some(origin) = origins.iter().find(|origin| may_explain(inquiry, &all[**origin], own)) {
             let origin = &all[inquiry.root(*origin)];
             inquiry.suspects[effect].attribution.guess = origin.attribution.guess.or(Some(origin.cause));
@@ -54,11 +56,26 @@ pub fn blame(inquiry: &mut Inquiry<'_>) {
     }
     roots.retain(|index| inquiry.suspects[*index].parent.is_none());
     for &index in &roots {
+        // A problem that is put down to this one is no other explanation for it.
+        let is_rival = |other: &Suspect| {
+            other.is_incident && other.attribution.guess != Some(inquiry.suspects[index].cause)
+        };
         let others = roots
             .iter()
-            .filter(|other| inquiry.suspects[**other].is_incident && are_together(inquiry, **other, index));
+            .filter(|other| is_rival(&inquiry.suspects[**other]) && are_together(inquiry, **other, index));
         inquiry.suspects[index].attribution.simultaneous =
             others.map(|other| inquiry.suspects[*other].cause).collect();
+    }
+}
+
+/// A database and its client can both have a problem of their own. The one that is not blamed remains a candidate.
+fn keep_as_rival(inquiry: &mut Inquiry<'_>, origin: usize, effect: usize) {
+    let is_database =
+        |index: usize| inquiry.system.nodes[inquiry.suspects[index].cause].role == Role::Database;
+    let own = &inquiry.suspects[effect];
+    if is_database(origin) != is_database(effect) && own.standing >= Standing::OwnError {
+        let (cause, root) = (own.cause, inquiry.root(origin));
+        inquiry.suspects[root].rivals.push(cause);
     }
 }
 
@@ -82,7 +99,7 @@ fn error_of(inquiry: &Inquiry<'_>, suspect: &Suspect) -> Option<u64> {
     Some(inquiry.system.observations.messages[message].fingerprint).filter(|fingerprint| *fingerprint != 0)
 }
 
-/// Whether `effect` runs in `origin`, calls it, or is the same database under another name.
+/// Whether `effect` runs in `origin`, calls it, is a database that it calls, or is the same database under another name.
 fn is_linked(inquiry: &Inquiry<'_>, origin: &Suspect, effect: &Suspect) -> bool {
     let system = inquiry.system;
     let (cause, node) = (&system.nodes[origin.cause], &system.nodes[effect.cause]);
@@ -97,11 +114,30 @@ fn is_linked(inquiry: &Inquiry<'_>, origin: &Suspect, effect: &Suspect) -> bool 
         return node.runs_in(origin.cause)
             || processes.any(|one| one.is_in(effect.cause) && one.is_in(origin.cause));
     }
-    // The walk has ruled out the measured calls, but traces lack the attempts to connect.
+    if node.role == Role::Database && system.calls(origin.cause, effect.cause) {
+        // The reports of a database belong to the incident of its client, even where the client is to blame.
+        return origin.is_incident && effect.standing <= Standing::Complaint;
+    }
+    // The walk has ruled out the measured calls. But traces lack the attempts to connect, and the calls that have not ended, and
+    // they do not show why one client's statements are slow.
+    let is_reporting = cause.role == Role::Database && origin.standing >= Standing::Complaint;
     let is_open = !node.has_known_calls() || cause.role == Role::Database && effect.shows(&[Kind::Errors]);
-    let is_called = system.calls(effect.cause, origin.cause);
+    let is_explained = (is_open && origin.is_incident || is_reporting && effect.is_incident)
+        && (cause.role != Role::Database || began_with_lead(inquiry, origin, effect));
     node.runs_only_in(origin.cause) && effect.standing < origin.standing
-        || is_called && is_open && effect.standing <= Standing::OwnError && origin.is_incident
+        || system.calls(effect.cause, origin.cause) && is_explained && effect.standing <= Standing::OwnError
+}
+
+/// Whether a clear symptom of `origin` began with the leading one of `effect`. A long incident has many onsets, of which one may
+/// fit by chance.
+fn began_with_lead(inquiry: &Inquiry<'_>, origin: &Suspect, effect: &Suspect) -> bool {
+    let Some(lead) = effect.symptoms.first().map(|index| Period::of(&inquiry.symptoms[*index])) else {
+        return true;
+    };
+    let symptoms = origin.symptoms.iter().map(|index| &inquiry.symptoms[*index]).chain(&origin.account);
+    let mut clear =
+        symptoms.filter(|one| !one.is_explained && (one.is_harmful || one.standing >= Standing::Complaint));
+    clear.any(|one| Period::of(one).coincides(&lead, inquiry.slack))
 }
 
 /// Whether `origin` is worth naming as a guess. An error of its own, or its measured calls, rule out other services for `effect`.

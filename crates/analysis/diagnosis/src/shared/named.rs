@@ -4,14 +4,12 @@ use super::Inquiry;
 use crate::report::Kind;
 use crate::signs::is_connection_failure;
 use crate::symptom::{Standing, Symptom};
-use crate::system::{Accusation, Role, is_anonymous};
+use crate::system::{Accusation, Role};
+use crate::thresholds::named::{ERROR_SHARE_MIN, FAILURE_SHARE_MIN, NAMED_SIZE_BONUS};
 use crate::timeline::largest;
 use crate::wording::names;
+use peer::address::is_anonymous;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// Share of a service's most frequent new error, and of its new failures, that must name a dependency. A failure often logs two
-/// messages, and a logger may drop repetitions.
-const SHARES_MIN: (f64, f64) = (0.3, 0.05);
 
 /// The messages of a suspect that name one dependency.
 struct Complaint<'a> {
@@ -72,8 +70,10 @@ fn complaint_of<'a>(inquiry: &Inquiry<'a>, index: usize) -> Option<Complaint<'a>
         let own = symptoms().map(|(_, one)| one).filter(|one| is_own(one) && is_counted(one));
         own.map(|one| one.events).fold(0.0, f64::max)
     };
-    let is_enough = events >= SHARES_MIN.0 * most(&|one| one.standing == Standing::OwnError)
-        && events >= SHARES_MIN.1 * most(&|one| one.sign == Kind::Errors);
+    let is_enough = events
+        >= ERROR_SHARE_MIN
+            * most(&|one| one.standing == Standing::OwnError || one.message.is_some() && one.is_harmful)
+        && events >= FAILURE_SHARE_MIN * most(&|one| one.sign == Kind::Errors);
     let of_target = naming.iter().filter(|(_, blamed, _)| key(blamed) == target);
     let ((symptom, blamed), _) =
         largest(of_target.map(|(index, blamed, events)| ((*index, *blamed), *events)))?;
@@ -157,7 +157,7 @@ fn accuse(inquiry: &mut Inquiry<'_>, index: usize, complaints: &[&Complaint<'_>]
     if matches!(system.nodes[cause].role, Role::Database | Role::Resolver) {
         suspect.standing = suspect.standing.max(Standing::Complaint);
     } else if is_harmed {
-        suspect.size += 0.3;
+        suspect.size += NAMED_SIZE_BONUS;
     } else {
         suspect.standing = suspect.standing.max(Standing::Named);
     }

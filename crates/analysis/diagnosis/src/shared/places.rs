@@ -6,20 +6,11 @@ use crate::describe::load_of;
 use crate::report::Kind;
 use crate::symptom::{Standing, Subject, Symptom};
 use crate::system::{Process, Role};
+use crate::thresholds::places::{HOST_ADVANTAGE, POINTS_MIN, REQUESTS_MIN, SYMPTOMS_MAX, WORSE_FACTOR};
 use crate::timeline::{largest, ratio};
 use crate::wording::names;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Ratio by which a problem must be worse inside a place. Processes elsewhere feel it too, through their calls.
-const WORSE_FACTOR: f64 = 2.5;
-/// Requests that each side needs for a mean duration.
-const REQUESTS_MIN: f64 = 8.0;
-/// Symptoms of a suspect that are examined.
-const SYMPTOMS_MAX: usize = 12;
-/// Points that a place needs. A confined problem and a problem of the host itself give two, and a service that runs only there gives one.
-const POINTS_MIN: usize = 4;
-/// Ratio by which a zone must have more points than a host. What is confined to a host is confined to its zone too.
-const ZONE_FACTOR: f64 = 1.3;
 /// Placeholder for the unknown number of requests of a process for which only errors are counted.
 const EXPOSURE: f64 = 1e9;
 
@@ -128,9 +119,10 @@ fn places_of(inquiry: &Inquiry<'_>, symptom: &Symptom) -> Vec<usize> {
         return places.into_iter().collect();
     }
     let parts = by_process(inquiry, symptom);
-    let is_confined = |place: &usize| {
+    // `None` if there are too few requests to tell.
+    let is_worse = |place: usize, is_compared: &dyn Fn(&Process) -> bool| {
         let side = |is_inside: bool| {
-            let own = parts.iter().filter(|part| part.0.is_in(*place) == is_inside);
+            let own = parts.iter().filter(|part| is_compared(part.0) && part.0.is_in(place) == is_inside);
             let (excess, exposure) = own.fold((0.0, 0.0), |sum, part| (sum.0 + part.1, sum.1 + part.2));
             (f64::max(excess, 0.0), exposure)
         };
@@ -140,7 +132,14 @@ fn places_of(inquiry: &Inquiry<'_>, symptom: &Symptom) -> Vec<usize> {
         } else {
             contrast_of_shares(inside, outside) >= SIGNIFICANCE_MIN / 2.0
         };
-        is_sure && ratio(inside.0, inside.1) > WORSE_FACTOR * ratio(outside.0, outside.1)
+        let is_worse = ratio(inside.0, inside.1) > WORSE_FACTOR * ratio(outside.0, outside.1);
+        (is_sure || !is_worse && outside.1 >= REQUESTS_MIN).then_some(is_worse)
+    };
+    // A problem is not confined to a host if the other hosts of its zone have it too.
+    let is_confined = |place: &usize| {
+        let zone = processes.values().find(|one| one.places[0] == Some(*place)).and_then(|one| one.places[1]);
+        is_worse(*place, &|_| true) == Some(true)
+            && zone.and_then(|zone| is_worse(*place, &|one| one.is_in(zone))) != Some(false)
     };
     places.into_iter().filter(is_confined).collect()
 }
@@ -169,15 +168,13 @@ fn points(inquiry: &Inquiry<'_>, place: usize, confined: &[Confinement]) -> Opti
         own.is_some_and(|standing| standing == Standing::Down || standing >= Standing::Suspect && !has_hog);
     points += 2 * usize::from(is_troubled);
     let residents = system.services().filter(|(_, node)| node.has_data() && node.runs_in(place)).count();
-    let factor = if system.nodes[place].role == Role::Zone {
-        ZONE_FACTOR
-    } else if is_troubled {
-        1.0 / ZONE_FACTOR
+    let advantage = if system.nodes[place].role == Role::Zone {
+        -HOST_ADVANTAGE
     } else {
-        1.0
+        HOST_ADVANTAGE * f64::from(is_troubled)
     };
     (points >= POINTS_MIN && (is_troubled || 4 * services.len() >= residents))
-        .then_some(points as f64 / factor)
+        .then_some(points as f64 + advantage)
 }
 
 fn convict(inquiry: &mut Inquiry<'_>, place: usize, confined: &[Confinement]) {

@@ -1,15 +1,12 @@
 //! Finds the nodes behind the addresses and products that error messages and proxies name.
 
-use super::places::without_port;
 use super::{Node, Role, System};
 use crate::observations::{Dependency, Message, Name, Observations, PeerKind};
+use peer::address::{ip_of, is_anonymous, is_local, service_label, without_port};
 use std::collections::BTreeMap;
-use std::net::IpAddr;
 
 /// Name of the node for the resolution of names, if no DNS server sends data.
 const DNS: &str = "DNS";
-/// Ends of the host names whose first label is a service.
-const INTERNAL_DOMAINS: [&str; 4] = [".svc", ".local", ".internal", ".consul"];
 /// Words by which a resolver says that it got no answer. Otherwise the name may not exist.
 const RESOLVER_FAILURES: [&str; 6] =
     ["temporary failure", "eai_again", "server misbehaving", "servfail", "timeout", "timed out"];
@@ -27,22 +24,6 @@ pub struct Accusation {
 
 /// The services of process names and scrape addresses; `None` for one that several services have.
 pub struct Directory<'a>(BTreeMap<&'a str, Option<usize>>);
-
-fn ip_of(address: &str) -> Option<IpAddr> {
-    address.parse().ok().or_else(|| without_port(address).trim_matches(['[', ']']).parse().ok())
-}
-
-fn is_local(address: &str) -> bool {
-    without_port(address) == "localhost"
-        || address.starts_with("unix:")
-        || address.starts_with('/')
-        || ip_of(address).is_some_and(|ip| ip.is_loopback() || ip.is_unspecified())
-}
-
-/// Whether an address lies inside the installation, and does not say which service it is.
-pub fn is_anonymous(address: &str) -> bool {
-    is_local(address) || matches!(ip_of(address), Some(IpAddr::V4(ip)) if ip.is_private())
-}
 
 impl<'a> Directory<'a> {
     pub fn new(system: &System<'_>, observations: &'a Observations) -> Self {
@@ -63,13 +44,10 @@ impl<'a> Directory<'a> {
     /// The node that has the name of an address, or a process at it.
     pub fn find(&self, system: &System<'_>, address: &str) -> Option<usize> {
         let host = without_port(address);
-        let is_internal =
-            host.matches('.').count() < 2 || INTERNAL_DOMAINS.iter().any(|end| host.contains(end));
-        let label = host.split('.').next().filter(|_| is_internal && ip_of(address).is_none());
         let service = |name: &str| system.node_id(name).filter(|id| system.nodes[*id].role != Role::Host);
         let process = |name: &str| self.0.get(name).copied().flatten();
         (process(address).or_else(|| service(address)).or_else(|| service(host)))
-            .or_else(|| label.and_then(service))
+            .or_else(|| service_label(address).and_then(service))
             .or_else(|| process(host).filter(|_| !is_local(host)))
     }
 }
@@ -83,7 +61,11 @@ fn only_application(system: &System<'_>, proxy: usize) -> Option<usize> {
         let (id, _) = all.next()?;
         all.next().is_none().then_some(id)
     };
-    only(Node::is_instrumented).or_else(|| only(Node::has_data))
+    let upstream = match system.nodes[proxy].outgoing[..] {
+        [edge] if system.edges[edge].is_auxiliary => Some(system.edges[edge].server),
+        _ => None,
+    };
+    upstream.or_else(|| only(Node::is_instrumented)).or_else(|| only(Node::has_data))
 }
 
 /// Finds what each message blames, and adds the nodes that only messages name.
@@ -150,7 +132,7 @@ fn unanswered(
     let found = (directory.find(system, &address).filter(|_| !host.is_empty()))
         .filter(|id| !is_database || !is_anonymous(&address) || !system.nodes[*id].is_instrumented());
     let is_unnamed = host.is_empty() || is_anonymous(&address);
-    let named = match found {
+    let named = match found.or_else(|| system.receivers.get(&(client, address.as_str().into())).copied()) {
         Some(id) => id,
         None if is_unnamed && is_database => {
             let is_clear = |id: &usize| {

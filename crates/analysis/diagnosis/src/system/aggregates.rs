@@ -1,9 +1,10 @@
 //! Fills the system from the counts that metrics keep.
 
 use super::addresses::Directory;
-use super::{Load, Role, System, accumulate, schemas};
-use crate::observations::{Calls, PeerKind, Requests};
+use super::{Load, Role, System, accumulate, upstreams};
+use crate::observations::{Calls, OTHER_OPERATIONS, PeerKind, Requests};
 use crate::timeline::Timeline;
+use peer::address::is_anonymous;
 
 pub fn add_requests(system: &mut System<'_>, all: &[Requests]) {
     for requests in all {
@@ -15,10 +16,12 @@ pub fn add_requests(system: &mut System<'_>, all: &[Requests]) {
 }
 
 pub fn add_calls(system: &mut System<'_>, directory: &Directory<'_>, all: &[Calls]) {
-    for calls in all.iter().filter(|calls| calls.is_unanswered && calls.kind == PeerKind::Service) {
+    for calls in
+        all.iter().filter(|calls| calls.is_unanswered && !calls.is_partial && calls.kind == PeerKind::Service)
+    {
         // Calls that are not counted from spans, and that no server reports, go from a proxy to its upstreams.
         let client = system.node_id(&calls.client).map(|id| &mut system.nodes[id]);
-        if let Some(client) = client.filter(|client| client.requests.failures_query.is_some()) {
+        if let Some(client) = client.filter(|client| client.requests.queries.failures.is_some()) {
             client.role = Role::Proxy;
         }
     }
@@ -38,25 +41,26 @@ fn add_to(load: &mut Load, [count, failed, seconds]: [&[f64]; 3], timeline: &Tim
 fn add_operation(system: &mut System<'_>, requests: &Requests) {
     let Some(id) = system.add_node(&requests.service) else { return };
     let (node, timeline) = (&mut system.nodes[id], &system.timeline);
-    let add = |load: &mut Load, takes_queries: bool| {
+    let add = |load: &mut Load| {
         add_to(load, [&requests.count, &requests.failed, &requests.seconds], timeline);
         accumulate(&mut load.rejected, &requests.rejected, timeline);
-        if takes_queries {
-            load.failures_query.clone_from(&requests.failures_query);
-            load.rejections_query.clone_from(&requests.rejections_query);
-            load.durations_query.clone_from(&requests.durations_query);
-        }
     };
     // The p95 of several operations is unknown; that of the busiest stands for it.
     let busiest = node.operations.iter().map(|(_, load)| load.count.iter().sum()).fold(0.0, f64::max);
-    let is_busiest = requests.count.iter().sum::<f64>() >= busiest;
-    if is_busiest {
+    if requests.count.iter().sum::<f64>() >= busiest {
         node.p95_seconds = timeline.values(&requests.p95_seconds);
     }
-    add(&mut node.requests, is_busiest);
+    add(&mut node.requests);
+    let of_service =
+        if requests.service_queries.is_empty() { &requests.queries } else { &requests.service_queries };
+    node.requests.queries.clone_from(of_service);
     if !requests.operation.is_empty() {
         let mut load = Load::default();
-        add(&mut load, true);
+        add(&mut load);
+        // No query selects just the remaining operations.
+        if *requests.operation != *OTHER_OPERATIONS {
+            load.queries.clone_from(&requests.queries);
+        }
         node.operations.push((requests.operation.clone(), load));
     }
 }
@@ -65,17 +69,27 @@ fn add_edge(system: &mut System<'_>, directory: &Directory<'_>, calls: &Calls) -
     let client = system.add_node(&calls.client)?;
     let is_address = calls.is_unanswered && calls.kind == PeerKind::Service;
     let is_proxy = system.nodes[client].role == Role::Proxy;
-    let known = system
-        .service_at(&calls.server)
-        .or_else(|| directory.find(system, &calls.server).filter(|_| is_proxy));
-    let server = known
-        .filter(|_| is_address)
-        .or_else(|| schemas::add_peer(system, &calls.client, calls.kind, &calls.server))?;
+    let mut known = None;
+    if is_address {
+        let is_foreign = is_proxy || calls.is_partial;
+        known = system
+            .service_at(&calls.server)
+            .or_else(|| directory.find(system, &calls.server).filter(|_| is_foreign));
+    }
+    if is_address && known.is_none() && calls.is_partial && is_anonymous(&calls.server) {
+        known = upstreams::receiver_of(system, client, &calls.count);
+        system.receivers.extend(known.map(|server| ((client, calls.server.clone()), server)));
+    }
+    let alias =
+        system.aliases.database(&calls.client, &calls.server).filter(|_| calls.kind == PeerKind::Database);
+    let server = known.or_else(|| system.add_node(alias.as_ref().unwrap_or(&calls.server)))?;
     let id = system.add_edge(client, server, calls.kind)?;
     let is_answered = !calls.is_unanswered && system.nodes[server].is_instrumented();
-    system.nodes[client].is_in_graph |= !is_proxy;
+    system.nodes[client].is_in_graph |= !is_proxy && !calls.is_partial;
     system.nodes[server].is_in_graph |= is_answered && !is_proxy;
     let (edge, timeline) = (&mut system.edges[id], &system.timeline);
+    edge.is_auxiliary = calls.is_partial;
+    edge.calls.queries.clone_from(&calls.queries);
     add_to(&mut edge.calls, [&calls.count, &calls.failed, &calls.client_seconds], timeline);
     if !is_answered {
         accumulate(&mut edge.lost, &calls.failed, timeline);

@@ -2,6 +2,7 @@
 
 use super::{Role, System};
 use crate::observations::{Instance, MeasureKind, Name, Observations, Source};
+use peer::address::without_port;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 
@@ -30,14 +31,6 @@ struct Sighting<'a> {
     name: &'a Name,
     places: [&'a str; 2],
     instance: Option<usize>,
-}
-
-/// The host of an address such as `node-2:9100`.
-pub fn without_port(address: &str) -> &str {
-    let parts = address.rsplit_once(':').filter(|(_, port)| port.parse::<u16>().is_ok());
-    parts
-        .filter(|(host, _)| !host.contains(':') || host.ends_with(']') || *host == "::1")
-        .map_or(address, |(host, _)| host)
 }
 
 fn places_of(source: &Source) -> [&str; 2] {

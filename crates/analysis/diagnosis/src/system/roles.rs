@@ -2,6 +2,7 @@
 
 use super::System;
 use crate::observations::{Level, Message, Name, Observations, PeerKind};
+use peer::{Software, SoftwareKind};
 
 /// The job of a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -18,32 +19,15 @@ pub enum Role {
     Zone,
 }
 
-/// Roles and products, with the words by which their services are commonly named. An empty product stands for any.
-const PRODUCTS: [(Role, &str, &[&str]); 13] = [
-    (Role::Database, "postgresql", &["postgresql", "postgres", "pg", "pgbouncer", "patroni"]),
-    (Role::Database, "mysql", &["mysql", "mysqld", "mariadb"]),
-    (Role::Database, "redis", &["redis", "valkey"]),
-    (Role::Database, "mongodb", &["mongodb", "mongod", "mongo"]),
-    (Role::Database, "memcached", &["memcached"]),
-    (Role::Database, "elasticsearch", &["elasticsearch", "opensearch"]),
-    (Role::Database, "cassandra", &["cassandra"]),
-    (Role::Database, "clickhouse", &["clickhouse"]),
-    (Role::Database, "rabbitmq", &["rabbitmq"]),
-    (Role::Database, "kafka", &["kafka"]),
-    (Role::Database, "", &["db", "database"]),
-    (Role::Resolver, "", &["dns", "coredns", "dnsmasq", "unbound"]),
-    (Role::Proxy, "", &["nginx", "haproxy", "envoy", "traefik", "caddy", "apache", "httpd", "ingress"]),
-];
-/// Words that follow the product in such a name, as in `redis-server` or `postgres-exporter`.
-const SUFFIXES: &str =
-    "server service exporter controller primary master main replica access error slow log logs";
-
-/// The role and product that the last telling word of a name suggests: `orders-db` is a database, and `db-migrator` is not.
+/// The role and the product that a name suggests.
 fn of_name(name: &str) -> Option<(Role, &'static str)> {
-    let name = name.split(" (").next().unwrap_or(name).to_ascii_lowercase();
-    let mut words = name.rsplit(|character: char| !character.is_ascii_alphabetic());
-    let word = words.find(|word| !word.is_empty() && !SUFFIXES.split(' ').any(|one| one == *word))?;
-    PRODUCTS.iter().find(|(_, _, words)| words.contains(&word)).map(|(role, product, _)| (*role, *product))
+    let Software { kind, product, .. } = Software::of_name(name)?;
+    let role = match kind {
+        SoftwareKind::Database => Role::Database,
+        SoftwareKind::Resolver => Role::Resolver,
+        SoftwareKind::Proxy => Role::Proxy,
+    };
+    Some((role, product))
 }
 
 /// Whether a message is an entry of a database's log of slow statements.

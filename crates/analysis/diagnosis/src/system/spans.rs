@@ -120,7 +120,7 @@ fn add_example_requests(system: &mut System<'_>, node: NodeId, requests: &[Event
 /// an onset. Other rejections count where the sample shows a significant rise.
 fn estimate_rejections(system: &mut System<'_>, node: NodeId) {
     let (traces, load) = (&system.traces, &mut system.nodes[node.0].requests);
-    if load.rejections_query.is_some() {
+    if load.queries.rejections.is_some() {
         return;
     }
     let mut sample =

@@ -9,7 +9,7 @@
 use crate::generator::recording::time_ns;
 use crate::generator::telemetry::Shape;
 use crate::generator::{Case, END, healthy_hour, incident, scenario_of};
-use crate::truth::{cause_of, is_among_first, is_right, is_trivial, names};
+use crate::truth::{cause_of, is_among_first, is_candidate, is_right, is_trivial, names};
 use diagnosis::report::{Confidence, Section};
 use diagnosis::{Report, diagnose};
 use std::collections::BTreeMap;
@@ -142,6 +142,20 @@ fn incidents_with_metrics() {
 #[test]
 fn incidents_with_traces() {
     check_incidents(Shape::Traces, 0..30, 90);
+}
+
+/// The law that more telemetry keeps the true cause among the causes and candidates of the incidents.
+#[test]
+fn more_telemetry_does_not_lose_the_cause() {
+    let mut lost = Vec::new();
+    for seed in seeds_or(57..69) {
+        let is_offered = [Shape::Logs, Shape::Metrics, Shape::Traces].map(|shape| {
+            let case = incident(seed, shape);
+            is_candidate(&case, &diagnose(&case.observations))
+        });
+        lost.extend((!is_offered.is_sorted()).then_some((seed, is_offered)));
+    }
+    assert!(lost.is_empty(), "{} seeds lose their cause: {lost:?}", lost.len());
 }
 
 fn check_healthy_hours(shape: Shape) {

@@ -6,6 +6,7 @@
 mod accuracy;
 mod degenerate;
 mod generator;
+mod links;
 mod rules;
 mod sampling;
 mod truth;

@@ -74,7 +74,7 @@ fn other_arguments_and_lost_logs_are_no_skipped_statement() {
 }
 
 /// Four requests of `client` in each step. `calls` gives the servers and the client's milliseconds for a step and a request.
-fn trace(
+pub fn trace(
     observations: &mut Observations,
     client: &str,
     calls: impl Fn(usize, usize) -> Vec<(&'static str, i64)>,
@@ -168,7 +168,7 @@ pub fn after(mut earlier: Observations, today: Observations) -> Vec<Finding> {
 }
 
 /// A service whose statement takes `ms` from the step `at`, and 20 ms before.
-fn querying(at: usize, ms: i64) -> Observations {
+pub fn querying(at: usize, ms: i64) -> Observations {
     let mut observations = nothing();
     trace(&mut observations, "web", |step, _| vec![("SELECT stock", if step < at { 20 } else { ms })]);
     observations
@@ -357,25 +357,6 @@ fn slow_calls_of_several_services_from_one_zone_name_that_zone() {
 }
 
 #[test]
-fn calls_that_name_only_a_schema_lead_to_the_server_that_logs() {
-    let cause = |server: &str| {
-        let mut observations = querying(80, 9_000);
-        for span in observations.spans.iter_mut().filter(|span| span.peer.is_some()) {
-            span.peer = Some((PeerKind::Database, "shop".into()));
-            span.attributes =
-                [("db.name".into(), "shop".into()), ("db.system".into(), "postgresql".into())].into();
-        }
-        observations.logs.push(LogVolume {
-            service: server.into(),
-            lines: vec![1.0; STEPS],
-            errors: Vec::new(),
-        });
-        diagnose(&observations).findings.remove(0).service
-    };
-    assert_eq!([cause("postgres"), cause("redis")], ["postgres", "shop"]);
-}
-
-#[test]
 fn a_sample_shows_the_rejections_that_span_metrics_lack() {
     let incidents = |requests_after| {
         let mut observations = querying(0, 20);
@@ -431,9 +412,8 @@ fn a_schema_in_the_service_graph_leads_to_its_server_also_on_the_day_before() {
     for onset in [80, 0] {
         let mut today = Observations { aggregates: graph(onset), ..querying(onset, 9_000) };
         for span in today.spans.iter_mut().filter(|span| span.peer.is_some()) {
-            span.peer = Some((PeerKind::Database, "shop".into()));
-            span.attributes =
-                [("db.name".into(), "shop".into()), ("db.system".into(), "postgresql".into())].into();
+            span.peer = Some((PeerKind::Database, "postgres".into()));
+            span.attributes = [("db.name".into(), "shop".into())].into();
         }
         today.logs.push(LogVolume {
             service: "postgres".into(),

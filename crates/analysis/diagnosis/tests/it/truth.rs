@@ -74,6 +74,18 @@ pub fn is_among_first(count: usize, case: &Case, report: &Report) -> bool {
     case.faults.iter().all(is_named)
 }
 
+/// Whether each fault is the cause or a candidate of a finding.
+pub fn is_candidate(case: &Case, report: &Report) -> bool {
+    case.faults.iter().all(|fault| {
+        report.findings.iter().any(|finding| match cause_of(fault, &case.system) {
+            Cause::AnyOf(names) => {
+                finding.candidates.iter().chain([&finding.service]).any(|name| names.contains(name))
+            }
+            Cause::Kind(kind) => finding.kind == kind,
+        })
+    })
+}
+
 pub fn is_right(case: &Case, report: &Report) -> bool {
     let incidents = report.findings.iter().filter(|finding| finding.section != Section::WorthALook);
     is_among_first(case.faults.len(), case, report)

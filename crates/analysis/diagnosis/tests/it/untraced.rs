@@ -7,25 +7,28 @@ use diagnosis::report::{Basis, Confidence, Kind, Language, Query};
 use diagnosis::{Finding, diagnose};
 
 /// The step at which faults begin, eight minutes before the end.
-const ONSET: usize = STEPS - 32;
+pub const ONSET: usize = STEPS - 32;
 
-fn from_onset(value: f64) -> Series {
+pub fn from_onset(value: f64) -> Series {
     jump(0.0, ONSET, value)
 }
 
 /// 40 requests in each step, with the failures and the mean duration after the onset.
-fn serving(service: &str, failed: f64, seconds: f64) -> Requests {
+pub fn serving(service: &str, failed: f64, seconds: f64) -> Requests {
     Requests {
         service: service.into(),
         count: vec![40.0; STEPS],
         failed: from_onset(failed),
         seconds: jump(40.0 * 0.05, ONSET, 40.0 * seconds),
-        failures_query: Some(Query { language: Language::Logql, text: format!("failures of {service}") }),
+        queries: Queries {
+            failures: Some(Query { language: Language::Logql, text: format!("failures of {service}") }),
+            ..Queries::default()
+        },
         ..Requests::default()
     }
 }
 
-fn error(service: &str, text: &str, dependency: Option<Dependency>) -> Message {
+pub fn error(service: &str, text: &str, dependency: Option<Dependency>) -> Message {
     Message {
         service: service.into(),
         text: text.into(),
@@ -35,7 +38,7 @@ fn error(service: &str, text: &str, dependency: Option<Dependency>) -> Message {
     }
 }
 
-fn peer(host: &str, port: u16, product: &str) -> Option<Dependency> {
+pub fn peer(host: &str, port: u16, product: &str) -> Option<Dependency> {
     let kind = if product.is_empty() { PeerKind::Service } else { PeerKind::Database };
     Some(Dependency::Peer { kind, host: host.into(), port: Some(port), product: product.into() })
 }
@@ -49,7 +52,7 @@ fn host_cpu(host: &str, values: Series) -> Measure {
 }
 
 /// Observations in which the services `logging` write 40 lines in each step.
-fn system(logging: &[&str], requests: Vec<Requests>, messages: Vec<Message>) -> Observations {
+pub fn system(logging: &[&str], requests: Vec<Requests>, messages: Vec<Message>) -> Observations {
     let steady =
         |name: &&str| LogVolume { service: (*name).into(), lines: vec![40.0; STEPS], errors: Vec::new() };
     let of_message = |one: &Message| LogVolume {
@@ -65,7 +68,7 @@ fn system(logging: &[&str], requests: Vec<Requests>, messages: Vec<Message>) -> 
     }
 }
 
-fn findings(observations: &Observations) -> Vec<Finding> {
+pub fn findings(observations: &Observations) -> Vec<Finding> {
     diagnose(observations).findings
 }
 
@@ -166,7 +169,7 @@ fn slow_statements_are_a_weak_guess_for_slowness_that_began_with_them() {
         let slow = Message { level: Level::Warning, count: jump(0.0, onset, 20.0), ..slow };
         let requests = vec![serving("nginx", 0.0, 1.0), serving("shop", 0.0, 1.0)];
         let found = findings(&system(&["nginx", "shop"], requests, vec![slow])).remove(0);
-        assert_eq!((found.confidence, found.affected.len()), (Confidence::Weak, 0));
+        assert_eq!((found.confidence, &found.affected[..]), (Confidence::Weak, &["nginx".to_owned()][..]));
         (crate::truth::stated_cause(&found).clone(), found.kind, found.section)
     };
     assert_eq!(cause(ONSET), ("postgres".into(), Kind::Latency, Now));
@@ -420,23 +423,23 @@ fn a_problem_has_happened_twice_only_if_it_was_the_same() {
 }
 
 #[test]
-fn the_headline_has_the_harm_and_the_evidence_all_deployments() {
+fn the_summary_has_the_harm_and_the_evidence_only_related_deployments() {
     let mut observations = system(
         &["shop", "stock"],
         vec![serving("shop", 20.0, 0.05)],
         vec![error("shop", "connection refused", peer("billing", 80, ""))],
     );
     let at_ns = ONSET as i64 * STEP_NS;
-    observations.deployments.push(Deployment {
-        service: "stock".into(),
-        version: "2".into(),
-        at_ns,
-        ..Deployment::default()
-    });
+    for service in ["stock", "billing"] {
+        let deployment =
+            Deployment { service: service.into(), version: "2".into(), at_ns, ..Deployment::default() };
+        observations.deployments.push(deployment);
+    }
     let Finding { summary, cause, evidence, .. } = findings(&observations).remove(0);
     assert!(summary.starts_with("shop failed in 50% of its requests"), "{summary}");
     assert_eq!((cause.basis, &*evidence[1].text), (Basis::Named, "Errors name billing as the cause."));
-    assert!(evidence.iter().any(|it| it.text == "Version 2 of stock was deployed."));
+    let deployed = evidence.iter().filter(|it| it.text.contains("deploy")).map(|it| &*it.text);
+    assert_eq!(Vec::from_iter(deployed), ["Version 2 of billing was deployed."]);
 }
 
 #[test]
@@ -537,7 +540,7 @@ fn the_finding_of_a_silent_service_says_what_to_do_if_it_was_removed() {
 /// Half of the requests of `shop` fail from the onset, and so do its calls to `server`, which it makes from the step `since`.
 fn calling(server: &str, since: usize, messages: Vec<Message>) -> Observations {
     let mut observations = system(&["shop"], Vec::new(), messages);
-    let requests = vec![Requests { failures_query: None, ..serving("shop", 20.0, 0.05) }];
+    let requests = vec![Requests { queries: Queries::default(), ..serving("shop", 20.0, 0.05) }];
     let calls = vec![Calls {
         client: "shop".into(),
         server: server.into(),

@@ -13,7 +13,7 @@ use exceptions::{ErrorAttributes, Exception};
 use model::{DETECTED_LEVEL, LabelsRef};
 
 pub use servers::{SEVERE_TEXTS, reported_death};
-pub use statements::is_slow_statement;
+pub use statements::{is_slow_statement, without_values};
 
 /// Characters of a text. A quote has room for all of them.
 const TEXT_CHARS_MAX: usize = 180;

@@ -4,7 +4,7 @@ use super::access::{Certainty, Layout, MILLISECONDS, NANOSECONDS, Outcome, SECON
 use super::directory::Directory;
 use super::estimate::{self, SampledRequest};
 use super::sample::ServiceLines;
-use diagnosis::observations::{Calls, Instance, Level, Name, OTHER_OPERATIONS, PeerKind, Requests};
+use diagnosis::observations::{Calls, Instance, Level, Name, OTHER_OPERATIONS, Queries, Requests};
 use diagnosis::report::{Language, Query};
 use hashbrown::HashMap;
 use std::cmp::Reverse;
@@ -150,27 +150,20 @@ impl Service<'_> {
     }
 
     fn requests(&self, requests: &[SampledRequest<'_>], operation: &str) -> Requests {
+        let (service, queries) = (self.name.clone(), self.queries(requests, operation));
+        Requests { service, operation: operation.into(), queries, ..estimate::series(requests, self.steps) }
+    }
+
+    fn queries(&self, requests: &[SampledRequest<'_>], operation: &str) -> Queries {
         let query = |text| Query { language: Language::Logql, text };
         let failing = usual_layout(requests.iter().filter(|one| one.is_failed()));
         let failures = failing.or_else(|| usual_layout(requests.iter()));
-        let durations = usual_layout(requests.iter().filter(|one| one.seconds.is_some())).map(|layout| {
-            layout.durations_query(
-                self.selector,
-                operation,
-                self.units.get(layout).copied().unwrap_or_default(),
-            )
-        });
-        Requests {
-            service: self.name.clone(),
-            operation: operation.into(),
-            failures_query: failures
-                .and_then(|layout| layout.failures_query(self.selector, operation))
-                .map(query),
-            rejections_query: failures
-                .and_then(|one| one.rejections_query(self.selector, operation))
-                .map(query),
-            durations_query: durations.map(query),
-            ..estimate::series(requests, self.steps)
+        let durations = usual_layout(requests.iter().filter(|one| one.seconds.is_some()));
+        let unit = |layout| self.units.get(layout).copied().unwrap_or_default();
+        Queries {
+            failures: failures.and_then(|one| one.failures_query(self.selector, operation)).map(query),
+            rejections: failures.and_then(|one| one.rejections_query(self.selector, operation)).map(query),
+            durations: durations.map(|one| query(one.durations_query(self.selector, operation, unit(one)))),
         }
     }
 
@@ -203,7 +196,10 @@ impl Service<'_> {
             }
         };
         let p95_seconds = estimate::p95_seconds(requests, self.steps);
-        operations.iter_mut().for_each(|one| one.p95_seconds.clone_from(&p95_seconds));
+        let queries = self.queries(requests, "");
+        for one in &mut operations {
+            (one.p95_seconds, one.service_queries) = (p95_seconds.clone(), queries.clone());
+        }
         operations
     }
 
@@ -232,12 +228,12 @@ impl Service<'_> {
             Calls {
                 client: self.name.clone(),
                 server,
-                kind: PeerKind::Service,
                 is_unanswered: true,
                 count,
                 failed,
                 client_seconds: seconds,
                 server_seconds: vec![f64::NAN; self.steps],
+                ..Calls::default()
             }
         };
         groups.into_iter().filter(|(_, own)| self.is_measurable(own)).take(UPSTREAMS_MAX).map(call).collect()

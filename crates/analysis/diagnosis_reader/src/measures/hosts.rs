@@ -54,7 +54,7 @@ impl HostNames {
         let unnamed = series.filter(|labels| first_value(*labels, &HOST[..HOST.len() - 1]).is_none());
         let mut instances: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
         for instance in unnamed.filter_map(|labels| labels.get("instance")) {
-            let address = diagnosis::without_port(instance).trim_matches(['[', ']']);
+            let address = peer::address::without_port(instance).trim_matches(['[', ']']);
             let name = self.by_address.get(address).or_else(|| self.by_instance.get(instance));
             instances.entry(name.map_or(address, String::as_str)).or_default().insert(instance);
         }

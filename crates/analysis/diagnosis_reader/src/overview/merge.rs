@@ -56,6 +56,7 @@ fn services(recent: Vec<ServiceSummary>, overview: Vec<ServiceSummary>, share: f
         let whole = rows.remove(&own.name).unwrap_or_default();
         let row = ServiceSummary {
             name: own.name.clone(),
+            has_spans: own.has_spans,
             requests_per_second: trend(&own.requests_per_second, whole.requests_per_second, share),
             failed_share: trend(&own.failed_share, whole.failed_share, share),
             p95_seconds: trend(&own.p95_seconds, whole.p95_seconds, share),

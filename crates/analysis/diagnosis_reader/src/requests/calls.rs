@@ -1,16 +1,21 @@
 //! The calls between services, from the service graph and from meshes.
 
 use super::attribution::{failure_conditions, named};
-use super::{increases, part_of, series_bytes};
+use super::{increases, mean_seconds, part_of, promql, series_bytes};
 use crate::context::Context;
 use crate::grid;
 use crate::inventory::{Inventory, Scope};
 use crate::metric::{self, Metric, SERIES_MAX};
 use base::Result;
-use diagnosis::observations::{Calls, Grid, Name, PeerKind, Series};
-use integrations::meanings::{self, Conditions, Source};
-use model::{LabelsRef, MatchOp, Matcher, Signal};
+use diagnosis::observations::{Calls, Grid, Name, PeerKind, Queries};
+use integrations::meanings::{self, Conditions, Selector, Source};
+use model::{LabelsRef, MatchOp, Matcher, Signal, service};
+use peer::Database;
+use peer::address::with_port;
 use std::collections::{BTreeMap, BTreeSet};
+
+/// Labels for the port that a client library calls.
+const PORT_LABELS: [&str; 2] = ["server_port", "net_peer_port"];
 
 /// The edges that spans have counted.
 pub async fn read_service_graph(context: &Context<'_>, inventory: &Inventory) -> Result<Vec<Calls>> {
@@ -30,22 +35,26 @@ pub async fn read_service_graph(context: &Context<'_>, inventory: &Inventory) ->
     read(context, inventory, true, BTreeSet::new()).await
 }
 
-/// The edges of the service graph, or else of meshes. All calls of a client come from the first metric that has this client.
+/// The edges of the service graph, or else of meshes and client libraries. All calls of a client come from the first metric that has
+/// this client, except that each library adds the servers that it calls.
 pub async fn read(
     context: &Context<'_>,
     inventory: &Inventory,
     is_of_spans: bool,
     mut known_clients: BTreeSet<Name>,
 ) -> Result<Vec<Calls>> {
-    let mut all = Vec::new();
+    let mut all = Vec::<Calls>::new();
     for meaning in &inventory.meanings.calls {
         if (meaning.source == Source::Spans) != is_of_spans || inventory.stored(&meaning.count).is_none() {
             continue;
         }
         let read = Box::pin(read_meaning(context, inventory, meaning)).await;
         let mut own = context.optional("The calls between services", read)?.unwrap_or_default();
-        own.retain(|one| !known_clients.contains(&one.client));
-        known_clients.extend(own.iter().map(|one| one.client.clone()));
+        let known_edges = BTreeSet::from_iter(all.iter().map(|one| (&one.client, &one.server)));
+        own.retain(|one| {
+            !known_clients.contains(&one.client) && !known_edges.contains(&(&one.client, &one.server))
+        });
+        known_clients.extend(own.iter().filter(|one| !one.is_partial).map(|one| one.client.clone()));
         all.extend(own);
     }
     Ok(all)
@@ -59,6 +68,7 @@ async fn read_meaning(
     let [client_sums, server_sums] = [&meaning.client_duration, &meaning.server_duration]
         .map(|one| part_of(one.as_ref(), "sum", &meaning.count));
     let selectors = [Some(meaning.count.clone()), meaning.failures.clone(), client_sums, server_sums];
+    let stored = selectors.clone().map(|selector| inventory.stored(&selector?));
     let reads = selectors.map(|selector| increases(context, inventory, (selector, None), SERIES_MAX));
     let metrics = futures_util::future::try_join_all(reads).await?;
     let failed = if meaning.failures.is_some() {
@@ -68,18 +78,30 @@ async fn read_meaning(
     };
     let (grid, scope, meaning) =
         (context.grid, inventory.scope.clone(), meanings::Calls { failed, ..meaning.clone() });
-    let calls = context.reader.pool.run(move || calls(grid, &scope, &meaning, &metrics)).await?;
+    let calls = context.reader.pool.run(move || calls(grid, &scope, (&meaning, &stored), &metrics)).await?;
     context.hold(series_bytes(grid.steps, calls.len()))?;
     Ok(calls)
 }
 
-/// Client, server, and whether the series meets the conditions for a database, a queue and a missing answer.
-type Edge<'a> = (&'a str, &'a str, [bool; 3]);
+/// The ends of the calls that one series counts.
+struct Ends<'a> {
+    client: &'a str,
+    /// For a database, this is only what the series calls it.
+    server: String,
+    database: Option<Database>,
+    kind: PeerKind,
+    is_unanswered: bool,
+    /// The labels that name both ends.
+    identity: Vec<(&'a str, &'a str)>,
+}
 
 /// `None` unless the series counts calls of a client that the filter admits.
-fn edge_of<'a>(scope: &'a Scope, meaning: &meanings::Calls, labels: LabelsRef<'a>) -> Option<Edge<'a>> {
-    let (client, server) = (named(labels, &meaning.client)?, named(labels, &meaning.server)?);
-    if meaning.ignored.iter().any(|one| one.are_met(labels)) || !scope.admits(labels, client.1) {
+fn ends_of<'a>(scope: &'a Scope, meaning: &meanings::Calls, labels: LabelsRef<'a>) -> Option<Ends<'a>> {
+    let client =
+        if meaning.client.is_empty() { service::name_pair(labels)? } else { named(labels, &meaning.client)? };
+    let client_name = if meaning.client.is_empty() { service::name(labels)? } else { client.1 };
+    let server = named(labels, &meaning.server)?;
+    if meaning.ignored.iter().any(|one| one.are_met(labels)) || !scope.admits(labels, client_name) {
         return None;
     }
     let display_name = |(side, name): (&str, &'a str)| match meaning.source {
@@ -87,48 +109,101 @@ fn edge_of<'a>(scope: &'a Scope, meaning: &meanings::Calls, labels: LabelsRef<'a
         _ => scope.display_name_of_series(labels, name),
     };
     let is_met = |conditions: &Option<Conditions>| conditions.as_ref().is_some_and(|one| one.are_met(labels));
-    let traits = [&meaning.database, &meaning.queue, &meaning.unanswered].map(is_met);
-    Some((display_name(client), display_name(server), traits))
+    let database = is_met(&meaning.database).then(|| Database::of_series(labels, server.1));
+    let port = PORT_LABELS
+        .iter()
+        .find_map(|name| service::pair(labels, name))
+        .filter(|_| meaning.source == Source::Client);
+    Some(Ends {
+        client: display_name((client.0, client_name)),
+        server: with_port(display_name(server), port.map_or("", |port| port.1)),
+        kind: match database {
+            Some(_) => PeerKind::Database,
+            None if is_met(&meaning.queue) => PeerKind::Queue,
+            None => PeerKind::Service,
+        },
+        database,
+        is_unanswered: is_met(&meaning.unanswered),
+        identity: [client, server].into_iter().chain(port).collect(),
+    })
 }
 
-/// `metrics` are in the order of the series of [`Calls`].
-fn calls(grid: Grid, scope: &Scope, meaning: &meanings::Calls, metrics: &[Option<Metric>]) -> Vec<Calls> {
-    let mut edges: BTreeMap<Edge<'_>, [Series; 4]> = BTreeMap::new();
-    for (position, metric) in metrics.iter().enumerate() {
-        for (labels, values) in metric.iter().flat_map(|metric| &metric.series) {
-            let Some(edge) = edge_of(scope, meaning, labels.as_ref()) else { continue };
-            let empty = || [0.0, 0.0, f64::NAN, f64::NAN].map(|value| vec![value; grid.steps]);
-            let series = edges.entry(edge).or_insert_with(empty);
-            grid::add(&mut series[position], values);
-            if position == 0 && meaning.failed.iter().any(|one| one.are_met(labels.as_ref())) {
-                grid::add(&mut series[1], values);
-            }
+/// PromQL for the failures and the mean duration of the series with the labels `identity`.
+fn queries(
+    meaning: &meanings::Calls,
+    stored: &[Option<Selector>; 4],
+    identity: &[(&str, &str)],
+) -> Option<Queries> {
+    let own = Vec::from_iter(
+        identity.iter().filter_map(|(name, value)| Matcher::new(name, MatchOp::Equal, value).ok()),
+    );
+    let rate = |selector: &Selector| format!("rate({}[5m])", selector.and(&own));
+    let [Some(count), failures, sums, _] = stored else { return None };
+    let failed = meaning.failed.iter().map(|one| rate(&count.and(&one.0))).chain(failures.iter().map(rate));
+    let durations = sums.as_ref().zip(meaning.client_duration.as_ref());
+    Some(Queries {
+        failures: Some(promql(format!("sum({})", Vec::from_iter(failed).join(" or ")))),
+        durations: durations
+            .map(|(sums, histogram)| promql(mean_seconds(&rate(sums), &rate(count), histogram.unit_seconds))),
+        rejections: None,
+    })
+}
+
+/// `stored` and `metrics` are in the order of the series of [`Calls`].
+fn calls(
+    grid: Grid,
+    scope: &Scope,
+    (meaning, stored): (&meanings::Calls, &[Option<Selector>; 4]),
+    metrics: &[Option<Metric>],
+) -> Vec<Calls> {
+    let all = metrics
+        .iter()
+        .enumerate()
+        .flat_map(|(at, metric)| metric.iter().flat_map(|one| &one.series).map(move |one| (at, one)));
+    let all =
+        Vec::from_iter(all.filter_map(|(at, one)| Some((at, one, ends_of(scope, meaning, one.0.as_ref())?))));
+    let databases = scope.name_databases(all.iter().filter_map(|(.., ends)| ends.database.clone()).collect());
+    let mut edges = BTreeMap::<_, Calls>::new();
+    for (position, (labels, values), ends) in &all {
+        let server = ends
+            .database
+            .as_ref()
+            .map_or(&*ends.server, |one| scope.display_name_near(databases.name(one), ends.client));
+        let edge =
+            edges.entry((ends.client, server, ends.kind as u8, ends.is_unanswered)).or_insert_with(|| {
+                Calls {
+                    client: ends.client.into(),
+                    server: server.into(),
+                    kind: ends.kind,
+                    is_unanswered: ends.is_unanswered,
+                    is_partial: meaning.source == Source::Client,
+                    count: grid::zeros(grid),
+                    failed: grid::zeros(grid),
+                    client_seconds: vec![f64::NAN; grid.steps],
+                    server_seconds: vec![f64::NAN; grid.steps],
+                    queries: queries(meaning, stored, &ends.identity)
+                        .filter(|_| meaning.source != Source::Spans)
+                        .unwrap_or_default(),
+                }
+            });
+        let in_seconds = |histogram: &Option<meanings::Histogram>| {
+            Vec::from_iter(
+                values.iter().map(|sum| sum * histogram.as_ref().map_or(1.0, |one| one.unit_seconds)),
+            )
+        };
+        match position {
+            0 => grid::add(&mut edge.count, values),
+            1 => grid::add(&mut edge.failed, values),
+            2 => grid::add(&mut edge.client_seconds, &in_seconds(&meaning.client_duration)),
+            _ => grid::add(&mut edge.server_seconds, &in_seconds(&meaning.server_duration)),
+        }
+        if *position == 0 && meaning.failed.iter().any(|one| one.are_met(labels.as_ref())) {
+            grid::add(&mut edge.failed, values);
         }
     }
-    let in_seconds = |sums: Series, histogram: Option<&meanings::Histogram>| -> Series {
-        sums.into_iter().map(|sum| sum * histogram.map_or(1.0, |one| one.unit_seconds)).collect()
-    };
-    let call = |((client, server, traits), series): (Edge<'_>, [Series; 4])| {
-        let [count, failed, client_sums, server_sums] = series;
-        let kind = match traits {
-            [true, ..] => PeerKind::Database,
-            [_, true, _] => PeerKind::Queue,
-            _ => PeerKind::Service,
-        };
-        Calls {
-            client: client.into(),
-            server: server.into(),
-            kind,
-            is_unanswered: traits[2],
-            count,
-            failed,
-            client_seconds: in_seconds(client_sums, meaning.client_duration.as_ref()),
-            server_seconds: in_seconds(server_sums, meaning.server_duration.as_ref()),
-        }
-    };
     // An edge whose client measured nothing and names no service begins outside the traces.
     let is_inside = |one: &Calls| {
         one.kind != PeerKind::Service || !one.is_unanswered || grid::total(&one.client_seconds) > 0.0
     };
-    edges.into_iter().map(call).filter(|one| grid::total(&one.count) > 0.0 && is_inside(one)).collect()
+    edges.into_values().filter(|one| grid::total(&one.count) > 0.0 && is_inside(one)).collect()
 }

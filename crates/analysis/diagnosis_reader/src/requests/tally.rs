@@ -1,15 +1,14 @@
 //! Adds up the series of one meaning by service, and by operation and instance.
 
 use super::attribution::{self, named, service_pair};
-use super::durations_of;
+use super::{durations_of, mean_seconds, promql};
 use crate::context::Context;
 use crate::instances::{NODE, ZONE};
 use crate::inventory::{Inventory, Scope};
 use crate::metric::{HistogramPart, Metric};
 use crate::namesakes::{any_of, place_label_names};
 use crate::{grid, instances};
-use diagnosis::observations::{Grid, Instance, Name, OTHER_OPERATIONS, Requests, Series};
-use diagnosis::report::{Language, Query};
+use diagnosis::observations::{Grid, Instance, Name, OTHER_OPERATIONS, Queries, Requests, Series};
 use integrations::meanings::{self, Conditions, Selector, Source};
 use model::service::{self, first_value};
 use model::{Labels, MatchOp, Matcher};
@@ -46,6 +45,7 @@ struct Service {
     identity: BTreeMap<String, BTreeSet<String>>,
     /// The label that names its operations.
     operation_label: Option<String>,
+    instance_label: Option<String>,
     /// The label in which a series of it has a status of 4xx.
     rejection_label: Option<String>,
     /// Positions of the conditions for failures that a series of it has met.
@@ -141,6 +141,9 @@ impl Tally {
         if let Some((label, _)) = named(series, &self.meaning.operation) {
             service.operation_label.get_or_insert_with(|| label.to_owned());
         }
+        if let Some((label, _)) = series.iter().find(|(_, value)| Some(*value) == owner.instance.as_deref()) {
+            service.instance_label.get_or_insert_with(|| label.to_owned());
+        }
         let empty = |operation: Name| Requests {
             service: owner.service.clone(),
             operation,
@@ -207,8 +210,8 @@ impl Tally {
             {
                 p95.iter().for_each(|p95| entry.p95_seconds.clone_from(p95));
                 if self.meaning.source != Source::Spans {
-                    [entry.failures_query, entry.rejections_query, entry.durations_query] =
-                        self.queries(&service, &entry.operation);
+                    entry.queries = self.queries(&service, &entry.operation);
+                    entry.service_queries = self.queries(&service, "");
                 }
                 requests.push(entry);
             }
@@ -238,12 +241,14 @@ impl Tally {
     }
 
     /// PromQL for the rates of failures and rejections, and for the mean duration.
-    fn queries(&self, service: &Service, operation: &str) -> [Option<Query>; 3] {
+    fn queries(&self, service: &Service, operation: &str) -> Queries {
         let identity = service.identity.iter().filter_map(|(label, values)| any_of(label, values).ok());
-        let is_route =
-            !operation.is_empty() && operation != OTHER_OPERATIONS && !operation.starts_with("instance = ");
-        let route = service.operation_label.as_ref().filter(|_| is_route);
-        let route = route.and_then(|label| any_of(label, [&operation.to_owned()]).ok());
+        let route = match operation.strip_prefix("instance = ") {
+            Some(instance) => service.instance_label.as_ref().map(|label| (label, instance)),
+            None if operation.is_empty() || operation == OTHER_OPERATIONS => None,
+            None => service.operation_label.as_ref().map(|label| (label, operation)),
+        };
+        let route = route.and_then(|(label, value)| any_of(label, [&value.to_owned()]).ok());
         let own: Vec<Matcher> = identity.chain(route).collect();
         let rate = |selector: &Selector| format!("rate({}[5m])", selector.and(&own));
         let part_rate = |selector: &Selector, part: HistogramPart| {
@@ -265,17 +270,21 @@ impl Tally {
         let failed = (!failed.is_empty()).then(|| format!("sum({})", failed.join(" or ")));
         let durations = sums.as_ref().zip(count.as_ref());
         let durations = durations.map(|(sums, count)| {
-            format!(
-                "sum({}) / sum({})",
-                part_rate(sums, HistogramPart::Sum),
-                part_rate(count, HistogramPart::Count)
+            mean_seconds(
+                &part_rate(sums, HistogramPart::Sum),
+                &part_rate(count, HistogramPart::Count),
+                self.unit_seconds(),
             )
         });
         let status =
             service.rejection_label.as_ref().and_then(|name| Matcher::new(name, MatchOp::Regex, "4..").ok());
         let rejected = count.as_ref().zip(status).map(|(count, status)| count.and(&[status]));
         let rejected = rejected.map(|one| format!("sum({})", part_rate(&one, HistogramPart::Count)));
-        [failed, rejected, durations].map(|text| Some(Query { language: Language::Promql, text: text? }))
+        Queries {
+            failures: failed.map(promql),
+            rejections: rejected.map(promql),
+            durations: durations.map(promql),
+        }
     }
 }
 

@@ -6,10 +6,11 @@ use crate::expression::Expression;
 use crate::grid;
 use crate::instances;
 use crate::inventory::{Inventory, Scope};
-use crate::logs::message_of_exception;
+use crate::logs::{message_of_exception, without_values};
 use base::{Lease, Result};
 use diagnosis::observations::{Grid, Level, Message, Name, PeerKind, Source, Span, SpanKind, Weight};
 use diagnosis::report::{Language, Query};
+use error_groups::Occurrences;
 use exceptions::Exception;
 use hashbrown::{HashMap, HashSet};
 use model::attribute::{TextType, Value};
@@ -18,6 +19,8 @@ use model::semconv::{self, Names};
 use model::service;
 use model::span::SpanHead;
 use model::{Labels, LabelsRef, RowRef, Run, SpanWeights};
+use peer::Database;
+use peer::address::with_port;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -34,6 +37,8 @@ const NAME_BYTES_MAX: usize = 200;
 const EXCEPTIONS_MAX: usize = 2_000;
 /// Maximum number of links from consumers to senders that are followed. Links may form a circle.
 const LINKS_MAX: usize = 8;
+/// The statements of quicker calls are not kept, because no finding quotes them.
+const STATEMENT_NS_MIN: i64 = 10 * base::unit::MS_NS;
 /// `StatusCode` of OTLP.
 const STATUS_UNSET: u8 = 0;
 const STATUS_ERROR: u8 = 2;
@@ -68,6 +73,9 @@ pub struct Collector {
     sources: HashMap<Labels, Option<Arc<Source>>>,
     names: HashSet<Name>,
     descriptions: HashMap<(SpanKind, u64), Description>,
+    /// The called databases, each under the name that its spans have until all of them are known.
+    databases: BTreeMap<Database, Name>,
+    occurrences: Occurrences,
     /// By service and fingerprint.
     exceptions: BTreeMap<(Name, u64), (Message, Examples)>,
     /// For each trace that a consumer begins, the trace that has sent its message.
@@ -75,6 +83,14 @@ pub struct Collector {
     /// Bytes that are not yet counted in `memory`.
     new_bytes: usize,
     memory: Lease,
+}
+
+#[derive(Default)]
+pub struct CollectedSpans {
+    pub spans: Vec<Span>,
+    pub exceptions: Vec<Message>,
+    /// See [`diagnosis::Observations::call_conditions`].
+    pub call_conditions: BTreeMap<Name, String>,
 }
 
 impl Sink for Collector {
@@ -135,6 +151,28 @@ fn separate_shared_ids(spans: &mut [Span]) {
     }
 }
 
+/// Gives the called databases their final names, and returns the conditions for the calls of each.
+fn name_databases(
+    scope: &Scope,
+    databases: &BTreeMap<Database, Name>,
+    spans: &mut [Span],
+) -> BTreeMap<Name, String> {
+    let names = scope.name_databases(databases.keys().cloned().collect());
+    let plain_names =
+        HashMap::<_, _>::from_iter(databases.iter().map(|(database, key)| (key, names.name(database))));
+    let (mut known, mut conditions) = (HashMap::new(), BTreeMap::new());
+    for span in spans {
+        let Some((PeerKind::Database, key)) = &mut span.peer else { continue };
+        let Some(plain) = plain_names.get(&*key) else { continue };
+        key.clone_from(known.entry((*plain, span.source.service.clone())).or_insert_with(|| {
+            let name = Name::from(scope.display_name_near(plain, &span.source.service));
+            conditions.entry(name.clone()).or_insert_with(|| names.calls_to(plain).unwrap_or_default());
+            name
+        }));
+    }
+    conditions
+}
+
 fn source(scope: &Scope, labels: LabelsRef<'_>) -> Option<Arc<Source>> {
     let attribute = |name: &&str| Some((Name::from(*name), service::first_value(labels, &[name])?.into()));
     Some(Arc::new(Source {
@@ -162,6 +200,8 @@ impl Collector {
             sources: HashMap::new(),
             names: HashSet::new(),
             descriptions: HashMap::new(),
+            databases: BTreeMap::new(),
+            occurrences: Occurrences::default(),
             exceptions: BTreeMap::new(),
             senders: HashMap::new(),
             new_bytes: 0,
@@ -177,9 +217,9 @@ impl Collector {
         self.spans.len()
     }
 
-    /// The spans, each once and in an order that does not depend on the store, and their exceptions.
-    pub async fn finish(self, context: &Context<'_>) -> Result<(Vec<Span>, Vec<Message>)> {
-        let Self { mut spans, exceptions, senders, memory, .. } = self;
+    /// The spans, each once and in an order that does not depend on the store.
+    pub async fn finish(self, context: &Context<'_>) -> Result<CollectedSpans> {
+        let Self { mut spans, exceptions, senders, databases, scope, memory, .. } = self;
         context.keep(memory);
         if exceptions.len() >= EXCEPTIONS_MAX {
             context.note("Spans have so many different exceptions that some are missing.".to_owned());
@@ -194,10 +234,16 @@ impl Collector {
             spans.sort_unstable_by_key(|span| (key(span), std::cmp::Reverse(span.duration_ns)));
             spans.dedup_by_key(|span| key(span));
             separate_shared_ids(&mut spans);
-            spans
+            let call_conditions = name_databases(&scope, &databases, &mut spans);
+            (spans, call_conditions)
         };
         let group = |(message, traces): (Message, Examples)| Message { trace_ids: traces.ids(), ..message };
-        Ok((context.reader.pool.run(job).await?, exceptions.into_values().map(group).collect()))
+        let (spans, call_conditions) = context.reader.pool.run(job).await?;
+        Ok(CollectedSpans {
+            spans,
+            exceptions: exceptions.into_values().map(group).collect(),
+            call_conditions,
+        })
     }
 
     fn name(&mut self, text: &str) -> Name {
@@ -236,6 +282,10 @@ impl Collector {
                 message.or(kind.filter(|text| http_status.is_none() || text.parse().ok() != http_status));
             error = described.map(str::to_owned).or_else(|| http_status.map(|code| format!("HTTP {code}")));
         }
+        let is_statement =
+            matches!(peer, Some((PeerKind::Database, _))) && stored.duration_ns >= STATEMENT_NS_MIN;
+        let statement =
+            is_statement.then(|| Attributes::new(row.metadata).first(semconv::DB_QUERY)).flatten();
         let span = Span {
             trace_id,
             span_id: u64::from_be_bytes(stored.span_id),
@@ -246,9 +296,11 @@ impl Collector {
             start_ns: stored.start_ns,
             duration_ns: stored.duration_ns.max(0),
             is_failed,
+            lacks_error_status: is_failed && stored.status != STATUS_ERROR,
             is_rejected: !is_failed && matches!(http_status, Some(400..500)),
             weight,
             error: error.map(|text| self.name(&text)),
+            statement: statement.map(|text| self.name(&without_values(text))),
             peer,
             attributes,
         };
@@ -265,9 +317,19 @@ impl Collector {
         let kept =
             all.0.iter().filter(|(name, value)| value.len() <= VALUE_BYTES_MAX && !IGNORED.is_match(&**name));
         let status = all.first(semconv::HTTP_STATUS);
+        let is_call = !matches!(kind, SpanKind::Server | SpanKind::Internal);
+        let peer = match is_call.then(|| Database::of_span(|names| all.first(names))).flatten() {
+            Some(database) => {
+                let key = self.name(&self.databases.len().to_string());
+                self.new_bytes +=
+                    usize::from(!self.databases.contains_key(&database)) * metadata.bytes().len();
+                Some((PeerKind::Database, self.databases.entry(database).or_insert(key).clone()))
+            }
+            None => is_call.then(|| all.peer()).flatten().map(|(kind, name)| (kind, self.name(&name))),
+        };
         let description = Description {
             http_status: status.and_then(|code| code.parse().ok()),
-            peer: all.peer(kind).map(|(kind, name)| (kind, self.name(&name))),
+            peer,
             attributes: kept.take(ATTRIBUTES_MAX).map(|one| (self.name(&one.0), self.name(one.1))).collect(),
         };
         if self.descriptions.len() >= DESCRIPTIONS_MAX {
@@ -276,7 +338,7 @@ impl Collector {
         self.descriptions.entry(key).or_insert(description).clone()
     }
 
-    /// Counts the last exception among the events of a span, and returns the title of its innermost cause.
+    /// Counts the last exception among the events of a span as the Errors page does, and returns the title of its innermost cause.
     fn add_exception(&mut self, source: &Source, span: &model::span::Span) -> Option<String> {
         let event = span.details.events.iter().rfind(|event| event.name == "exception")?;
         let exception =
@@ -286,7 +348,10 @@ impl Collector {
             }))?;
         let (title, key) =
             (exception.innermost_title(), (source.service.clone(), exception.fingerprint_with_host()));
-        if self.exceptions.len() < EXCEPTIONS_MAX || self.exceptions.contains_key(&key) {
+        let held_bytes = self.occurrences.held_bytes();
+        let is_new = self.occurrences.add(&source.service, span, event.ts_ns, &exception);
+        self.new_bytes += self.occurrences.held_bytes().saturating_sub(held_bytes);
+        if is_new && (self.exceptions.len() < EXCEPTIONS_MAX || self.exceptions.contains_key(&key)) {
             let (message, traces) = self.exceptions.entry(key).or_insert_with(|| {
                 self.new_bytes += self.grid.steps * size_of::<f64>() + title.len();
                 let service = self.scope.services.selectors(&source.service).spans;
@@ -325,23 +390,15 @@ impl<'a> Attributes<'a> {
         names.iter().find_map(value).map(|(_, value)| *value)
     }
 
-    /// The far end of a call, by the present and the older semantic conventions.
-    fn peer(&self, kind: SpanKind) -> Option<(PeerKind, Cow<'a, str>)> {
-        if self.0.is_empty() || matches!(kind, SpanKind::Server | SpanKind::Internal) {
-            return None;
-        }
-        // A database has the name that the service graph gives it, so that a sample and the graph agree.
-        if let Some(name) = self.first_of(&[semconv::DB_NAMESPACE, semconv::DB_SYSTEM]) {
-            let named = self.first_of(&[semconv::PEER_SERVICE, &["server.address"]]).map(Cow::from);
-            let address = || self.address(&[&["network.peer.address"]], &[&["network.peer.port"]]);
-            return Some((PeerKind::Database, named.or_else(address).unwrap_or(name.into())));
-        }
+    /// The queue or the host at the far end of a call, by the present and the older semantic conventions.
+    fn peer(&self) -> Option<(PeerKind, Cow<'a, str>)> {
         if let Some(queue) = self.first_of(&[semconv::MESSAGING_DESTINATION, &["messaging.system"]]) {
             return Some((PeerKind::Queue, queue.into()));
         }
-        let (hosts, ports) =
-            ([semconv::CALLED_HOST, semconv::PEER_ADDRESS], [semconv::CALLED_PORT, semconv::PEER_PORT]);
-        let name = self.first(semconv::PEER_SERVICE).map(Cow::from).or_else(|| self.address(&hosts, &ports));
+        let port = self.first_of(&[semconv::CALLED_PORT, semconv::PEER_PORT]).unwrap_or_default();
+        let address =
+            || Some(with_port(self.first_of(&[semconv::CALLED_HOST, semconv::PEER_ADDRESS])?, port).into());
+        let name = self.first(semconv::PEER_SERVICE).map(Cow::from).or_else(address);
         let of_url = || {
             let (_, rest) = self.first(semconv::URL)?.split_once("://")?;
             // The part before `@` may be a password.
@@ -353,15 +410,5 @@ impl<'a> Attributes<'a> {
 
     fn first_of(&self, rows: &[Names]) -> Option<&'a str> {
         rows.iter().find_map(|names| self.first(names))
-    }
-
-    fn address(&self, hosts: &[Names], ports: &[Names]) -> Option<Cow<'a, str>> {
-        let host = self.first_of(hosts)?;
-        Some(
-            match self.first_of(ports).filter(|port| !matches!(*port, "80" | "443") && !host.contains(':')) {
-                Some(port) => format!("{host}:{port}").into(),
-                None => host.into(),
-            },
-        )
     }
 }

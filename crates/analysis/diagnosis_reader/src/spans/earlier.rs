@@ -72,7 +72,7 @@ async fn spans(context: &Context<'_>, inventory: &Inventory, streams: &Streams) 
     let collector = Collector::new(context, inventory, 2 * kept, thinning as u64)?;
     let range = TimeRange::new(grid.start_of(first), grid.start_of(end));
     let selection = streams.selection(context, range)?;
-    let (mut spans, _) = context.scan(selection, collector).await?.finish(context).await?;
+    let mut spans = context.scan(selection, collector).await?.finish(context).await?.spans;
     spans.iter_mut().for_each(|span| span.weight.0 *= thinning);
     Ok(spans)
 }

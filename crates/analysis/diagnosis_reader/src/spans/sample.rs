@@ -4,12 +4,11 @@
 //! exactly the slow traces.
 
 use super::Streams;
-use super::collector::{Collector, mixed};
+use super::collector::{CollectedSpans, Collector, mixed};
 use crate::context::{Context, Sink};
 use crate::inventory::Inventory;
 use base::Result;
 use base::unit::{MS_NS, SECOND_NS};
-use diagnosis::observations::Span;
 use model::span::{SpanHead, TraceId};
 use model::{Predicate, Projection, Run, Selection, TimeRange};
 use std::collections::BTreeMap;
@@ -58,9 +57,9 @@ impl Sink for Beginnings {
     }
 }
 
-pub async fn read(context: &Context<'_>, inventory: &Inventory, streams: &Streams) -> Result<Vec<Span>> {
+pub async fn read(context: &Context<'_>, inventory: &Inventory, streams: &Streams) -> Result<CollectedSpans> {
     let selection = |range| streams.selection(context, range);
-    let Some(data) = time_with_spans(context, streams) else { return Ok(Vec::new()) };
+    let Some(data) = time_with_spans(context, streams) else { return Ok(CollectedSpans::default()) };
     let middle_ns = data.start_ns + data.length_ns() / 2;
     let probe = selection(TimeRange::new(middle_ns, middle_ns + SECOND_NS))?;
     let touched_rows = context.reader.stores.traces.estimate(probe).await?.rows.rows;
@@ -83,7 +82,7 @@ pub async fn read(context: &Context<'_>, inventory: &Inventory, streams: &Stream
         };
         collector = context.scan(whole, collector).await?;
     }
-    Ok(collector.finish(context).await?.0)
+    collector.finish(context).await
 }
 
 /// The settled part of the grid from the first step with spans to the last one.

@@ -120,10 +120,10 @@ async fn native_histograms_count_requests_beside_classic_ones() {
     assert!((1.0 / 64.0..=1.0 / 32.0).contains(&native.p95_seconds[100]), "{}", native.p95_seconds[100]);
     let rate = r#"rate(http_server_request_duration_seconds{job="native"}[5m])"#;
     assert_eq!(
-        native.durations_query.as_ref().unwrap().text,
+        native.queries.durations.as_ref().unwrap().text,
         format!("sum(histogram_sum({rate})) / sum(histogram_count({rate}))")
     );
-    assert!(native.failures_query.as_ref().unwrap().text.starts_with("sum(histogram_count(rate("));
+    assert!(native.queries.failures.as_ref().unwrap().text.starts_with("sum(histogram_count(rate("));
 }
 
 #[tokio::test]
@@ -141,12 +141,12 @@ async fn requests_have_durations_and_queries() {
     let mean_ms = |one: &Requests| (one.seconds[100] / one.count[100] * 1e3).round();
     assert_eq!(all.iter().map(mean_ms).collect::<Vec<_>>(), [1000.0, 1.0]);
     assert_eq!(
-        all[0].failures_query.as_ref().unwrap().text,
+        all[0].queries.failures.as_ref().unwrap().text,
         r#"sum(rate(traefik_service_requests_total{service="shop@docker", code=~"5[0-9x][0-9x]"}[5m]))"#
     );
     assert_eq!(
-        all[1].durations_query.as_ref().unwrap().text,
-        r#"sum(rate(mail_request_duration_ms_sum{job="mail"}[5m])) / sum(rate(mail_request_duration_ms_count{job="mail"}[5m]))"#
+        all[1].queries.durations.as_ref().unwrap().text,
+        r#"sum(rate(mail_request_duration_ms_sum{job="mail"}[5m])) / sum(rate(mail_request_duration_ms_count{job="mail"}[5m])) * 0.001"#
     );
 }
 

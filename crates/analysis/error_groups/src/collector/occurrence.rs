@@ -4,8 +4,7 @@
 use super::{Collector, MARGIN_NS, Report};
 use crate::context::Context;
 use crate::id;
-use crate::pairing::{EventKeys, LoggedError, Recording, Tally};
-use exceptions::Language;
+use crate::pairing::{EventKeys, LoggedError, Recording, Tally, has_growing_stack};
 use model::span::TraceId;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -27,9 +26,7 @@ impl Collector {
         let EventReport { report, context, trace, number, event_ns, recording } = *event;
         let Some(language) = self.groups.get(&number).map(|group| group.language) else { return false };
         let [kind, _, message, stack, _] = report.texts;
-        // These runtimes print only the frames that the exception has passed so far, so each span may give it another group.
-        let has_growing_stack = matches!(language, Some(Language::Python | Language::Dotnet));
-        let text_hash = (has_growing_stack && !message.is_empty()).then(|| {
+        let text_hash = (has_growing_stack(language) && !message.is_empty()).then(|| {
             [kind, message]
                 .iter()
                 .fold(report.origin.key, |seed, text| xxh3_64_with_seed(text.as_bytes(), seed))

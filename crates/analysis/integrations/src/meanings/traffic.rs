@@ -22,6 +22,8 @@ pub enum Source {
     Sidecar,
     /// A proxy elsewhere, whose pod and namespace are not those of the service.
     Proxy,
+    /// A client library in the caller. It counts the calls of one protocol, so several such metrics can describe one service.
+    Client,
 }
 
 /// A counter of the requests that services answer.
@@ -103,7 +105,8 @@ pub struct Calls {
     pub failures: Option<Selector>,
     pub client_duration: Option<Histogram>,
     pub server_duration: Option<Histogram>,
-    /// Labels for the name of each end.
+    /// Labels for the name of each end. Without any, the client is the service of the series.
+    #[serde(default)]
     pub client: Vec<String>,
     pub server: Vec<String>,
     /// Series that count no calls between services.

@@ -261,7 +261,7 @@ fn some_requests_need_no_pair() {
         (
             "shop",
             span(1, 9, CLIENT, &[("db.system", "pg")]),
-            "client=shop,connection_type=database,server=pg",
+            "client=shop,connection_type=database,db_system_name=pg,server=pg",
         ),
         (
             "shop",
@@ -271,7 +271,7 @@ fn some_requests_need_no_pair() {
                 CLIENT,
                 &[("db.name", "a"), ("network.peer.address", "db1"), ("network.peer.port", "5")],
             ),
-            "client=shop,connection_type=database,server=db1:5",
+            "client=shop,connection_type=database,server=db1:5,server_address=db1,server_port=5",
         ),
     ] {
         assert_eq!(requests(&[(service, span)]), BTreeMap::from([(labels.to_owned(), 1.0)]));

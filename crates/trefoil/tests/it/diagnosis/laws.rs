@@ -1,6 +1,7 @@
 //! Laws that hold for every incident, on raw lines, samples and spans. Each system is a tenant, and the clock stands still.
 
 use super::attribute;
+use super::queries::check_facts;
 use crate::harness::{Client, Server, TestClock};
 use base::unit::SECOND_NS;
 use reqwest::Method;
@@ -69,9 +70,7 @@ impl Service {
             })
         };
         let resource = json!({"attributes": [attribute("service.name", self.name), attribute("deployment.environment.name", self.environment)]});
-        let status = |code: u16, fails: bool| {
-            attribute("http.response.status_code", &if fails { code } else { 200 }.to_string())
-        };
+        let status = |code: u16, fails: bool| json!({"key": "http.response.status_code", "value": {"intValue": if fails { code } else { 200 }}});
         let (path, body) = match self.sign {
             Sign::Spans(code) => {
                 let span = |(ago, fails)| {
@@ -275,4 +274,85 @@ async fn a_quoted_text_occurs_as_often_as_its_sentence_says() {
         let found = json!(incidents(&client, "shop").await).to_string();
         assert!(found.contains(&format!("{new}” 120 times")) && !found.contains(old), "{found}");
     }
+}
+
+/// Checks the facts of the findings about `service`, of which there must be some.
+async fn check_queries(client: &Client, service: &str) -> Vec<Value> {
+    let get = async |path: &str, params: &[(&str, &str)]| {
+        let url = reqwest::Url::parse_with_params("http://127.0.0.1", params).unwrap();
+        let text =
+            client.send(Method::GET, &format!("{path}?{}", url.query().unwrap()), String::new()).await.1;
+        serde_json::from_str(&text).unwrap_or_else(|_| panic!("{params:?}: {text}"))
+    };
+    let findings = incidents(client, service).await;
+    assert!(check_facts(&findings, get).await > 0, "{findings:?}");
+    findings
+}
+
+#[tokio::test]
+async fn the_query_of_each_fact_finds_what_the_fact_states() {
+    let (_clock, server) = start().await;
+    for (number, sign) in SIGNS.into_iter().enumerate() {
+        let client = system(&server, &format!("queries-{number}"), &[0]).await;
+        shop(sign).push(&client, 0).await;
+        check_queries(&client, "shop").await;
+    }
+}
+
+/// A proxy and a service behind it, whose rarest route fails with an exception that three nested spans record.
+#[tokio::test]
+async fn a_failing_route_behind_a_proxy_is_one_finding_with_exact_counts() {
+    let (_clock, server) = start().await;
+    let client = server.member_of("acme").await;
+    let routes = ["/products", "/products", "/search", "/checkout"];
+    let (mut spans, mut lines) = (Vec::new(), Vec::new());
+    for ago in (2..3600).rev().step_by(2) {
+        let route = routes[ago as usize / 2 % routes.len()];
+        let fails = route == "/checkout" && ago < 600;
+        lines.push(json!([
+            time(ago),
+            format!(r#""GET {route} HTTP/1.1" {} 512"#, if fails { 500 } else { 200 })
+        ]));
+        let exception = [attribute("exception.type", "KeyError"), attribute("exception.message", "'coupon'")];
+        let events = Vec::from_iter(
+            fails.then(|| json!({"name": "exception", "timeUnixNano": time(ago), "attributes": exception})),
+        );
+        spans.extend((1..=3).map(|id| {
+            json!({
+                "traceId": format!("{ago:032x}"), "spanId": format!("{id:016x}"), "parentSpanId": format!("{:016x}", id - 1),
+                "name": if id == 1 { format!("GET {route}") } else { format!("middleware {id}") }, "kind": if id == 1 { 2 } else { 1 },
+                "startTimeUnixNano": time(ago), "endTimeUnixNano": time(ago - 1), "status": {"code": 2 * u8::from(fails)}, "events": events,
+            })
+        }));
+    }
+    post(
+        &client,
+        "/loki/api/v1/push",
+        json!({"streams": [{"stream": {"service_name": "nginx"}, "values": lines}]}),
+    )
+    .await;
+    let alone = check_queries(&client, "nginx").await;
+    assert_eq!(alone[0]["evidence"][0]["count"], 75, "{alone:?}");
+
+    let client = server.member_of("traced").await;
+    post(
+        &client,
+        "/loki/api/v1/push",
+        json!({"streams": [{"stream": {"service_name": "nginx"}, "values": lines}]}),
+    )
+    .await;
+    let resource = json!({"attributes": [attribute("service.name", "web")]});
+    post(
+        &client,
+        "/otlp/v1/traces",
+        json!({"resourceSpans": [{"resource": resource, "scopeSpans": [{"spans": spans}]}]}),
+    )
+    .await;
+    let found = check_queries(&client, "nginx").await;
+    let [finding] = &found[..] else { panic!("{found:?}") };
+    assert_eq!(
+        [&finding["headline"], &finding["confidence"]],
+        ["Errors in web: “KeyError: 'coupon'”", "strong"]
+    );
+    assert!(finding.to_string().contains("'coupon'” 75 times"), "{finding}");
 }

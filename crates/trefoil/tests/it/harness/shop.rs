@@ -77,7 +77,17 @@ impl Shop {
     /// The JSON response to a query about the recording. Its range is wide enough for entries that have got a wrong time.
     pub async fn query(&self, path: &str, params: &[(&str, &str)]) -> Value {
         let range = [("start", now_ns() - 8 * DAY_NS), ("end", now_ns() + DAY_NS)];
-        let request = http_client().get(format!("{}{path}", self.server.url())).query(&range).query(params);
+        let range = range.map(|(name, time_ns)| (name, time_ns.to_string()));
+        self.get(
+            path,
+            &Vec::from_iter(range.iter().map(|(name, time)| (*name, &**time)).chain(params.iter().copied())),
+        )
+        .await
+    }
+
+    /// The answer to a request with only `params`.
+    pub async fn get(&self, path: &str, params: &[(&str, &str)]) -> Value {
+        let request = http_client().get(format!("{}{path}", self.server.url())).query(params);
         let answer = request.header("accept", "application/json").send().await.unwrap();
         let (status, text) = (answer.status(), answer.text().await.unwrap());
         assert_eq!(status, 200, "{path} {params:?}: {text}");

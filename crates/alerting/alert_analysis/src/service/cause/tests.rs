@@ -12,6 +12,8 @@ fn finding(service: &str, affected: &[&str]) -> Finding {
         kind: Kind::Errors,
         state: State::Ongoing,
         section: Section::Now,
+        headline: String::new(),
+        part_of: None,
         summary: format!("{service} fails."),
         cause: Default::default(),
         confidence: Confidence::Strong,

@@ -4,7 +4,7 @@ use super::Owners;
 use super::ids::{EdgeId, NodeId, OperationId, SpanId};
 use super::load::{self, Event};
 use crate::observations::{PeerKind, SpanKind};
-use crate::system::{System, schemas};
+use crate::system::System;
 use crate::traces::Traces;
 use std::collections::HashMap;
 
@@ -31,8 +31,6 @@ struct Finder<'s, 'a> {
     owners: &'s Owners,
     /// The service that answered the calls of each likeness; `None` if several did.
     usual_servers: HashMap<Likeness<'a>, Option<NodeId>>,
-    /// The databases and queues that each caller names.
-    peers: HashMap<(Option<NodeId>, PeerKind, &'a str), Option<usize>>,
 }
 
 impl Call {
@@ -50,7 +48,7 @@ impl Call {
 
 /// Returns the calls of all spans, and adds their edges and peers to the system.
 pub fn find(system: &mut System<'_>, owners: &Owners) -> Vec<Call> {
-    let mut finder = Finder { system, owners, usual_servers: HashMap::new(), peers: HashMap::new() };
+    let mut finder = Finder { system, owners, usual_servers: HashMap::new() };
     // Answered calls come first, because they show where the others went.
     let mut calls: Vec<Call> =
         SpanId::all(&finder.system.traces).filter_map(|span| finder.answered_call(span)).collect();
@@ -97,14 +95,14 @@ impl<'a> Finder<'_, 'a> {
                 let named = || system.service_at(peer).or_else(|| system.add_node(peer)).map(NodeId);
                 (PeerKind::Service, usual.or_else(named))
             }
-            Some((kind, peer)) => {
-                let find = || schemas::add_peer(system, &spans[span.index()].source.service, *kind, peer);
-                let caller = self.owners.of(span);
-                (*kind, self.peers.entry((caller, *kind, peer)).or_insert_with(find).map(NodeId))
-            }
+            Some((kind, peer)) => (*kind, system.add_node(peer).map(NodeId)),
             None => (PeerKind::Service, usual),
         };
         let edge = self.add_edge(self.owners.of(span)?, callee?, kind)?;
+        let traces = &self.system.traces;
+        let is_sent_to_broker =
+            span.children(traces).any(|child| matches!(traces[child].peer, Some((PeerKind::Database, _))));
+        self.system[edge].is_auxiliary |= kind == PeerKind::Queue && is_sent_to_broker;
         Some(Call { edge, client: Some(span), server: None })
     }
 
@@ -158,10 +156,11 @@ fn network_time(traces: &Traces<'_>, call: SpanId, answer: SpanId) -> Event {
     Event::gap(call, (call.seconds(traces) - answer.seconds(traces)).max(0.0))
 }
 
-/// Counts, for each step, the requests that made at least one of `calls`.
+/// Counts, for each step, the requests that made at least one of `calls`. A call without a request stands for one.
 fn count_calling_requests(system: &System<'_>, calls: &[Call]) -> Vec<f64> {
     let traces = &system.traces;
-    let mut requests: Vec<SpanId> = calls.iter().filter_map(|call| call.calling_request(traces)).collect();
+    let origin = |call: &Call| call.calling_request(traces).or(call.client);
+    let mut requests: Vec<SpanId> = calls.iter().filter_map(origin).collect();
     requests.sort_unstable();
     requests.dedup();
     let mut counts = system.timeline.zeros();

@@ -2,19 +2,14 @@
 
 use super::ids::{OperationId, SpanId};
 use crate::system::{Load, System};
+use crate::thresholds::slow_spans::{
+    EARLY_EVENTS_MIN, MEDIAN_FACTOR_MIN, P90_FACTOR_MIN, SLOWER_SECONDS_MIN,
+};
 use crate::timeline::weighted_quantile;
 use crate::traces::Traces;
 
 /// The usual durations of an operation are those of the first of this many parts of its events.
 const EARLY_PARTS: usize = 3;
-/// Minimum number of events from which the usual durations are taken, if there are that many.
-const EARLY_EVENTS_MIN: usize = 30;
-/// An event is slow only if it exceeds the usual median by this factor.
-const MEDIAN_FACTOR_MIN: f64 = 1.5;
-/// An event is slow only if it exceeds the usual 90th percentile by this factor.
-const P90_FACTOR_MIN: f64 = 1.2;
-/// An event is slow only if it exceeds the usual median by this time.
-const SLOWER_SECONDS_MIN: f64 = 0.015;
 
 /// A request, a call, or the gap between a call and its answer.
 #[derive(Clone, Copy)]

@@ -75,6 +75,8 @@ fn calls(grid: Grid, spans: &[Span]) -> Vec<Calls> {
         };
         let zeros = || vec![0.0; grid.steps];
         let edge = edges.entry((&client.source.service, name, server.is_none())).or_insert_with(|| Calls {
+            is_partial: false,
+            queries: Default::default(),
             client: client.source.service.clone(),
             server: name.clone(),
             kind,

@@ -86,7 +86,7 @@ impl Counts {
             count: Self::series(all, 0),
             failed: Self::series(all, 1),
             seconds: if has_durations { Self::series(all, 2) } else { Vec::new() },
-            failures_query: Some(query),
+            queries: Queries { failures: Some(query), ..Queries::default() },
             ..Requests::default()
         }
     }

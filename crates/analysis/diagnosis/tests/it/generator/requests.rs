@@ -196,6 +196,8 @@ impl<'a> Simulation<'a> {
 
     fn span(&self, place: Place<'_>, name: &Name, start: f64, (end, error): Outcome) -> Span {
         Span {
+            lacks_error_status: false,
+            statement: None,
             is_rejected: false,
             trace_id: self.trace_id,
             span_id: place.span_id,

@@ -33,16 +33,21 @@ pub fn is_slow_statement(line: &[u8]) -> bool {
     find(line).is_some()
 }
 
+/// A statement without its comments and values, so that all its executions are equal.
+pub fn without_values(statement: &str) -> String {
+    let statement = COMMENTS.replace_all(exceptions::cut(statement, STATEMENT_BYTES_MAX), "");
+    let statement = LISTS.replace_all(&VALUES.replace_all(&statement, "?"), "?");
+    Vec::from_iter(statement.split_whitespace()).join(" ").trim_end_matches(';').to_owned()
+}
+
 pub fn meaning(line: &str) -> Option<Meaning> {
     let (rest, word) = find(line.as_bytes())?;
     let rest = String::from_utf8_lossy(rest);
     // A plan follows its statement, and in JSON the other fields do.
     let statement = rest.split("(cost=").next()?;
     let statement = if line.starts_with('{') { statement.split("\",\"").next()? } else { statement };
-    let statement = COMMENTS.replace_all(exceptions::cut(statement, STATEMENT_BYTES_MAX), "");
-    let statement = LISTS.replace_all(&VALUES.replace_all(&statement, "?"), "?");
-    let statement = Vec::from_iter(statement.split_whitespace()).join(" ");
-    let text = format!("slow statement: {}", statement.trim_end_matches(';'));
+    let statement = without_values(statement);
+    let text = format!("slow statement: {statement}");
     let message = Message {
         level: Level::Warning,
         text: diagnosis::shorten(text.trim_end_matches([':', ' ']), TEXT_CHARS_MAX),

@@ -26,9 +26,10 @@ use std::sync::Arc;
 const FILTER_BYTES_MAX: usize = 2048;
 
 /// The limits of every diagnosis. They are not among the notes, which mean that this diagnosis lacked something.
-const LIMITS: &str = "Findings are estimates from a comparison with earlier data, and weak signs can be misjudged. A new log \
-    line without a level or words of failure is found for about two hours. A rarely used service may have to be ten times slower \
-    to count as an incident. Without measured requests, a growing cache can count as one.";
+const LIMITS: &str = "The diagnosis is experimental. Findings are estimates from a comparison with earlier data, and weak \
+    signs can be misjudged. A new log line without a level or words of failure is found for about two hours. A rarely \
+    used service may have to be ten times slower to count as an incident. Without measured requests, a growing cache \
+    can count as one.";
 
 /// Body of the response. Findings are JSON, because those of an incident file take their place.
 #[derive(Clone, Serialize)]

@@ -1,0 +1,124 @@
+//! Finds the service behind a proxy or an address by its requests: it counts the same ones as its caller does.
+
+use super::{Load, Node, Role, System, accumulate};
+use crate::observations::{Name, PeerKind};
+use crate::thresholds::upstreams::{
+    AGREEING_REQUESTS_MIN, BETTER_FIT_FACTOR, BLOCK_SECONDS, MISMATCH_SHARE_MAX,
+};
+use crate::timeline::{Timeline, first_step, quantile};
+
+/// How much two counts of the same requests typically differ, from 0 to 1; `None` if they count different requests. They must agree
+/// in most blocks only, because an outage makes them differ.
+fn mismatch(timeline: &Timeline, sent: &[f64], received: &[f64]) -> Option<f64> {
+    let (first, length) = (first_step(sent).max(first_step(received)), timeline.steps_in(BLOCK_SECONDS));
+    let blocks = |counts: &[f64]| {
+        let settled = counts.get(first..timeline.settled).unwrap_or_default();
+        Vec::from_iter(settled.chunks(length).map(|block| block.iter().sum::<f64>()))
+    };
+    let pairs =
+        Vec::from_iter(blocks(sent).into_iter().zip(blocks(received)).filter(|(a, b)| *a > 0.0 && *b > 0.0));
+    let of_block = |(a, b): &(f64, f64)| (a - b).abs() / a.sqrt().max(MISMATCH_SHARE_MAX * a);
+    let agreeing: f64 = pairs.iter().filter(|pair| of_block(pair) <= 1.0).map(|pair| pair.0).sum();
+    let median = quantile(&mut Vec::from_iter(pairs.iter().map(of_block)), 0.5);
+    (median <= 1.0 && agreeing >= AGREEING_REQUESTS_MIN).then_some(median)
+}
+
+/// The constant segments of the path in an operation such as `GET /products/{id}`.
+fn segments(operation: &str) -> Vec<&str> {
+    let is_constant = |segment: &&str| segment.starts_with(char::is_alphanumeric);
+    operation.split('/').skip(1).filter(is_constant).collect()
+}
+
+/// Whether a service's route may be that of a proxy, which can remove a prefix.
+fn is_same_route(of_proxy: &str, of_service: &str) -> bool {
+    let [outer, inner] = [of_proxy, of_service].map(segments);
+    of_service.contains('/') && outer.ends_with(&inner) && outer.is_empty() == inner.is_empty()
+}
+
+fn has_routes(node: &Node) -> bool {
+    node.operations.iter().any(|(name, _)| name.contains('/'))
+}
+
+/// The services that `client` may call.
+fn callees<'s>(system: &'s System<'_>, client: usize) -> impl Iterator<Item = (usize, &'s Node)> {
+    let is_server = |node: &Node| node.is_instrumented() && node.role == Role::Service;
+    system
+        .services()
+        .filter(move |(id, node)| *id != client && is_server(node) && !system.are_apart(*id, client))
+}
+
+/// The item with the highest rank. Among equal ranks, its mismatch must be clearly the lowest.
+fn only_best<T, R: Ord>(items: impl Iterator<Item = (T, R, f64)>) -> Option<T> {
+    let mut all = Vec::from_iter(items);
+    all.sort_by(|a, b| a.1.cmp(&b.1).then(b.2.total_cmp(&a.2)));
+    let (best, rank, mismatch) = all.pop()?;
+    all.last().is_none_or(|next| next.1 < rank || next.2 > BETTER_FIT_FACTOR * mismatch).then_some(best)
+}
+
+/// The only service whose requests are the `calls` of `client`.
+pub fn receiver_of(system: &System<'_>, client: usize, calls: &[f64]) -> Option<usize> {
+    only_best(
+        callees(system, client).filter_map(|(id, node)| {
+            Some((id, (), mismatch(&system.timeline, calls, &node.requests.count)?))
+        }),
+    )
+}
+
+/// Links each proxy whose log names no upstream to the services that have its routes and counts.
+pub fn link_proxies(system: &mut System<'_>) {
+    let is_unlinked =
+        |node: &Node| node.role == Role::Proxy && node.is_instrumented() && node.outgoing.is_empty();
+    for proxy in Vec::from_iter(system.services().filter(|(_, node)| is_unlinked(node)).map(|(id, _)| id)) {
+        for (server, calls) in passed_requests(system, proxy) {
+            let Some(id) = system.add_edge(proxy, server, PeerKind::Service) else { continue };
+            let (edge, timeline) = (&mut system.edges[id], &system.timeline);
+            edge.is_auxiliary = true;
+            accumulate(&mut edge.calls.count, &calls.count, timeline);
+            accumulate(&mut edge.calls.failed, &calls.failed, timeline);
+            accumulate(&mut edge.calls.seconds, &calls.seconds, timeline);
+        }
+    }
+}
+
+/// The requests that a proxy passes to each service. Their failures and durations are those that the service has measured, so
+/// that the rest remains the proxy's own problem.
+fn passed_requests(system: &System<'_>, proxy: usize) -> Vec<(usize, Load)> {
+    let own = &system.nodes[proxy];
+    let mismatch = |sent: &Load, received: &Load| mismatch(&system.timeline, &sent.count, &received.count);
+    let passed = |sent: &Load, received: &Load| {
+        let (failed, seconds) = (received.failed.clone(), received.seconds.clone());
+        Load { count: sent.count.clone(), failed, seconds, ..Load::default() }
+    };
+    let shares_route = |node: &Node| {
+        own.operations
+            .iter()
+            .any(|outer| node.operations.iter().any(|inner| is_same_route(&outer.0, &inner.0)))
+    };
+    // A service further down can have the same requests, but another service calls it.
+    let fit = |(id, node): (usize, &Node)| {
+        let (mismatch, shares_route) = (mismatch(&own.requests, &node.requests)?, shares_route(node));
+        (shares_route || !has_routes(node) || !has_routes(own)).then_some((
+            id,
+            (node.incoming.is_empty(), shares_route),
+            mismatch,
+        ))
+    };
+    if let Some(id) = only_best(callees(system, proxy).filter_map(fit)) {
+        return vec![(id, passed(&own.requests, &system.nodes[id].requests))];
+    }
+    let of_route = |(route, sent): &(Name, Load)| {
+        let operations = callees(system, proxy)
+            .flat_map(|(id, node)| node.operations.iter().map(move |one| (id, node, one)));
+        let fitting = operations.filter(|(.., (name, _))| is_same_route(route, name)).filter_map(
+            |(id, node, (name, received))| {
+                Some((
+                    (id, received),
+                    (node.incoming.is_empty(), segments(name).len()),
+                    mismatch(sent, received)?,
+                ))
+            },
+        );
+        only_best(fitting).map(|(id, received)| (id, passed(sent, received)))
+    };
+    own.operations.iter().filter_map(of_route).collect()
+}

@@ -1,0 +1,555 @@
+//! The thresholds and weights of all rules. A name ends with its unit, or says what it counts. A `FACTOR` is a ratio of two levels,
+//! and a `SHARE` or a `SEVERITY` lies between 0 and 1. Bounds on memory and time are not here, but beside the code that they bound.
+
+/// Changes of any series.
+pub mod change {
+    /// Log-likelihood ratio from which an episode is reported at all.
+    pub const SIGNIFICANCE_MIN: f64 = 7.0;
+    /// Log-likelihood ratio that chance reaches about once in ten million windows.
+    pub const SIGNIFICANCE_STRONG: f64 = 16.0;
+    /// Log-likelihood that a switch between healthy and unhealthy costs.
+    pub const SWITCH_COST: f64 = 3.0;
+    /// Time that must lie between the first data of a series and an episode.
+    pub const BASELINE_SECONDS_MIN: f64 = 180.0;
+    /// Minimum variance of a logarithm: no gauge counts as steadier than 3 %.
+    pub const LOG_VARIANCE_MIN: f64 = 0.001;
+}
+
+/// The present.
+pub mod time {
+    /// A problem that was seen within this time before the end is ongoing.
+    pub const PRESENT_SECONDS: f64 = 300.0;
+}
+
+/// The model of the system.
+pub mod system {
+    /// A deployment may have caused a change that begins at most this long after it.
+    pub const RELEASE_SECONDS: f64 = 900.0;
+    /// Minimum rise of the odds that a request is rejected.
+    pub const REJECTIONS_FACTOR: f64 = 3.0;
+    /// A deployment may be noticed this long after the change that it caused.
+    pub const DEPLOYMENT_DELAY_SECONDS_MAX: f64 = 60.0;
+}
+
+/// Slow spans.
+pub mod slow_spans {
+    /// Minimum number of events from which the usual durations are taken, if there are that many.
+    pub const EARLY_EVENTS_MIN: usize = 30;
+    /// An event is slow only if it exceeds the usual median by this factor.
+    pub const MEDIAN_FACTOR_MIN: f64 = 1.5;
+    /// An event is slow only if it exceeds the usual 90th percentile by this factor.
+    pub const P90_FACTOR_MIN: f64 = 1.2;
+    /// An event is slow only if it exceeds the usual median by this time.
+    pub const SLOWER_SECONDS_MIN: f64 = 0.015;
+}
+
+/// Services behind proxies and addresses.
+pub mod upstreams {
+    /// Length of the blocks in which two counts are compared. It exceeds the interval of most metrics.
+    pub const BLOCK_SECONDS: f64 = 120.0;
+    /// Requests that the blocks in which two counts agree must have together.
+    pub const AGREEING_REQUESTS_MIN: f64 = 30.0;
+    /// Share by which two counts of the same requests may differ, besides their timing. Health checks reach only one side.
+    pub const MISMATCH_SHARE_MAX: f64 = 0.03;
+    /// Ratio by which the counts of a service must fit better than those of any other.
+    pub const BETTER_FIT_FACTOR: f64 = 2.0;
+}
+
+/// Requests with a status of 4xx.
+pub mod rejections {
+    /// Share of the successful requests that must be lost.
+    pub const LOST_SHARE_MIN: f64 = 0.3;
+    /// Time before the rejections that gives the usual rate. A longer one would take a daily curve for a loss.
+    pub const USUAL_SECONDS: f64 = 600.0;
+}
+
+/// Failed and slow requests.
+pub mod requests {
+    /// Minimum rise of the share of failed or slow requests.
+    pub const SHARE_RISE_MIN: f64 = 0.01;
+    /// Failed share that is reported even if it is as old as the data.
+    pub const CHRONIC_SHARE_MIN: f64 = 0.1;
+    /// Share from which such old failures are an incident.
+    pub const CHRONIC_INCIDENT_SHARE_MIN: f64 = 0.25;
+    /// Time without failures at the start of the data from which later failures are not as old as the data.
+    pub const HEALTHY_START_SECONDS_MIN: f64 = 60.0;
+    /// Rise of the mean duration that is reported.
+    pub const ADDED_SECONDS_MIN: f64 = 0.01;
+    /// Rise of the mean duration that users feel.
+    pub const FELT_SECONDS_MIN: f64 = 0.04;
+    /// Minimum ratio of mean durations.
+    pub const SLOWER_FACTOR: f64 = 1.4;
+    /// Slowness of a shorter time may be a pause for garbage collection or a cold cache.
+    pub const LASTING_SECONDS_MIN: f64 = 150.0;
+    /// Shorter slowness also counts as lasting from this time, if it is stark.
+    pub const STARK_SECONDS_MIN: f64 = 60.0;
+    /// Ratio of mean durations from which slowness is stark.
+    pub const STARK_FACTOR: f64 = 5.0;
+    /// Rise that users feel if the duration of a fast service has multiplied.
+    pub const MULTIPLIED_SECONDS_MIN: f64 = 0.015;
+    /// Ratio from which a duration has multiplied.
+    pub const MULTIPLIED_FACTOR: f64 = 3.0;
+    /// Requests that such slowness must affect.
+    pub const MULTIPLIED_REQUESTS_MIN: f64 = 1_000.0;
+    /// Rise from which slowness is felt although the duration has not doubled.
+    pub const CLEAR_SECONDS_MIN: f64 = 0.15;
+    /// Ratio that such a rise needs.
+    pub const CLEAR_FACTOR: f64 = 1.75;
+    /// Slowness of less than this time is no incident if it affects few requests.
+    pub const HICCUP_SECONDS_MAX: f64 = 45.0;
+    /// Requests that are few in that sense.
+    pub const HICCUP_REQUESTS_MAX: f64 = 30.0;
+    /// Rise of the mean duration that is listed if it lasts.
+    pub const LASTING_NOTABLE_SECONDS_MIN: f64 = 0.025;
+    /// Rise of the mean duration that is listed if it does not last.
+    pub const BRIEF_NOTABLE_SECONDS_MIN: f64 = 0.25;
+    /// Slowness that is short or comes back again and again is taken for routine below this rise.
+    pub const ROUTINE_SECONDS_MAX: f64 = 0.5;
+    /// Rise of the time that messages wait from which it is an incident.
+    pub const WAIT_SECONDS_MIN: f64 = 5.0;
+    /// Beyond this number of requests, the mean of a step does not get steadier.
+    pub const STEP_WEIGHT_MAX: f64 = 100.0;
+    /// Ratio by which the calls for each request must grow.
+    pub const RETRIES_FACTOR: f64 = 1.7;
+    /// Calls that each request must make in addition.
+    pub const ADDED_CALLS_MIN: f64 = 0.5;
+    /// Minimum rise of the odds that a request fails.
+    pub const FAILURES_FACTOR: f64 = 3.0;
+    /// Additional failures that an incident needs.
+    pub const HARMFUL_FAILURES_MIN: f64 = 5.0;
+    /// Failures that are needed if they are as old as the data.
+    pub const CHRONIC_FAILURES_MIN: f64 = 10.0;
+    /// Minimum rise of the odds that a request is slow.
+    pub const SLOW_ODDS_FACTOR: f64 = 2.5;
+    /// Share of the requests that stark slowness affects.
+    pub const STARK_SHARE_MIN: f64 = 0.75;
+    /// Ratio of mean durations that users feel.
+    pub const FELT_FACTOR: f64 = 2.0;
+    /// A step belongs to a bad phase of a slow episode from this share of its mean delay.
+    pub const PHASE_SHARE_MIN: f64 = 0.25;
+    /// Time that a phase, and a pause between phases, must last.
+    pub const PHASE_PAUSE_SECONDS_MIN: f64 = 60.0;
+    /// Share of an episode's total duration that its phases must have.
+    pub const PHASES_SHARE_MIN: f64 = 0.8;
+}
+
+/// Traffic and silence.
+pub mod volume {
+    /// Share of the usual rate from which traffic has fallen.
+    pub const FALL_FACTOR: f64 = 0.55;
+    /// Share of the usual rate below which a source is silent.
+    pub const SILENT_FACTOR: f64 = 0.02;
+    /// Ratio of rates from which traffic has surged.
+    pub const SURGE_FACTOR: f64 = 2.0;
+    /// A change of traffic must be visible between the windows of this length before and after its start. A daily curve changes too
+    /// slowly for that.
+    pub const ONSET_SECONDS: f64 = 600.0;
+    /// Users come in bursts, so a change of traffic is minor unless it lasts this long, or meets one of the next two thresholds.
+    pub const NOTABLE_SECONDS_MIN: f64 = 240.0;
+    /// Requests that are missing or additional.
+    pub const NOTABLE_REQUESTS_MIN: f64 = 300.0;
+    /// Ratio of the rates.
+    pub const NOTABLE_FACTOR: f64 = 5.0;
+    /// If the baseline is shorter than [`ONSET_SECONDS`] and a fall lasts more than this many times as long, the fall may be just the
+    /// end of a burst. This does not apply to a fall that reaches the ratio in [`NOTABLE_FACTOR`].
+    pub const BASELINE_FACTOR_MAX: usize = 6;
+    /// Shorter pauses are the normal delay of batches.
+    pub const PAUSE_SECONDS_MIN: f64 = 60.0;
+    /// A service that only logs must have done so for this time before its silence is an incident; a job that ends looks the same.
+    pub const STEADY_SECONDS_MIN: f64 = 1_800.0;
+    /// Requests that show that a service works although it logs nothing.
+    pub const WORKING_REQUESTS_MIN: f64 = 10.0;
+    /// Time for which traffic must have fallen before that is an incident.
+    pub const HARMFUL_FALL_SECONDS_MIN: f64 = 120.0;
+}
+
+/// Errors in logs.
+pub mod messages {
+    /// Minimum ratio of rates for a finding. Known errors come and go with their clients.
+    pub const FACTOR: f64 = 3.0;
+    /// The same for an incident.
+    pub const INCIDENT_FACTOR: f64 = 10.0;
+    /// Errors for each request from which they count as an effect on requests.
+    pub const ERRORS_PER_REQUEST_MIN: f64 = 0.05;
+    /// Errors must be spread over this time to be an incident; one failure often writes many lines at once.
+    pub const SPREAD_SECONDS_MIN: f64 = 60.0;
+    /// Share of errors among the lines of a service from which it is taken to log only when something is wrong.
+    pub const QUIET_ERROR_SHARE_MIN: f64 = 0.25;
+    /// Errors that a service without requests needs for an incident.
+    pub const UNMEASURED_ERRORS_MIN: f64 = 10.0;
+    /// Rate of errors that such a service needs too.
+    pub const UNMEASURED_ERRORS_PER_SECOND_MIN: f64 = 0.02;
+    /// Largest share of its usual lines that a service still writes if a new pattern has displaced them.
+    pub const DISPLACED_SHARE_MAX: f64 = 0.2;
+    /// A scanner's requests explain errors if their numbers agree to this share.
+    pub const STRAY_ERRORS_SHARE_MIN: f64 = 0.8;
+    /// Crashes that are an incident although the service still answers.
+    pub const HARMFUL_CRASHES_MIN: f64 = 2.0;
+}
+
+/// Operations that vanish from traces.
+pub mod operations {
+    /// Spans that an operation needs before its continuations are judged.
+    pub const SPANS_MIN: usize = 12;
+    /// Share of spans that may usually lack a continuation.
+    pub const USUAL_SHARE_MAX: f64 = 0.3;
+    /// Minimum rise of that share.
+    pub const MISSING_SHARE_MIN: f64 = 0.2;
+    /// Rise from which it is an incident.
+    pub const MISSING_INCIDENT_SHARE_MIN: f64 = 0.4;
+    /// Spans that must lack an operation for a finding.
+    pub const MISSING_SPANS_MIN: f64 = 10.0;
+    /// Time for which an operation must be missing before that is an incident.
+    pub const LASTING_SECONDS_MIN: f64 = 60.0;
+    /// Minimum rise of the odds that a continuation is missing.
+    pub const MISSING_FACTOR: f64 = 4.0;
+    /// Share by which more of the incomplete requests must end after one callee.
+    pub const LAST_CALLEE_SHARE_MIN: f64 = 0.6;
+}
+
+/// Log lines that vanish.
+pub mod vanished_logs {
+    /// Lines that a statement needs in the first half of its service's time.
+    pub const LINES_MIN: f64 = 30.0;
+    /// Share by which the numbers of lines and requests may differ in that first half.
+    pub const TOTAL_MISMATCH_SHARE_MAX: f64 = 0.03;
+    /// The same, step by step. A request near the end of a step logs in the next step.
+    pub const STEP_MISMATCH_SHARE_MAX: f64 = 0.25;
+    /// Share of the lines that must be missing.
+    pub const MISSING_SHARE_MIN: f64 = 0.3;
+    /// Lines that must be missing.
+    pub const MISSING_LINES_MIN: f64 = 10.0;
+    /// Time for which lines must be missing before that is an incident.
+    pub const LASTING_SECONDS_MIN: f64 = 45.0;
+    /// Minimum rise of the odds that a line is missing.
+    pub const MISSING_FACTOR: f64 = 4.0;
+}
+
+/// Resources, restarts and queues.
+pub mod measures {
+    /// Share of a limit that is nearly all of it.
+    pub const FULL_SHARE: f64 = 0.9;
+    /// Restarts that are at most this far apart belong to one loop.
+    pub const LOOP_SECONDS_MAX: f64 = 1_800.0;
+    /// Time for which a queue must lag before that is an incident.
+    pub const LASTING_SECONDS_MIN: f64 = 120.0;
+    /// Time for which a resource must have filled or been full before that is an incident. Batch jobs fill it for a while.
+    pub const FULL_SECONDS_MIN: f64 = 600.0;
+    /// Rise of a used share that is only noise.
+    pub const NOISE_SHARE_MAX: f64 = 0.005;
+    /// Rise from which a resource counts as filling up.
+    pub const FILLING_SHARE_MIN: f64 = 0.05;
+    /// Largest fall of a share that rises steadily.
+    pub const SETBACK_SHARE_MAX: f64 = 0.03;
+    /// A steady rise is an incident if it reaches the limit within this time.
+    pub const UNTIL_FULL_SECONDS_MAX: f64 = 86_400.0;
+    /// A sample of CPU usage describes about this much time before its timestamp.
+    pub const SAMPLE_DELAY_SECONDS: f64 = 60.0;
+    /// Share of the CPU usage that must be new for it to count as contention.
+    pub const CONTENTION_SEVERITY_MIN: f64 = 0.7;
+    /// A lag that keeps growing does not matter far below this size.
+    pub const GROWING_LAG_FLOOR_MESSAGES: f64 = 3.0;
+    /// Other lags do not matter far below this size.
+    pub const LAG_FLOOR_MESSAGES: f64 = 20.0;
+    /// Changes far below this CPU usage do not matter.
+    pub const CPU_FLOOR_CORES: f64 = 0.1;
+    /// Minimum ratio of CPU usage.
+    pub const CPU_FACTOR: f64 = 2.0;
+    /// Changes far below this memory usage do not matter.
+    pub const MEMORY_FLOOR_BYTES: f64 = 64e6;
+    /// Minimum ratio of memory usage.
+    pub const MEMORY_FACTOR: f64 = 1.6;
+    /// Changes far below this share of a limit do not matter.
+    pub const SATURATION_FLOOR_SHARE: f64 = 0.1;
+    /// Minimum ratio of such shares.
+    pub const SATURATION_FACTOR: f64 = 1.25;
+    /// Minimum ratio of lags and other gauges.
+    pub const GAUGE_FACTOR: f64 = 3.0;
+    /// OOM kills of a workload that make a loop.
+    pub const LOOP_OOM_KILLS_MIN: f64 = 2.0;
+    /// Restarts of one instance that make a loop.
+    pub const LOOP_RESTARTS_MIN: f64 = 3.0;
+    /// Share of a limit that a rise must reach to be reported.
+    pub const HIGH_SHARE: f64 = 0.75;
+    /// Share of a limit that is all of it.
+    pub const EXHAUSTED_SHARE: f64 = 0.99;
+}
+
+/// Targets, faults and rare events.
+pub mod states {
+    /// Time for which a scrape target must be down before that is an incident.
+    pub const SCRAPE_DOWN_SECONDS_MIN: f64 = 120.0;
+    /// The same for the monitored service itself.
+    pub const UNAVAILABLE_SECONDS_MIN: f64 = 60.0;
+    /// Time for which something must be wrong to be listed.
+    pub const FAULT_SECONDS_MIN: f64 = 120.0;
+    /// The same for an incident. A rollout has unavailable replicas for a while.
+    pub const FAULT_INCIDENT_SECONDS_MIN: f64 = 300.0;
+    /// Ratio of event rates for a finding.
+    pub const EVENT_FACTOR: f64 = 3.0;
+    /// Ratio of event rates for an incident.
+    pub const EVENT_INCIDENT_FACTOR: f64 = 10.0;
+    /// Events that an incident needs.
+    pub const EVENTS_MIN: f64 = 10.0;
+    /// Time over which they must be spread.
+    pub const EVENT_SPREAD_SECONDS_MIN: f64 = 60.0;
+    /// An unavailable service is this many times as significant as a failed scrape.
+    pub const UNAVAILABLE_WEIGHT: f64 = 8.0;
+    /// Severity of a failed scrape.
+    pub const SCRAPE_SEVERITY: f64 = 0.3;
+    /// Severity of a fault.
+    pub const FAULT_SEVERITY: f64 = 0.5;
+    /// Severity of rare events.
+    pub const EVENT_SEVERITY: f64 = 0.3;
+}
+
+/// Routine of earlier days.
+pub mod routine {
+    /// Time by which the start of a scheduled job may differ between days.
+    pub const JITTER_SECONDS: f64 = 300.0;
+    /// Share of today's change that an earlier day must have had.
+    pub const ROUTINE_SHARE_MIN: f64 = 0.5;
+    /// Share of the usual rate that counts as none.
+    pub const SILENT_SHARE_MAX: f64 = 0.02;
+}
+
+/// Requests against the day before.
+pub mod day_before {
+    /// Ratio of mean durations. Days differ more than minutes do, so the thresholds are high.
+    pub const SLOWER_FACTOR: f64 = 4.0;
+    /// Rise of the mean duration.
+    pub const SLOWER_SECONDS_MIN: f64 = 0.25;
+    /// Ratio of failed shares.
+    pub const FAILURES_FACTOR: f64 = 5.0;
+    /// Rise of the failed share.
+    pub const FAILED_SHARE_RISE_MIN: f64 = 0.05;
+    /// Time for which there must be data today.
+    pub const LASTING_SECONDS_MIN: f64 = 600.0;
+    /// Parts into which today's data is divided.
+    pub const PARTS: usize = 6;
+    /// Last parts that must each show the problem. The first third may be healthy: it defines which spans count as slow, so the
+    /// other detectors cannot see an onset within it.
+    pub const BAD_PARTS_MIN: usize = 4;
+    /// Number of healthy requests at the start of the data that prove that the problem began later.
+    pub const HEALTHY_REQUESTS_MIN: f64 = 20.0;
+    /// Requests that a part needs for a level.
+    pub const PART_REQUESTS_MIN: f64 = 3.0;
+    /// Requests that the day before needs if only their mean is known. Fewer may lack the rare slow ones by chance.
+    pub const MEAN_REQUESTS_MIN: f64 = 200.0;
+    /// Severity of such a problem.
+    pub const SEVERITY: f64 = 0.5;
+    /// Share of the thresholds that each part must reach.
+    pub const PART_SHARE_MIN: f64 = 0.5;
+}
+
+/// Old and marginal problems.
+pub mod novelty {
+    /// A problem can be marginal below this rate of affected requests.
+    pub const MARGINAL_REQUESTS_PER_SECOND_MAX: f64 = 0.1;
+    /// It must also be below this share of the busiest service's requests.
+    pub const MARGINAL_SHARE_MAX: f64 = 0.02;
+    /// Share of the busiest service's requests from which an old failure is an incident, however low the request rate is.
+    pub const MAJOR_SHARE: f64 = 0.25;
+    /// Slowness by this factor is never marginal. Rarely used code varies by less, for example through cold starts.
+    pub const STARK_FACTOR: f64 = 10.0;
+    /// Failed share from which requests are taken for broken, so that a further rise is nothing new.
+    pub const BROKEN_SHARE: f64 = 0.1;
+    /// Share of the busiest service's traffic from which a path has its full weight.
+    pub const FULL_REACH_SHARE: f64 = 0.1;
+    /// Power by which the weight falls below that share.
+    pub const REACH_EXPONENT: f64 = 0.3;
+    /// Weight of a problem that is older than the data.
+    pub const OLD_WEIGHT: f64 = 0.4;
+    /// The weight does not fall further below this part of that share.
+    pub const REACH_SHARE_MIN: f64 = 0.01;
+}
+
+/// Renamed services.
+pub mod successor {
+    /// Time by which a successor may begin before or after the end of the old service. A rollout runs both for a while.
+    pub const HANDOVER_SECONDS_MAX: f64 = 900.0;
+    /// Ratio by which the rates of the two may differ.
+    pub const RATE_FACTOR_MAX: f64 = 2.0;
+}
+
+/// The walk along calls.
+pub mod blame {
+    /// Share of an effect that a neighbour must account for to take the blame.
+    pub const MOST: f64 = 0.5;
+    /// Share of an effect that makes a neighbour a candidate.
+    pub const MUCH: f64 = 0.3;
+    /// Factor by which the calls per request must have grown for the caller to count as multiplying them.
+    pub const MULTIPLE_MIN: f64 = 1.6;
+    /// Minimum rise of the failed share at which additional calls may be retries of failed calls.
+    pub const RETRIED_SHARE_MIN: f64 = 0.1;
+    /// Ratio of durations from which failed calls are taken for timeouts.
+    pub const TIMEOUT_FACTOR: f64 = 2.0;
+    /// Retries only replace failed calls while the successful ones grow by less than this ratio.
+    pub const SUCCESSES_FACTOR_MAX: f64 = 1.2;
+    /// Ratio of durations from which a server is slow for all its clients.
+    pub const SLOWER_FACTOR: f64 = 1.2;
+    /// Another edge shares a delay from this fraction of it: 5 means a fifth.
+    pub const DELAY_DIVISOR: f64 = 5.0;
+    /// Calls go on while they have this share of their usual rate.
+    pub const CONTINUING_SHARE_MIN: f64 = 0.75;
+    /// Share of the calls to a wrong address that fail.
+    pub const WRONG_ADDRESS_SHARE_MIN: f64 = 0.9;
+    /// Calls that another client needs for a comparison.
+    pub const COMPARED_CALLS_MIN: f64 = 10.0;
+    /// Another client is unaffected below this fraction of the problem.
+    pub const UNAFFECTED_DIVISOR: f64 = 20.0;
+    /// Share of the missing requests that lost calls must account for.
+    pub const LOST_SHARE_MIN: f64 = 0.1;
+    /// Share of the usual rate that counts as none.
+    pub const SILENT_SHARE_MAX: f64 = 0.02;
+}
+
+/// Side effects.
+pub mod explain {
+    /// Time by which an effect may seem to come before its cause, or to outlast it.
+    pub const SLACK_SECONDS: f64 = 90.0;
+    /// Ratio by which the traffic of a node must have grown for overload to explain its problem.
+    pub const OVERLOAD_FACTOR: f64 = 1.3;
+    /// Ratio by which traffic from outside must have grown to overload anything.
+    pub const SURGE_FACTOR: f64 = 1.8;
+    /// Error lines that one failed request can explain.
+    pub const ERRORS_PER_FAILURE_MAX: f64 = 10.0;
+    /// Severity from which slowness explains errors, which are then timeouts.
+    pub const TIMEOUT_SEVERITY_MIN: f64 = 0.5;
+}
+
+/// Suspects.
+pub mod suspects {
+    /// Time by which the onsets of a cause and its effect may differ.
+    pub const SLACK_SECONDS: f64 = 90.0;
+    /// Share of their time that two problems must have in common if their onsets differ more. Rare events blur an onset.
+    pub const COMMON_SHARE_MIN: f64 = 0.7;
+    /// A deployment is the trigger of a problem that begins at most this long after it.
+    pub const DEPLOYMENT_SECONDS_MAX: f64 = 180.0;
+    /// Ratio by which all traffic must have grown to explain problems of other services.
+    pub const SURGE_FACTOR: f64 = 2.5;
+    /// Amount by which a proxy ranks lower or higher among equals.
+    pub const PROXY_SIZE_SHIFT: f64 = 0.5;
+    /// Amount by which a service ranks lower among equals if it relays errors.
+    pub const RELAYED_SIZE_PENALTY: f64 = 0.5;
+}
+
+/// Dependencies that errors name.
+pub mod named {
+    /// Share of a service's most frequent new error that must name a dependency. A failure often logs two messages.
+    pub const ERROR_SHARE_MIN: f64 = 0.3;
+    /// Share of a service's new failures that must name a dependency. A logger may drop repetitions.
+    pub const FAILURE_SHARE_MIN: f64 = 0.05;
+    /// A harmed service ranks higher by this much among equals if its clients name it.
+    pub const NAMED_SIZE_BONUS: f64 = 0.3;
+}
+
+/// Links between suspects.
+pub mod links {
+    /// Services with traces that must have one error for it to count as shared. Two may be a caller and its callee, which traces relate.
+    pub const TRACED_SERVICES_MIN: usize = 3;
+    /// Size of a called database, which puts it before all other suspects that are down.
+    pub const CALLED_DATABASE_SIZE: f64 = 2.0;
+}
+
+/// Hosts and zones.
+pub mod places {
+    /// Ratio by which a problem must be worse inside a place. Processes elsewhere feel it too, through their calls.
+    pub const WORSE_FACTOR: f64 = 2.5;
+    /// Requests that each side needs for a mean duration.
+    pub const REQUESTS_MIN: f64 = 8.0;
+    /// Symptoms of a suspect that are examined.
+    pub const SYMPTOMS_MAX: usize = 12;
+    /// Points that a place needs. A confined problem and a problem of the host itself give two, and a service that runs only there gives one.
+    pub const POINTS_MIN: usize = 4;
+    /// Points that a zone loses, and that a host with a problem of its own gains. What is confined to a host is confined to its zone
+    /// too, so a zone needs one more service.
+    pub const HOST_ADVANTAGE: f64 = 1.5;
+}
+
+/// Attributes of bad requests.
+pub mod distinction {
+    /// Spans that each side needs.
+    pub const SPANS_MIN: usize = 5;
+    /// Spans of each side that are looked at.
+    pub const SPANS_MAX: usize = 500;
+    /// Share of the failed or slow spans that must have the value.
+    pub const BAD_SHARE_MIN: f64 = 0.8;
+    /// Share of the other spans that may have it.
+    pub const GOOD_SHARE_MAX: f64 = 0.4;
+    /// Share by which a less specific attribute must be better.
+    pub const RANK_PENALTY_SHARE: f64 = 0.02;
+}
+
+/// Trefoil's own changes.
+pub mod own_causes {
+    /// Time by which the data may seem to end before the change, in addition to one step. Agents send in batches, and report only at
+    /// intervals.
+    pub const EARLY_MS_MAX: i64 = 90_000;
+    /// Time by which the data may end after the change, in addition to one step.
+    pub const LATE_MS_MAX: i64 = 150_000;
+    /// Factor by which the failures per second may grow by chance while a rule drops the successful requests.
+    pub const FAILURE_GROWTH_MAX: f64 = 1.5;
+}
+
+/// The strength of a symptom.
+pub mod strength {
+    /// Weight of a minor symptom. Others have 1 to 2, by their severity.
+    pub const MINOR_WEIGHT: f64 = 0.5;
+    /// A higher significance adds no strength.
+    pub const SIGNIFICANCE_MAX: f64 = 1_000.0;
+}
+
+/// Groups of symptoms.
+pub mod groups {
+    /// Longest problem that a single restart explains.
+    pub const RESTART_SECONDS_MAX: f64 = 180.0;
+    /// Episodes that are closer are one occurrence.
+    pub const PAUSE_SECONDS_MIN: f64 = 60.0;
+    /// Significance that a finding needs while it goes on.
+    pub const ONGOING_SIGNIFICANCE_MIN: f64 = 9.0;
+    /// Significance that a finding needs after it has ended.
+    pub const ENDED_SIGNIFICANCE_MIN: f64 = 14.0;
+}
+
+/// The score of a finding.
+pub mod score {
+    /// Weights of the strongest signs of different kinds. The strongest counts in full, and each further one adds a fraction.
+    pub const SIGN_WEIGHTS: [f64; 4] = [1.0, 0.3, 0.2, 0.1];
+    /// Bonus for a problem that began at the start of the data. A cause comes before its effects.
+    pub const EARLY_START_BONUS: f64 = 0.1;
+    /// Bonus for a cause that was just deployed.
+    pub const DEPLOYMENT_BONUS: f64 = 0.1;
+    /// A problem that has not been seen for this time may be over.
+    pub const SHORT_PAUSE_SECONDS: f64 = 30.0;
+    /// Penalty for such a problem.
+    pub const SHORT_PAUSE_PENALTY: f64 = 0.25;
+    /// A problem that has not been seen for this time is probably over.
+    pub const LONG_PAUSE_SECONDS: f64 = 45.0;
+    /// Penalty for such a problem.
+    pub const LONG_PAUSE_PENALTY: f64 = 0.55;
+    /// Weight of a harmless change that has ended.
+    pub const FADED_WEIGHT: f64 = 0.5;
+}
+
+/// Evidence.
+pub mod evidence {
+    /// Share of the failed or slow spans from which a summary says that only spans with an attribute are affected.
+    pub const ONLY_SHARE_MIN: f64 = 0.97;
+}
+
+/// Findings.
+pub mod findings {
+    /// Symptoms whose spans are searched for the onset.
+    pub const ONSET_SYMPTOMS_MAX: usize = 3;
+    /// A deployment explains a network delay that began at most this long after it. New pods show such a delay at once or not at all.
+    pub const NETWORK_DEPLOYMENT_SECONDS_MAX: f64 = 180.0;
+    /// Significance that one symptom of a strong finding must have.
+    pub const CLEAR_SIGNIFICANCE_MIN: f64 = 1.5 * super::change::SIGNIFICANCE_STRONG;
+    /// The score of an effect is divided by this, so that its guessed cause comes first.
+    pub const GUESSED_EFFECT_DIVISOR: f64 = 2.0;
+    /// The deployment of an involved service that is not the cause is listed if it was at most this long before.
+    pub const RELATED_DEPLOYMENT_SECONDS_MAX: f64 = 180.0;
+    /// Time by which the onsets of the findings of one incident may differ.
+    pub const SAME_ONSET_SECONDS_MAX: f64 = 180.0;
+}

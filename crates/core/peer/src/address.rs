@@ -1,0 +1,49 @@
+//! Reads addresses such as `cart.shop.svc:8080`, `10.0.0.5` and `/run/app.sock`.
+
+use std::net::IpAddr;
+
+/// Parts of the host names whose first label is a service.
+const INTERNAL_DOMAINS: [&str; 4] = [".svc", ".local", ".internal", ".consul"];
+
+/// The host of an address such as `node-2:9100`.
+pub fn without_port(address: &str) -> &str {
+    let parts = address.rsplit_once(':').filter(|(_, port)| port.parse::<u16>().is_ok());
+    parts
+        .filter(|(host, _)| !host.contains(':') || host.ends_with(']') || *host == "::1")
+        .map_or(address, |(host, _)| host)
+}
+
+/// Appends the port, unless it is unknown, that of the web, or part of `host` already.
+pub fn with_port(host: &str, port: &str) -> String {
+    match host.parse() {
+        _ if matches!(port, "" | "80" | "443") => host.to_owned(),
+        Ok(IpAddr::V6(ip)) => format!("[{ip}]:{port}"),
+        _ if without_port(host) != host => host.to_owned(),
+        _ => format!("{host}:{port}"),
+    }
+}
+
+/// The IP address, if the host is one.
+pub fn ip_of(address: &str) -> Option<IpAddr> {
+    address.parse().ok().or_else(|| without_port(address).trim_matches(['[', ']']).parse().ok())
+}
+
+/// Whether the address is on the caller's own host.
+pub fn is_local(address: &str) -> bool {
+    without_port(address) == "localhost"
+        || address.starts_with("unix:")
+        || address.starts_with('/')
+        || ip_of(address).is_some_and(|ip| ip.is_loopback() || ip.is_unspecified())
+}
+
+/// Whether an address lies inside the installation, and does not say which service it is.
+pub fn is_anonymous(address: &str) -> bool {
+    is_local(address) || matches!(ip_of(address), Some(IpAddr::V4(ip)) if ip.is_private())
+}
+
+/// The service that an internal name stands for: `cart` for `cart.shop.svc:8080`. `api.example.com` stands for none.
+pub fn service_label(address: &str) -> Option<&str> {
+    let host = without_port(address);
+    let is_internal = host.matches('.').count() < 2 || INTERNAL_DOMAINS.iter().any(|end| host.contains(end));
+    host.split('.').next().filter(|_| is_internal && ip_of(address).is_none() && !is_local(address))
+}
