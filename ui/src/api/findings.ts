@@ -49,7 +49,11 @@ export interface Finding {
   kind: FindingKind
   state: 'ongoing' | 'ended'
   section: 'now' | 'earlier' | 'worth_a_look'
+  /** The cause in a few words. Incident files of earlier releases have none. */
+  headline?: string
   summary: string
+  /** The id of the finding that probably describes the same incident. */
+  partOf?: string | null
   confidence: 'strong' | 'weak'
   /** Start and end of the latest occurrence. */
   startMs: number
@@ -84,6 +88,8 @@ export interface NamedService {
 }
 
 export interface ServiceSummary extends NamedService {
+  /** Whether its requests were counted from spans. */
+  hasSpans?: boolean
   requestsPerSecond: Trend
   failedShare: Trend
   p95Seconds: Trend

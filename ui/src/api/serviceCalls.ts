@@ -10,6 +10,8 @@ export interface ServiceCalls {
   requestsPerSecond: number
   failuresPerSecond: number
   connectionType: string
+  /** The TraceQL condition on the spans that call the server, if it is a database. */
+  callSelector?: string
   /** Only in the calls of one service. */
   p95Seconds?: number
   /** The bound of the first bucket, if the percentile lies in it. */

@@ -15,13 +15,15 @@
 
   interface Props {
     finding: Finding
+    /** Findings that only began at the same time, and probably belong to this incident. */
+    parts: Finding[]
     report: Report
     /** Whether only the summary is shown at first. */
     isFoldable: boolean
     /** Called after the finding was marked as expected, or the mark was removed. */
     changed: () => void
   }
-  let { finding, report, isFoldable, changed }: Props = $props()
+  let { finding, parts, report, isFoldable, changed }: Props = $props()
 
   const NAMES_MAX = 8
   /** Facts that are shown at first, unless the incident is ongoing. */
@@ -114,6 +116,18 @@
       </button>
     </p>
   {/if}
+  {#if parts.length > 0}
+    <p class="dim">At the same time, probably for the same reason:</p>
+    <ul aria-label="At the same time">
+      {#each parts as part, at (at)}
+        {@const link = viewOf(part, report).main}
+        <li>
+          {part.summary}
+          {#if link}<a href={link.url}>{link.text}</a>{/if}
+        </li>
+      {/each}
+    </ul>
+  {/if}
   {@render names('Other possible causes:', candidates, finding.candidates)}
   {@render names('Affected:', affected, finding.affected)}
 {/snippet}
@@ -134,7 +148,8 @@
         </button>
       {/if}
     </p>
-    <h3>{finding.summary}</h3>
+    <h3>{finding.headline ?? finding.summary}</h3>
+    {#if finding.headline}<p>{finding.summary}</p>{/if}
     {#if isOpen}{@render details()}{/if}
   </div>
   {#if isOpen && values.length > 0}

@@ -7,6 +7,7 @@
   import { href } from '../state/route.svelte'
   import ErrorBox from './ErrorBox.svelte'
   import FindingCard from './FindingCard.svelte'
+  import { incidentsOf } from './findingView'
   import Waiting from './Waiting.svelte'
 
   let { report, scope }: { report: Query<Report>; scope: Scope } = $props()
@@ -56,7 +57,7 @@
   {#if report.data}
     {@const data = report.data}
     {#each SECTIONS as { name, title, shownMax } (name)}
-      {@const all = data.findings.filter(({ section }) => section === name)}
+      {@const all = incidentsOf(data.findings).filter(({ finding }) => finding.section === name)}
       {@const shown = unfolded[name] ? all : all.slice(0, shownMax)}
       {#if all.length > 0 || (name === 'now' && !report.error && !isStopped)}
         <section aria-label={title}>
@@ -64,8 +65,14 @@
             {title}
             {#if all.length > 0}<span class="dim">{all.length}</span>{/if}
           </h2>
-          {#each shown as finding, at (`${finding.id} ${at}`)}
-            <FindingCard {finding} report={data} isFoldable={isFoldable(finding)} changed={() => report.again()} />
+          {#each shown as { finding, parts }, at (`${finding.id} ${at}`)}
+            <FindingCard
+              {finding}
+              {parts}
+              report={data}
+              isFoldable={isFoldable(finding)}
+              changed={() => report.again()}
+            />
           {:else}
             <div class="card empty">
               <p role="status">{emptyText(data)}</p>
@@ -96,7 +103,7 @@
       </details>
     {/if}
     <details class="dim">
-      <summary>Findings are estimates</summary>
+      <summary>The diagnosis is experimental</summary>
       <p>{data.limits}</p>
     </details>
   {/if}

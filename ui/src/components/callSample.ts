@@ -17,6 +17,8 @@ export interface Call {
   isEstimate: boolean
   /** The name of the far end in spans, if `to` is another one. */
   peer?: string
+  /** The TraceQL condition on the spans that call a database, whose name may be in none of their attributes. */
+  selector?: string
   /** Whether some of the calls are messages, whose consumer may be in another trace. */
   hasMessages?: boolean
 }

@@ -69,6 +69,7 @@ function joined(counted: ServiceCalls[]): Call[] {
     const failures = call.perSecond * call.failedShare + one.failuresPerSecond
     call.perSecond += one.requestsPerSecond
     call.failedShare = Math.min(1, failures / (call.perSecond || 1))
+    if (one.callSelector) call.selector = one.callSelector
     if (one.connectionType === 'messaging_system') call.hasMessages = true
     calls.set(keyOf(ends), call)
   }

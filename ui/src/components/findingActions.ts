@@ -28,7 +28,7 @@ type Actions = Partial<Record<ActionName, FindingLink | false>>
 /** The main action of a finding is the first of these that it has, or else its first action. */
 const MAIN_ACTIONS: Record<FindingKind, ActionName[]> = {
   // One trace shows the exception, or where the time went, and has the log lines of that request.
-  errors: ['example', 'errorLogs', 'traces'],
+  errors: ['example', 'query', 'errorLogs', 'traces'],
   latency: ['example', 'traces'],
   network: ['example'],
   unreachable: ['example', 'errorLogs'],
@@ -83,7 +83,7 @@ function peerActions({ service, summary, affected }: Finding, services: ServiceS
 function serviceActions(finding: Finding, summary: ServiceSummary, range: TimeRange): Actions {
   const { service, kind } = finding
   const link = (what: string, url: string) => ({ text: `${what} of ${displayNameOf(summary)}`, url })
-  const hasSpans = Boolean(server.start?.newestNs.traces) && hasData(summary.requestsPerSecond)
+  const hasSpans = Boolean(server.start?.newestNs.traces && summary.hasSpans) && hasData(summary.requestsPerSecond)
   const errorLogs = errorLogsOf(summary)
   const failed =
     hasSpans && hasData(summary.failedShare) && link('Failed traces', requestsUrl(summary, 'status = error'))

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
-import type { Report } from '../api/findings'
-import { chartRangeOf } from './findingView'
+import type { Finding, Report } from '../api/findings'
+import { chartRangeOf, incidentsOf } from './findingView'
 
 // The address needs a browser, and the axis does not depend on it.
 vi.mock('../state/route.svelte', () => ({ route: {} }))
@@ -14,4 +14,10 @@ test.each([
   const findings = onsets.map((ms) => ({ startMs: ms, chart: { startMs: 0 } }))
   const report = { findings, scope: { range: { startMs: 1000, endMs: 2000 } } } as Report
   expect(chartRangeOf(report)).toEqual({ startMs, endMs: 2000 })
+})
+
+test('a part is on the card of its incident, unless a filter has left that out', () => {
+  const findings = [{ id: 'a' }, { id: 'b', partOf: 'a' }, { id: 'c', partOf: 'hidden' }] as Finding[]
+  const cards = incidentsOf(findings).map(({ finding, parts }) => [finding, ...parts].map(({ id }) => id))
+  expect(cards).toEqual([['a', 'b'], ['c']])
 })

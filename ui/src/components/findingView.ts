@@ -58,3 +58,10 @@ export function chartRangeOf({ findings, scope: { range } }: Report): TimeRange 
   const starts = findings.map(({ startMs, chart }) => Math.max(chart.startMs, startMs - baselineMs))
   return { startMs: Math.min(range.startMs, ...starts), endMs: range.endMs }
 }
+
+/** One card for each incident: a finding, with those that are probably part of it. */
+export function incidentsOf(findings: Finding[]): { finding: Finding; parts: Finding[] }[] {
+  const ids = new Set(findings.map(({ id }) => id))
+  const cards = findings.filter(({ partOf }) => !partOf || !ids.has(partOf))
+  return cards.map((finding) => ({ finding, parts: findings.filter(({ partOf }) => partOf === finding.id) }))
+}

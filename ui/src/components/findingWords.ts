@@ -45,6 +45,8 @@ function spansText(query: string): string {
 function linesText(query: string): string {
   const exception = stringAfter(/exception_type=$/, query)
   if (exception) return `Logs with ${exception}`
+  if (/^avg_over_time/.test(query)) return 'Chart of durations'
+  if (/[45](\\d\\d|\.\.|\[0-9\])/.test(query)) return 'Logs of the failed requests'
   if (/\|[=~]/.test(syntaxOf(query))) return 'Logs with this message'
   const noun = stringAfter(/detected_level=~?$/, query).includes('error') ? 'Error logs' : 'Logs'
   const service = stringAfter(/service_name=$/, query)

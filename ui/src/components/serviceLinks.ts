@@ -67,9 +67,9 @@ export const requestsUrl = (service: Service, ...conditions: string[]): string =
   href('traces', { q: spansQuery(service, REQUESTS, ...conditions) })
 
 /** Address of the traces with a call, or of those in which it failed. */
-export function callUrl({ from, to, kind, peer = to, hasMessages }: Call, isFailed: boolean): string {
+export function callUrl({ from, to, kind, peer = to, selector, hasMessages }: Call, isFailed: boolean): string {
   const failed = isFailed ? 'status = error' : ''
-  if (kind !== 'service') return href('traces', { q: spansQuery(from, peerCondition(peer), failed) })
+  if (kind !== 'service') return href('traces', { q: spansQuery(from, selector ?? peerCondition(peer), failed) })
   const children = `${spansQuery(from)} > ${spansQuery(to, failed)}`
   const isLinked = `link:spanID in span:id of traceql(${spansQuery(from, 'kind = producer')})`
   const q = hasMessages ? `(${children}) || ${spansQuery(to, failed, isLinked)}` : children

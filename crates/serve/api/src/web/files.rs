@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-069f2b336c25";
+pub const VERSION: &str = "v-2819192551f3";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
