@@ -1,8 +1,8 @@
-//! Common formats of plain log lines: their fields, and the level that they imply.
+//! Common formats of plain log lines: their fields, and the level that the status of an access log implies.
 //!
 //! A format consists of regular expressions that `| regexp` reads, so a query finds exactly the fields that are shown. The UI gets
-//! the same table. Formats are recognised when lines are read, never at ingest: retention and ingest rules select by the stored
-//! level, and a guess must not delete data.
+//! the same table. Formats are recognised when lines are read. The level of an access log is not stored, because Loki's answers
+//! have `unknown` for such lines, and existing alerts, retention and ingest rules select by the stored level.
 
 mod table;
 
@@ -18,6 +18,10 @@ const LINE_BYTES_MAX: usize = 16 << 10;
 const PATH: &str = "path";
 const ROUTE: &str = "route";
 
+/// The field with the status of a request, and the levels that its first digit implies.
+const STATUS: &str = "status";
+const STATUS_LEVELS: &[(&str, &str)] = &[("5", "error"), ("4", "warn"), ("", "info")];
+
 /// The replacements that make a route of a path, in their order: it has no query, and no ids.
 const ROUTE_REPLACEMENTS: [(&str, &str); 2] = [(r"\?.*", ""), (r"/(?:[0-9a-f-]{16,}|\d+)\b", "/{id}")];
 
@@ -29,7 +33,7 @@ pub struct Format {
     /// Present if the format is that of an access log.
     #[serde(skip_serializing_if = "Option::is_none")]
     route: Option<Route>,
-    /// Present if the format has levels that ingest does not detect.
+    /// Present if the format is that of an access log, for which ingest detects no level.
     #[serde(skip_serializing_if = "Option::is_none")]
     level: Option<LevelRule>,
 }
@@ -111,7 +115,8 @@ impl Route {
 }
 
 impl LevelRule {
-    fn new(parser: &Parser, field: &'static str, prefixes: &'static [(&'static str, &'static str)]) -> Self {
+    fn new(parser: &Parser) -> Self {
+        let (field, prefixes) = (STATUS, STATUS_LEVELS);
         let mut template =
             format!(r#"{{{{if or (ne .detected_level "unknown") (not .{field})}}}}{{{{.detected_level}}}}"#);
         for (prefix, level) in prefixes {

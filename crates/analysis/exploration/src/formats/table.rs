@@ -2,50 +2,30 @@
 
 use super::{Format, LevelRule, Parser, Route};
 
-type Prefixes = &'static [(&'static str, &'static str)];
-
-const STATUSES: Prefixes = &[("5", "error"), ("4", "warn"), ("", "info")];
-const KLOG: Prefixes = &[("I", "info"), ("W", "warn"), ("E", "error"), ("F", "fatal")];
-const POSTGRESQL: Prefixes = &[("LOG", "info"), ("NOTICE", "info"), ("DEBUG", "debug"), ("PANIC", "fatal")];
-const SYSLOG: Prefixes =
-    &[("notice", "info"), ("crit", "critical"), ("alert", "critical"), ("emerg", "fatal")];
-
-/// Formats of loggers, with the values of `severity` that are no words for the detection of levels at ingest.
-const LOGGERS: [(&str, Prefixes); 8] = [
+/// Formats of loggers. Ingest stores the levels that they state.
+const LOGGERS: [&str; 11] = [
     // klog and glog.
-    (
-        r"^(?P<severity>[IWEF])\d{4} \d\d:\d\d:\d\d\.\d+ +(?P<pid>\d+) (?P<source>[^ \]]+)\] (?P<message>.*)",
-        KLOG,
-    ),
+    r"^(?P<severity>[IWEF])\d{4} \d\d:\d\d:\d\d\.\d+ +(?P<pid>\d+) (?P<source>[^ \]]+)\] (?P<message>.*)",
     // PostgreSQL, with its own prefix or Debian's.
-    (
-        r"^\d{4}-\d\d-\d\d [\d:.]+ \S+ \[(?P<pid>\d+)(?:-\d+)?\] (?:(?P<user>[^ @]*)@(?P<database>\S*) )?(?P<severity>[A-Z]+\d?):  (?P<message>(?:duration: (?P<duration_ms>[\d.]+) ms)?.*)",
-        POSTGRESQL,
-    ),
+    r"^\d{4}-\d\d-\d\d [\d:.]+ \S+ \[(?P<pid>\d+)(?:-\d+)?\] (?:(?P<user>[^ @]*)@(?P<database>\S*) )?(?P<severity>[A-Z]+\d?):  (?P<message>(?:duration: (?P<duration_ms>[\d.]+) ms)?.*)",
+    // Redis.
+    r"^(?P<pid>\d+):(?P<role>[MSCX]) \d\d \w{3} \d{4} [\d:.]+ [#*.-] (?P<message>.*)",
     // The error log of nginx.
-    (
-        r"^\d{4}/\d\d/\d\d [\d:]+ \[(?P<severity>[a-z]+)\] (?P<pid>\d+)#\d+: (?:\*\d+ )?(?P<message>.*)",
-        SYSLOG,
-    ),
+    r"^\d{4}/\d\d/\d\d [\d:]+ \[(?P<severity>[a-z]+)\] (?P<pid>\d+)#\d+: (?:\*\d+ )?(?P<message>.*)",
     // The error log of Apache.
-    (
-        r"^\[\w{3} \w{3} [^\]]+\] \[(?P<module>\w*):(?P<severity>\w+)\] \[pid (?P<pid>\d+)[^\]]*\] (?:\[client (?P<client>[^\]]+)\] )?(?P<message>.*)",
-        SYSLOG,
-    ),
+    r"^\[\w{3} \w{3} [^\]]+\] \[(?P<module>\w*):(?P<severity>\w+)\] \[pid (?P<pid>\d+)[^\]]*\] (?:\[client (?P<client>[^\]]+)\] )?(?P<message>.*)",
+    // The error log of gunicorn.
+    r"^\[\d{4}-\d\d-\d\d [^\]]+\] \[(?P<pid>\d+)\] \[(?P<severity>[A-Z]+)\] (?P<message>.*)",
     // Spring Boot.
-    (
-        r"^\d{4}-\d\d-\d\d[T ]\S+ +(?P<severity>[A-Z]+) (?P<pid>\d+) --- (?:\[[^\] ]+\] )??\[ *(?P<thread>[^\]]*)\] (?:\[(?:(?P<trace_id>[0-9a-f]{32})-(?P<span_id>[0-9a-f]{16})| *)\] )?(?P<logger>\S+) +: (?P<message>.*)",
-        &[],
-    ),
+    r"^\d{4}-\d\d-\d\d[T ]\S+ +(?P<severity>[A-Z]+) (?P<pid>\d+) --- (?:\[[^\] ]+\] )??\[ *(?P<thread>[^\]]*)\] (?:\[(?:(?P<trace_id>[0-9a-f]{32})-(?P<span_id>[0-9a-f]{16})| *)\] )?(?P<logger>\S+) +: (?P<message>.*)",
     // Logback and Log4j.
-    (r"^[\d:.]{12} \[(?P<thread>[^\]]+)\] (?P<severity>[A-Z]+) +(?P<logger>\S+) --? (?P<message>.*)", &[]),
+    r"^[\d:.]{12} \[(?P<thread>[^\]]+)\] (?P<severity>[A-Z]+) +(?P<logger>\S+) --? (?P<message>.*)",
+    // java.util.logging, whose entries have two lines.
+    r"^\w{3} \d\d, \d{4} [\d:]+\D+?[AP]M (?P<logger>\S+)(?: (?P<function>\S+))?\r?\n(?P<severity>[A-Z]+): (?P<message>.*)",
     // Python's logging with OpenTelemetry's instrumentation.
-    (
-        r"^\d{4}-\d\d-\d\d [\d:,]+ (?P<severity>[A-Z]+) \[(?P<logger>[^\]]+)\] \[(?P<source>[^\]]+)\] \[trace_id=(?P<trace_id>\w+) span_id=(?P<span_id>\w+)[^\]]*\] - (?P<message>.*)",
-        &[],
-    ),
+    r"^\d{4}-\d\d-\d\d [\d:,]+ (?P<severity>[A-Z]+) \[(?P<logger>[^\]]+)\] \[(?P<source>[^\]]+)\] \[trace_id=(?P<trace_id>\w+) span_id=(?P<span_id>\w+)[^\]]*\] - (?P<message>.*)",
     // Python's logging.
-    (r"^(?P<severity>DEBUG|INFO|WARNING|ERROR|CRITICAL):(?P<logger>[\w.]+):(?P<message>.*)", &[]),
+    r"^(?P<severity>DEBUG|INFO|WARNING|ERROR|CRITICAL):(?P<logger>[\w.]+):(?P<message>.*)",
 ];
 
 /// Go's packages log and slog. It comes last, because some access logs begin in the same way.
@@ -56,19 +36,17 @@ const GO: &str =
 const CLIENT: &str = r#"^(?:\S+:\d+ )?(?P<client>\S+) \S+ (?:-|(?P<user>\S+)) \[[^\]]*\] "[^"]*" \d+ (?:-|(?P<bytes>\d+))(?: "(?:-|(?P<referer>[^"]*))" "(?:-|(?P<user_agent>[^"]*))")?"#;
 
 pub fn formats() -> Vec<Format> {
-    let loggers = LOGGERS.into_iter().map(|(expression, prefixes)| logger(expression, prefixes));
+    let loggers = LOGGERS.into_iter().map(logger);
     let access_logs = diagnosis_reader::access_log_expressions().map(|expression| access_log(&expression));
-    loggers.chain(access_logs).chain([logger(GO, &[])]).collect()
+    loggers.chain(access_logs).chain([logger(GO)]).collect()
 }
 
-fn logger(expression: &str, prefixes: Prefixes) -> Format {
-    let parser = Parser::new(expression);
-    let level = (!prefixes.is_empty()).then(|| LevelRule::new(&parser, "severity", prefixes));
-    Format { parsers: vec![parser], route: None, level }
+fn logger(expression: &str) -> Format {
+    Format { parsers: vec![Parser::new(expression)], route: None, level: None }
 }
 
 fn access_log(expression: &str) -> Format {
     let parser = Parser::new(expression);
-    let (route, level) = (Route::new(&parser), LevelRule::new(&parser, "status", STATUSES));
+    let (route, level) = (Route::new(&parser), LevelRule::new(&parser));
     Format { parsers: vec![parser, Parser::new(CLIENT)], route: Some(route), level: Some(level) }
 }

@@ -10,7 +10,7 @@ fn reading(line: &str) -> String {
 }
 
 #[test]
-fn common_formats_have_fields_and_a_level() {
+fn common_formats_have_fields_and_access_logs_a_level() {
     for (line, expected) in [
         (
             NGINX,
@@ -23,22 +23,28 @@ fn common_formats_have_fields_and_a_level() {
         ),
         (
             "E0104 09:01:47.819000       1 leader.go:330] lease lost",
-            "error severity=E pid=1 source=leader.go:330 message=lease lost",
+            "- severity=E pid=1 source=leader.go:330 message=lease lost",
         ),
         (
             "2027-01-04 09:01:47.819 UTC [26] ann@shop LOG:  duration: 12.5 ms",
-            "info pid=26 user=ann database=shop severity=LOG message=duration: 12.5 ms duration_ms=12.5",
+            "- pid=26 user=ann database=shop severity=LOG message=duration: 12.5 ms duration_ms=12.5",
         ),
-        ("2027/01/04 09:01:43 [emerg] 13#13: *7 no port", "fatal severity=emerg pid=13 message=no port"),
+        ("2027/01/04 09:01:43 [emerg] 13#13: *7 no port", "- severity=emerg pid=13 message=no port"),
         (
             "[Mon Jan 04 04:01:43.779109 2027] [core:notice] [pid 13:tid 13] AH00094: started",
-            "info module=core severity=notice pid=13 message=AH00094: started",
+            "- module=core severity=notice pid=13 message=AH00094: started",
         ),
         (
             "2027-01-04T10:10:22.267Z  INFO 14 --- [shop] [           main] a.Shop    : up",
             "- severity=INFO pid=14 thread=main logger=a.Shop message=up",
         ),
         ("09:10:21.335 [main] INFO  a.Shop - up", "- thread=main severity=INFO logger=a.Shop message=up"),
+        ("1:M 04 Jan 2027 09:15:15.481 * Ready", "- pid=1 role=M message=Ready"),
+        ("[2027-01-04 09:15:18 +0000] [29] [INFO] Starting", "- pid=29 severity=INFO message=Starting"),
+        (
+            "Jan 04, 2027 9:16:13\u{202f}AM Payments charge\nINFO: Charged order 38",
+            "- logger=Payments function=charge severity=INFO message=Charged order 38",
+        ),
         ("WARNING:shop:low stock\nof A-1", "- severity=WARNING logger=shop message=low stock"),
         ("2027/01/04 20:09:38 listening", "- message=listening"),
         (r#"level=info msg="GET /cart 200 5ms""#, "-"),

@@ -1,10 +1,11 @@
 //! Detects the level of a line. The first of these that names one counts: `detected_level`, a label of the stream, metadata in
-//! `log_level_fields`, an OTLP severity number, a field of a JSON or logfmt line, other metadata, a word in the text. Runs for every
-//! line, so it allocates only to remove colours, and reads each byte at most once per method.
+//! `log_level_fields`, an OTLP severity number, a field of a JSON or logfmt line, other metadata, a known prefix, a word in the
+//! text. Runs for every line, so it allocates only to remove colours, and reads each byte at most once per method.
 
 mod fields;
 mod json;
 mod logfmt;
+mod prefix;
 mod words;
 
 use crate::lines::metadata::{DETECTED_LEVEL, MetadataSet};
@@ -127,7 +128,8 @@ impl LevelDetector {
             return level.map_or_else(|| words::find(&colours::remove_from_json(text)), LogLevel::name);
         }
         let text = &*colours::remove(text);
-        words::find_without_field(text, &self.fields)
+        prefix::find(text)
+            .or_else(|| words::find_without_field(text, &self.fields))
             .or_else(|| logfmt::find(text, &self.fields).and_then(canonical))
             .unwrap_or_else(|| words::find(text))
     }

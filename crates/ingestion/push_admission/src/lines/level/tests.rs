@@ -51,6 +51,34 @@ fn words_count_when_they_stand_alone() {
 }
 
 #[test]
+fn the_level_in_a_known_prefix_precedes_the_words_of_the_message() {
+    for (line, level) in [
+        ("E0104 09:01:47.819000       1 pods.go:330] no info about the pod", "error"),
+        (r#"I0104 09:01:47.819000 4711 sync.go:7] "Synced" err="<nil>""#, "info"),
+        ("W0104 09:01:47.819000       1 a.go:1] slow", "warn"),
+        ("F0104 09:01:47.819000       1 a.go:1] no port", "fatal"),
+        ("2027-01-04 09:01:47.819 UTC [26] LOG:  statement: SELECT error FROM jobs", "info"),
+        ("2027-01-04 09:01:47 +03 [26-1] ann@shop PANIC:  no space", "fatal"),
+        ("2027-01-04 09:01:47.819 UTC [26] debug@shop ERROR:  deadlock detected", "error"),
+        ("2027-01-04 09:01:47.819 UTC [26] DEBUG5:  commit", "debug"),
+        ("2027-01-04 09:01:47.819 UTC [26] STATEMENT:  SELECT 1", "unknown"),
+        ("2027-01-04 09:01:47.819 ERROR [26] LOG: no file", "error"),
+        ("2027/01/04 09:01:43 [crit] 13#13: *7 no space", "critical"),
+        ("2027/01/04 09:01:43 [notice] 13#13: reopening the error log", "info"),
+        ("2027/01/04 09:01:43 [alert] sent to the team", "unknown"),
+        ("[Mon Jan 04 04:01:43.779109 2027] [core:emerg] [pid 13] no port", "fatal"),
+        ("[Mon Jan 04 04:01:43.779109 2027] [php:error] [pid 13] no class", "error"),
+        ("1:M 04 Jan 2027 09:15:15.481 * Ready to accept connections", "info"),
+        ("2906:M 04 Jan 2027 09:15:15.481 # Connection with replica lost.", "warn"),
+        ("1:S 04 Jan 2027 09:15:15.481 # Error condition on socket for SYNC", "error"),
+        (r#"192.0.2.1 - - [04/Jan/2027:09:01:45 +0000] "GET / HTTP/1.1" 503 12"#, "unknown"),
+    ] {
+        assert_eq!(of_text(line), level, "{line}");
+        (0..line.len()).for_each(|end| _ = of_text(&line[..end]));
+    }
+}
+
+#[test]
 fn logfmt_is_read_up_to_the_first_bad_pair() {
     for (line, level) in [
         ("level=warn msg=x", "warn"),
