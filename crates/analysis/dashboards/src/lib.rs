@@ -11,7 +11,7 @@ mod store;
 pub use entry::{Entry, FOLDER_ANNOTATION, Summary, name_of, number_of};
 pub use json::Json;
 pub use memory::leased;
-pub use provisioned::ProvisionedDashboards;
+pub use provisioned::{ProvisionedDashboards, in_folder};
 pub use store::{
     Author, AutomaticDashboards, DashboardStore, FolderAccess, FolderRule, Kind, TenantDashboards, Version,
     WriteError, reads_at_once,

@@ -1,6 +1,7 @@
 //! Dashboards that another part of the process provides for one tenant, such as those in ConfigMaps. Clients cannot change them.
 
-use crate::entry::Entry;
+use crate::entry::{Entry, Summary};
+use crate::json::Json;
 use bytes::Bytes;
 use parking_lot::RwLock;
 use std::collections::{BTreeMap, HashMap};
@@ -45,4 +46,16 @@ impl ProvisionedDashboards {
         let provided = self.0.read();
         if provided.0 == tenant { provided.1.clone() } else { Arc::default() }
     }
+}
+
+/// Writes `folder` into a dashboard that names none. Permissions are checked on the content, so the entry alone would not do.
+pub fn in_folder(content: Vec<u8>, folder: &str) -> Vec<u8> {
+    if folder.is_empty() {
+        return content;
+    }
+    let document = Json::of(&content);
+    if !Summary::of(document).folder.is_empty() {
+        return content;
+    }
+    document.edit(&[], &[("folder", &Json::quote(folder))]).into_bytes()
 }

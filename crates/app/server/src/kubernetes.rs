@@ -10,7 +10,7 @@ use base::metrics::{Metric, Registry};
 use bytes::Bytes;
 use config::Config;
 use config::kubernetes::KubernetesObjectsConfig;
-use dashboards::ProvisionedDashboards;
+use dashboards::{ProvisionedDashboards, in_folder};
 use fleet::targets::RejectedObjects;
 use kubernetes::operator::{MatcherStrategy, References, alertmanager_config, check_fields};
 use kubernetes::{KubernetesApi, SelectedObjects};
@@ -21,7 +21,7 @@ use rules::operator::ObjectRules;
 use saved::SavedObjects;
 use serde_json::Value;
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -290,11 +290,26 @@ fn set_routes(
 
 /// The entries `STEM.json` of a ConfigMap, without the spaces between their values.
 fn dashboards(object: &Value) -> Vec<(String, Result<Bytes, InvalidContent>)> {
+    let folder = dashboard_folder(&object["metadata"]["annotations"]);
     let dashboard = |(key, text): (&String, &Value)| {
         let (stem, text) = (key.strip_suffix(".json")?, text.as_str()?);
         let content = serde_json::from_str::<serde_json::Map<String, Value>>(text)
             .map_err(|error| InvalidContent(error.to_string()));
-        Some((stem.to_owned(), content.map(|content| Value::Object(content).to_string().into())))
+        let content = content.map(|content| Value::Object(content).to_string().into_bytes());
+        Some((stem.to_owned(), content.map(|content| in_folder(content, folder).into())))
     };
     object["data"].as_object().into_iter().flatten().filter_map(dashboard).collect()
+}
+
+/// The folder that a ConfigMap names for Grafana's sidecar; empty without one. The value is a directory of that sidecar.
+fn dashboard_folder(annotations: &Value) -> &str {
+    let named = ["grafana_folder", "k8s-sidecar-target-directory"].map(|name| annotations[name].as_str());
+    let directory = Path::new(named.into_iter().flatten().next().unwrap_or_default().trim_end_matches('/'));
+    let folder = match directory.strip_prefix("/tmp/dashboards") {
+        Ok(below_default) => below_default.as_os_str(),
+        // The base directory is a setting of the sidecar, which is not known here.
+        Err(_) if directory.is_absolute() => directory.file_name().unwrap_or_default(),
+        Err(_) => directory.as_os_str(),
+    };
+    folder.to_str().unwrap_or_default()
 }

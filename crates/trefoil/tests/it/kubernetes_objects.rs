@@ -232,13 +232,8 @@ async fn the_server_follows_rules_and_dashboards(cluster: TestCluster) {
     };
     cluster.apply("PrometheusRule", "web", rules(42.into())).await;
     let data = json!({"shop.json": r#"{"title": "Shop", "uid": "shop"}"#, "notes.txt": "none"});
-    cluster
-        .apply(
-            "ConfigMap",
-            "boards",
-            json!({"metadata": {"labels": {"grafana_dashboard": "1"}}, "data": data}),
-        )
-        .await;
+    let boards_with = |annotations: Value| json!({"metadata": {"labels": {"grafana_dashboard": "1"}, "annotations": annotations}, "data": data});
+    cluster.apply("ConfigMap", "boards", boards_with(json!({}))).await;
     cluster.apply("ConfigMap", "other", json!({"data": data})).await;
     server.start().await;
     wait_for_value("results of rules", 2, async || {
@@ -251,6 +246,18 @@ async fn the_server_follows_rules_and_dashboards(cluster: TestCluster) {
     let boards = async || get("/api/search").await.matches("\"Shop\"").count();
     wait_for_value("dashboards", 1, boards).await;
     assert!(get("/api/dashboards/uid/shop").await.contains("\"Shop\""));
+    for (annotation, directory, folder) in [
+        ("grafana_folder", "Sales", "Sales"),
+        ("k8s-sidecar-target-directory", "/tmp/dashboards/shop/db/", "shop/db"),
+        ("grafana_folder", "/var/lib/grafana/dashboards/Ops", "Ops"),
+    ] {
+        cluster.apply("ConfigMap", "boards", boards_with(json!({annotation: directory}))).await;
+        wait_for_value("the folder", json!(folder), async || {
+            let answer: Value = serde_json::from_str(&get("/api/dashboards/uid/shop").await).unwrap();
+            answer["meta"]["folderUid"].clone()
+        })
+        .await;
+    }
 
     let groups =
         async || server.get("/prometheus/api/v1/rules", &[]).await["groups"].as_array().unwrap().len();

@@ -1,9 +1,8 @@
 //! Dashboards from files of the operator. Their names in the API begin with `file-`. A subdirectory is a folder.
 
-use crate::entry::{Entry, Summary};
-use crate::json::Json;
+use crate::entry::Entry;
 use crate::memory::leased;
-use crate::provisioned::ReadOnlyEntries;
+use crate::provisioned::{ReadOnlyEntries, in_folder};
 use base::{ByteBudget, Result};
 use bytes::Bytes;
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
@@ -118,18 +117,6 @@ impl Files {
         })
         .await
     }
-}
-
-/// Writes `folder` into a dashboard that names none. Permissions are checked on the content, so the entry alone would not do.
-fn in_folder(content: Vec<u8>, folder: &str) -> Vec<u8> {
-    if folder.is_empty() {
-        return content;
-    }
-    let document = Json::of(&content);
-    if !Summary::of(document).folder.is_empty() {
-        return content;
-    }
-    document.edit(&[], &[("folder", &Json::quote(folder))]).into_bytes()
 }
 
 /// Finds the dashboards level by level, so that a limit or a clash of names leaves out the deeper ones.
