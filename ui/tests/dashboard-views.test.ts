@@ -129,20 +129,27 @@ test('schema v2 keeps its tabs, conditions and variables of rows, and is given b
     'staging, Hosts, (Summary), ▾ One, staging-1, One host, staging-1, ▾ Several, all, Several hosts, staging-1, staging-2, staging-3'
   await expectView(staging)
 
-  await button(page, 'More actions').click()
-  const [download] = await Promise.all([page.waitForEvent('download'), page.getByText('Download as JSON').click()])
-  expect(JSON.parse(await savedText(download))).toEqual(DASHBOARD)
+  const downloaded = async (): Promise<unknown> => {
+    await button(page, 'More actions').click()
+    const [download] = await Promise.all([page.waitForEvent('download'), page.getByText('Download as JSON').click()])
+    return JSON.parse(await savedText(download))
+  }
+  expect(await downloaded()).toEqual(DASHBOARD)
 
   await button(page, 'Edit').click()
-  await page.getByText('Saving converts this dashboard').waitFor()
+  await page.getByText(/Saving converts this dashboard .* These keys are dropped: timeSettings.nowDelay\./).waitFor()
   await page.getByLabel('Title', { exact: true }).fill('Edited')
   await button(page, 'Save').click()
   await page.getByRole('heading', { name: 'Edited' }).waitFor()
   await page.reload()
   await expectView(staging)
 
+  for (const name of ['More actions', 'Versions', 'Restore']) await button(page, name).click()
+  await page.getByRole('heading', { name: 'Fleet' }).waitFor()
+  expect(await downloaded()).toEqual(DASHBOARD)
+
   await page.goto(page.url().replace(/&var-host=[^&]*|$/, '&var-host=prod-2'))
-  await page.getByText('not among its values').waitFor()
+  await page.getByText('not among the options').waitFor()
   expectNoErrors(page)
 })
 

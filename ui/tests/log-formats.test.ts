@@ -1,6 +1,9 @@
 import { execFile } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
+import { parse } from 'yaml'
 import { pushSpans } from '../shop/push.ts'
 import { makeShop } from '../shop/shop.ts'
 import { violations } from './axe.ts'
@@ -8,11 +11,14 @@ import { expectNoErrors, openPage, pushText, rangeBefore, startServer, thisMinut
 import { button, countClicks } from './journey.ts'
 import { BINARY } from './server.ts'
 
+const FORMATS_PAGE = join(import.meta.dirname, '../../docs/reference/log-formats.md')
+const GRAFANA = { 'User-Agent': 'Grafana/12.0.0' }
+const DRILLDOWN = { ...GRAFANA, 'X-Query-Tags': 'Source=grafana-lokiexplore-app' }
 const ROUTES = ['cart', 'items', 'login', 'orders', 'pay', 'search', 'users']
 
 /** Ten requests of each route, of which one fails. Later routes are slower. */
-async function startNginx(): Promise<string> {
-  const { url } = await startServer()
+async function startNginx(settings: string[] = []): Promise<string> {
+  const { url } = await startServer(settings)
   const startMs = thisMinute() - 600_000
   const lines = Array.from({ length: 70 }, (_, at): [number, string] => [
     startMs + at * 5000,
@@ -33,8 +39,8 @@ test('the five slowest routes of a plain nginx log take at most five clicks', as
   await button(page, 'Highest duration_s by route').click()
   const rows = page.getByRole('table', { name: 'Statistics' }).locator('tbody tr')
   await expect
-    .poll(async () => (await rows.allInnerTexts()).slice(0, 5).map((row) => row.split(/\s+/).slice(0, 2).join(' ')))
-    .toEqual(['/users/{id} 0.7', '/search/{id} 0.6', '/pay/{id} 0.5', '/orders/{id} 0.4', '/login/{id} 0.3'])
+    .poll(async () => (await rows.allInnerTexts()).slice(0, 5).map((row) => row.split(/\s+/).slice(0, 3).join(' ')))
+    .toEqual(['users', 'search', 'pay', 'orders', 'login'].map((name, at) => `/${name}/{id} ${700 - 100 * at} ms`))
   expect(await clicks()).toBeLessThanOrEqual(5)
   expect(await page.getByRole('link', { name: 'Alert when…' }).count()).toBe(0)
   await button(rows.first(), 'lines').click()
@@ -71,6 +77,77 @@ test('an access log has levels, its errors are counted as bars, and its columns 
   expectNoErrors(page)
 })
 
+test('a typed filter finds the levels that prefixes state, and offers those of access logs', async () => {
+  const url = await startNginx()
+  const texts = [
+    'E0104 09:01:47.819000       1 pods.go:330] no info about the pod',
+    '2027-01-04 09:01:47.819 UTC [26] LOG:  statement: SELECT error FROM jobs',
+    'Jan 04, 2027 9:16:13 AM Payments charge\nSEVERE: declined\n\tat Payments.charge',
+  ]
+  await pushText(
+    url,
+    { service_name: 'others' },
+    texts.map((text, at) => [thisMinute() - 60_000 - at, text]),
+  )
+  const q = '{service_name=~".+"} | detected_level="error"'
+  const page = await openPage(`${url}/ui/logs?${new URLSearchParams({ q })}`)
+  const messages = page.getByRole('grid', { name: 'Log lines' }).locator('.text')
+  await expect
+    .poll(() => messages.allInnerTexts())
+    .toEqual([expect.stringMatching(/^no info about the pod/), expect.stringMatching(/^declined\W+at Payments/)])
+  await button(page.getByRole('note'), 'Include the levels of access logs').click()
+  await expect.poll(() => messages.count()).toBe(2 + 7)
+  await expect.poll(() => page.getByRole('note').count()).toBe(0)
+  expectNoErrors(page)
+})
+
+test('an ingest rule stores the level and the fields of an access log for every client', async () => {
+  const rule = /```yaml\n(# access-logs\.yaml\n[^]*?)```/.exec(readFileSync(FORMATS_PAGE, 'utf8'))?.[1] ?? ''
+  const url = await startNginx([`limits_config.ingest_rules=${JSON.stringify([parse(rule)])}`])
+  const count = async (filter: string) =>
+    (await trefoil(url, 'query', `{service_name="nginx"} | ${filter}`, '-o', 'raw', '--limit', '100')).stdout
+      .trim()
+      .split('\n').length
+  const filters = ['detected_level="error"', 'detected_level="info"', 'status="503"']
+  expect(await Promise.all(filters.map(count))).toEqual([7, 63, 7])
+  const read = async (path: string) => (await fetch(`${url}${path}`, { headers: DRILLDOWN })).text()
+  expect(await read('/loki/api/v1/detected_fields?query={service_name="nginx"}')).toContain('"status"')
+  expect(await read('/trefoil/api/v1/errors')).toContain('"nginx"')
+})
+
+test('a sorted list keeps its total, a ratio divides the sums, and a link keeps the hidden series', async () => {
+  const { url } = await startServer()
+  const endMs = thisMinute() - 60_000
+  // The only request of a quiet step fails, and a mean of the two steps would be 50 %.
+  const lines = Array.from({ length: 2000 }, (_, at): [number, string] =>
+    at === 0 ? [endMs - 300_000, 'level=error n=0'] : [endMs - 60_500, `level=info n=${at}`],
+  )
+  await Promise.all(['a', 'b', 'c'].map((host) => pushText(url, { service_name: 'shop', host }, lines)))
+  const address = (q: string) => `${url}/ui/logs?${rangeBefore(endMs, 10)}&${new URLSearchParams({ q })}`
+  const page = await openPage(address('{host="a"} | logfmt | sort by (n desc)'))
+  await page.getByText(/^first [\d,]+ of 2,000 lines$/).waitFor()
+
+  await page.goto(
+    address('sum by (host) (count_over_time({service_name="shop"} | detected_level="error" [$__interval]))'),
+  )
+  await button(page, 'Ratio or formula').click()
+  await button(page, 'overall').waitFor()
+  const rows = page.locator('tbody tr')
+  await expect.poll(() => rows.locator('td:nth-child(5)').allInnerTexts()).toEqual(['0.05 %', '0.05 %', '0.05 %'])
+
+  const shown = () => rows.locator('[aria-pressed=true]').allInnerTexts()
+  for (const [modifiers, expected] of [
+    [['Shift'], ['a', 'c']],
+    [[], ['b']],
+    [[], ['a', 'b', 'c']],
+  ] as const) {
+    await button(rows, 'b').click({ modifiers: [...modifiers] })
+    await page.reload()
+    await expect.poll(async () => (await shown()).map((name) => name.trim()).sort()).toEqual(expected)
+  }
+  expectNoErrors(page)
+})
+
 test('a share names both of its sides, and a filter can change sides', async () => {
   const { url } = await startServer()
   await pushText(url, { service_name: 'shop' }, [[thisMinute() - 60_000, 'level=error route=/pay']])
@@ -98,12 +175,10 @@ test('the server names the stages of a format, and warns of a sort that has no e
     (await (await fetch(`${url}/loki/api/v1/detected_fields?query=${selector}`, { headers })).text()).includes(
       '"status"',
     )
-  const grafana = { 'User-Agent': 'Grafana/12.0.0' }
-  const drilldown = { ...grafana, 'X-Query-Tags': 'Source=grafana-lokiexplore-app' }
-  expect(await Promise.all([{}, grafana, drilldown].map(hasStatus))).toEqual([false, true, false])
+  expect(await Promise.all([{}, GRAFANA, DRILLDOWN].map(hasStatus))).toEqual([false, true, false])
 })
 
-test('Traces lists the slowest of the whole range, and a search shows its notes', async () => {
+test('Traces lists the slowest of the whole range, and explains the scope of its search', async () => {
   const { url } = await startServer()
   const endMs = thisMinute() - 60_000
   const incident = { startMs: endMs - 600_000, endMs: endMs - 480_000 }
@@ -119,6 +194,8 @@ test('Traces lists the slowest of the whole range, and a search shows its notes'
     await page.getByText('Slowest 3 traces').waitFor()
     const links = page.locator('tbody a')
     await expect.poll(() => links.evaluateAll((all) => all.map((link) => link.getAttribute('href')))).toEqual(slowest)
+    expect(await page.getByRole('note').count()).toBe(0)
+    await button(page, 'Explain').click()
     await page.getByRole('note').getByText('the search covers spans that start from').waitFor()
     expectNoErrors(page)
   }

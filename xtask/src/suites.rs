@@ -218,6 +218,7 @@ pub const SUITES: &[Suite] = &[
             "crates/engine/hidden_fields/",
             "crates/engine/policy/",
             "crates/serve/",
+            "tests/shop/recording/",
             "ui/",
             ".ci/web",
         ]],

@@ -82,16 +82,25 @@ export const judged = (rule: Rule, silences: Silence[]): JudgedAlert[] =>
         (a.alert.activeAt ?? '').localeCompare(b.alert.activeAt ?? ''),
     )
 
-export function isMatch({ name, value, isRegex, isEqual = true }: SilenceMatcher, labels: Labels): boolean {
-  const own = labels[name] ?? ''
-  if (!isRegex) return (own === value) === isEqual
+/** Each matcher of each silence is tested against thousands of alerts. An invalid expression is null, and matches nothing. */
+const expressions = new WeakMap<SilenceMatcher, RegExp | null>()
+
+function expressionOf({ value }: SilenceMatcher): RegExp | null {
   // JavaScript has no inline flags.
   const pattern = value.replace(/^\(\?i\)/, '')
   try {
-    return new RegExp(`^(?:${pattern})$`, pattern === value ? '' : 'i').test(own) === isEqual
+    return new RegExp(`^(?:${pattern})$`, pattern === value ? '' : 'i')
   } catch {
-    return !isEqual
+    return null
   }
+}
+
+export function isMatch(matcher: SilenceMatcher, labels: Labels): boolean {
+  const { name, value, isRegex, isEqual = true } = matcher
+  const own = labels[name] ?? ''
+  if (!isRegex) return (own === value) === isEqual
+  if (!expressions.has(matcher)) expressions.set(matcher, expressionOf(matcher))
+  return (expressions.get(matcher)?.test(own) ?? false) === isEqual
 }
 
 /** The silence that covers an alert with these labels. */

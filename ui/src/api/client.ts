@@ -1,7 +1,7 @@
 // Requests to the server: tenant, errors, and how many run at once.
 
 import { untrack } from 'svelte'
-import { incomplete, limitNotes } from '../state/incomplete.svelte'
+import { incomplete, limitNotes, scopeNotes } from '../state/incomplete.svelte'
 import { route, serverPath } from '../state/route.svelte'
 import { connection } from './connection.svelte'
 import { tildeEscaped } from './escapedPath'
@@ -158,6 +158,7 @@ export async function send(path: string, params: Params = {}, options: RequestOp
     const notes = response.headers.get(NOTES)?.split(' | ') ?? []
     for (const [, level, text = ''] of notes.map((note) => /^(\w+): (.*)/.exec(note) ?? [])) {
       if (level === 'warning') incomplete.add([text], signal)
+      else if (level === 'scope' && !text.includes('left out')) scopeNotes.add([text], signal)
       else if (level) limitNotes.add([text], signal)
     }
     return response

@@ -13,6 +13,8 @@ export interface LogFormat {
 export interface FormatReading {
   format: LogFormat
   fields: { name: string; value: string; parser: string }[]
+  /** The further lines of an entry, such as a stack trace, which no expression reads. */
+  rest: string
   /** The level that the format implies, and the stages that give it to lines without one. */
   level?: { name: string; parser: string }
 }
@@ -54,9 +56,11 @@ export function readFormat(text: string): FormatReading | undefined {
   const valueOf = (wanted?: string) => fields.find(({ name }) => name === wanted)?.value
   const [path, stated] = [valueOf('path'), valueOf(format.level?.field)]
   if (format.route && path) {
-    const value = format.route.replacements.reduce((rest, [from, to]) => rest.replace(regexOf(from, 'g'), to), path)
+    const value = format.route.replacements.reduce((route, [from, to]) => route.replace(regexOf(from, 'g'), to), path)
     fields.push({ name: 'route', value, parser: format.route.stage })
   }
   const name = format.level?.prefixes.find(([prefix]) => stated?.startsWith(prefix))?.[1]
-  return { format, fields, ...(name && format.level && { level: { name, parser: format.level.stage } }) }
+  const match = regexOf(format.parsers[0]?.expression ?? '').exec(text)
+  const rest = /\n[^]*/.exec(text.slice((match?.index ?? 0) + (match?.[0].length ?? 0)))?.[0] ?? ''
+  return { format, fields, rest, ...(name && format.level && { level: { name, parser: format.level.stage } }) }
 }

@@ -68,6 +68,9 @@ export function frameOf(matrix: MatrixEntry[], range: TimeRange, stepS: number):
   return { times, series, hasHistograms: matrix.some(({ histograms }) => histograms) }
 }
 
+/** Equal for equal labels, whatever their order. */
+export const labelsKey = (labels: Labels): string => labelsText(Object.fromEntries(Object.entries(labels).sort()))
+
 /** `{a="x", b="y"}`, with the metric's name before it. */
 export function labelsText(labels: Labels): string {
   const { __name__: name = '', ...rest } = labels

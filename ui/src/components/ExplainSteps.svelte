@@ -8,6 +8,7 @@
   import { bytesText, fullCount } from '../state/units'
   import Dialog from './Dialog.svelte'
   import ErrorBox from './ErrorBox.svelte'
+  import QueryNotes from './QueryNotes.svelte'
 
   interface Props {
     query: string
@@ -66,6 +67,7 @@
       </tbody>
     </table>
     {#if spent.data}<p role="status">{spent.data}</p>{/if}
+    <QueryNotes withScope />
   </div>
 </Dialog>
 

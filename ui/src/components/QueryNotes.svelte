@@ -1,9 +1,14 @@
 <!-- The server's notes on the limits of the results on the page. -->
 <script lang="ts">
-  import { limitNotes } from '../state/incomplete.svelte'
+  import { limitNotes, scopeNotes } from '../state/incomplete.svelte'
+
+  /** A page that explains its query shows the scope only there. */
+  let { withScope = false }: { withScope?: boolean } = $props()
+
+  const notes = $derived([...limitNotes.reasons, ...(withScope ? scopeNotes.reasons : [])])
 </script>
 
-{#if limitNotes.reasons.length > 0}<p class="dim" role="note">Note: {limitNotes.reasons.join('. Note: ')}.</p>{/if}
+{#if notes.length > 0}<p class="dim" role="note">Note: {notes.join('. Note: ')}.</p>{/if}
 
 <style>
   p {

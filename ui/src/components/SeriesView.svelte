@@ -1,18 +1,19 @@
 <!-- Series as a chart with a table of their figures. Clicks in the table hide series or show one alone. -->
 <script lang="ts" module>
-  import type { Labels } from '../api/series'
+  import type { RatioSeries } from '../api/ratioSeries'
 
-  export interface ShownSeries {
+  export interface ShownSeries extends RatioSeries {
     name: string
-    labels: Labels
-    values: (number | null)[]
+    /** Names the query, if the chart has several. */
+    letter?: string
     /** Values of the time that it is compared with. */
     before?: (number | null)[] | undefined
   }
 </script>
 
 <script lang="ts">
-  import { labelsText } from '../api/series'
+  import { labelsKey, labelsText, type Labels } from '../api/series'
+  import { go, route } from '../state/route.svelte'
   import { fullCount, percentText } from '../state/units'
   import Chart from './Chart.svelte'
   import { isDashed, seriesColour, type ChartMark, type ChartSeries } from './chartOptions'
@@ -56,12 +57,19 @@
   const ENDED_AFTER = 3
 
   type Column = 'name' | 'last' | 'min' | 'max' | 'mean' | 'total' | 'change'
-  let hidden = $state.raw(new Set<string>())
   let order = $state<{ column: Column; descending: boolean }>({ column: 'mean', descending: true })
 
   const present = (values: (number | null)[]) => values.filter((value): value is number => value !== null)
   const mean = (values: number[]) => values.reduce((sum, value) => sum + value, 0) / (values.length || 1)
 
+  /** The sum of the dividends, divided by that of the divisors. */
+  function overall({ values, divisors = [] }: ShownSeries): number {
+    const sum = (weigh: (value: number) => number) =>
+      values.reduce((total: number, value, at) => total + (value === null ? 0 : weigh(value) * (divisors[at] ?? 0)), 0)
+    return sum((value) => value) / sum(() => 1)
+  }
+
+  const isRatio = $derived(series.length > 0 && series.every(({ divisors }) => divisors))
   const rows = $derived(
     series.map((given, at) => {
       const one = isCount ? { ...given, values: given.values.map((value) => value ?? 0) } : given
@@ -73,11 +81,11 @@
       return {
         one,
         at,
-        key: labelsText(one.labels) + at,
+        key: (one.letter ?? '') + labelsKey(one.labels),
         last: one.values.slice(-ENDED_AFTER).findLast((value) => value !== null) ?? NaN,
         min,
         max,
-        mean: values.length ? mean(values) : NaN,
+        mean: isRatio ? overall(one) : values.length ? mean(values) : NaN,
         total: values.reduce((sum, value) => sum + value, 0),
         change,
       }
@@ -90,6 +98,13 @@
       return sign * ((a[order.column] ?? -Infinity) - (b[order.column] ?? -Infinity))
     }),
   )
+  const keys = $derived(rows.map(({ key }) => key))
+  /** The URL lists the series that are shown or those that are hidden, whichever are fewer. Series that have gone do not count. */
+  const hidden = $derived.by(() => {
+    const [only, hide] = [new Set(route.all('only')), new Set(route.all('hide'))]
+    const hasChosen = keys.some((key) => only.has(key))
+    return new Set(keys.filter((key) => (hasChosen ? !only.has(key) : hide.has(key))))
+  })
   const hasBefore = $derived(series.some((one) => one.before))
   const drawn = $derived.by(() => {
     const lines: ChartSeries[] = []
@@ -116,15 +131,16 @@
     return lines
   })
 
-  function toggle(key: string): void {
-    const next = new Set(hidden)
-    if (!next.delete(key)) next.add(key)
-    hidden = next
+  function hideAll(isHidden: (key: string) => boolean): void {
+    const [hide, only] = [keys.filter(isHidden), keys.filter((key) => !isHidden(key))]
+    go(only.length > 0 && only.length < hide.length ? { only, hide: null } : { only: null, hide }, { replace: true })
   }
 
+  const toggle = (key: string) => hideAll((one) => hidden.has(one) !== (one === key))
+
   function showOnly(key: string): void {
-    const others = rows.map((row) => row.key).filter((one) => one !== key)
-    hidden = others.length === hidden.size && others.every((one) => hidden.has(one)) ? new Set() : new Set(others)
+    const isAlone = keys.every((one) => hidden.has(one) !== (one === key))
+    hideAll((one) => !isAlone && one !== key)
   }
 
   const columns = () => [
@@ -161,7 +177,7 @@
             <button onclick={() => sortBy('name')}>Series</button> <span class="dim">{fullCount(series.length)}</span>
             <SaveMenu title={label} {columns} />
           </th>
-          {#each [['last', 'last'], ['min', 'min'], ['max', 'max'], ['mean', 'mean'], ...(isCount ? [['total', 'total']] : []), ...(hasBefore ? [['change', 'change']] : [])] as [column, title] (column)}
+          {#each [['last', 'last'], ['min', 'min'], ['max', 'max'], ['mean', isRatio ? 'overall' : 'mean'], ...(isCount ? [['total', 'total']] : []), ...(hasBefore ? [['change', 'change']] : [])] as [column, title] (column)}
             <th
               class="number"
               aria-sort={order.column === column ? (order.descending ? 'descending' : 'ascending') : undefined}
@@ -173,7 +189,7 @@
         </tr>
       </thead>
       <tbody>
-        {#each sorted.slice(0, ROWS_MAX) as { one, at, key, last, min, max, mean: average, total, change } (key)}
+        {#each sorted.slice(0, ROWS_MAX) as { one, at, key, last, min, max, mean: average, total, change } (at)}
           <tr class:off={hidden.has(key)}>
             <td title={labelsText(one.labels)}>
               <button

@@ -129,6 +129,12 @@ export function unitOfMetric(metric: string, isRate = false): string | undefined
   return undefined
 }
 
+/** The unit that the name of a field of log lines states, as in `duration_ms`. */
+export function unitOfField(name: string): string | undefined {
+  const suffix = /_(s|ms|us|ns)$/.exec(name)?.[1]
+  return suffix?.replace('u', 'µ') ?? (name === 'bytes' ? name : unitOfMetric(name))
+}
+
 /** Metrics that stores, agents and runtimes make about themselves. */
 const ABOUT_ITSELF = /^(ALERTS|cortex|go|loki|process|prometheus|promhttp|scrape|tempo|trefoil|up$)/
 

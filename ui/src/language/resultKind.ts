@@ -20,6 +20,9 @@ export const isMetricQuery = (text: string): boolean => {
 
 export const isTableQuery = (text: string): boolean => hasStage(text, (word) => word === 'stats')
 
+/** Whether the query drops repeated lines, which a count of its lines would include. */
+export const isDistinct = (text: string): boolean => hasStage(text, (word) => word === 'distinct')
+
 /** Whether the lines come as one result instead of pages in the order of time. */
 export const isSorted = (text: string): boolean => hasStage(text, (word) => word === 'sort' || word === 'distinct')
 

@@ -46,3 +46,5 @@ class Incomplete {
 export const incomplete = new Incomplete()
 /** Limits of the queries on the page that seldom change a result. */
 export const limitNotes = new Incomplete()
+/** The scope of the queries on the page, which every query of their kind has. */
+export const scopeNotes = new Incomplete()

@@ -52,7 +52,7 @@ function presentParams(): URLSearchParams {
 
 /** Parameters that components read one by one: a change of one does not concern those who read another. */
 const NAMES =
-  'from to tz tenant refresh q open context cols line field find wrap order view live partial vs id span limit box stack dashboard panel tab toggled hide edit alert new mode name service state environment namespace of'.split(
+  'from to tz tenant refresh q open context cols line field find wrap order view live partial vs id span limit box stack dashboard panel tab toggled hide only edit alert new mode name service state environment namespace of'.split(
     ' ',
   )
 

@@ -1,7 +1,7 @@
 // Says in words what a query shows, and how a panel should show it.
 
 import type { Language } from '../joins'
-import { firstMetric, unitOf, unitOfMetric } from '../promql'
+import { firstMetric, unitOf, unitOfField, unitOfMetric } from '../promql'
 import { isMetricQuery, isSpanMetric, isTableQuery } from '../resultKind'
 import { findAll, type Syntax } from '../syntax'
 import { alternatives } from '../tokens'
@@ -149,7 +149,7 @@ function unitFor(model: QueryModel, subject: string): string | undefined {
   // A table of traces has their durations in milliseconds.
   if (language === 'traceql') return aggregation === 'none' ? 'ms' : DURATION.test(measured) ? 's' : undefined
   if (measured.endsWith(')')) return measured.startsWith('bytes') ? 'bytes' : 's'
-  if (language === 'logql') return /_ms$/.test(measured) ? 'ms' : unitOfMetric(measured)
+  if (language === 'logql') return unitOfField(measured)
   if (aggregation === 'count') return undefined
   if (aggregation === 'observationRate') return 'reqps'
   return /rate$/i.test(aggregation) ? unitOfMetric(metric, true) : unitOfMetric(familyOf(metric).replace(/\W/g, '_'))

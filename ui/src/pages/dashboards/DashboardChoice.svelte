@@ -17,7 +17,7 @@
   import { canEditIn, foldersForPermissions, unusedName, writableFolder } from './folders'
   import { dashboardOf, isConverted, type Dashboard } from './model'
   import { panelFor } from './queryPanel'
-  import { CONVERSION_NOTE } from './schemaV2'
+  import { conversionNote } from './unreadKeys'
 
   let { queries, language, options }: { queries: string[]; language: Language; options: Record<string, unknown> } =
     $props()
@@ -54,7 +54,7 @@
     const title = typedTitle ?? titleOf(trees)
     const name = newTitle ? unusedName(newTitle, 'dashboard', await listDocuments('board')) : value
     const stored = newTitle ? undefined : await readDocument('board', name)
-    if (stored && isConverted(stored.content) && !confirm(CONVERSION_NOTE)) return
+    if (stored && isConverted(stored.content) && !confirm(conversionNote(stored.content))) return
     const dashboard = stored
       ? dashboardOf(stored.content)
       : { ...EMPTY_DASHBOARD, title: newTitle, folder: await writableFolder(undefined, folderPath) }

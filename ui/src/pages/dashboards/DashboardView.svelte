@@ -46,10 +46,10 @@
   import { PANEL_KINDS } from './panels/kinds'
   import { announce, whenComplete } from './print'
   import RestoreOffer from './RestoreOffer.svelte'
-  import { CONVERSION_NOTE } from './schemaV2'
   import { linkedText, Scopes } from './scopes'
   import SectionList from './SectionList.svelte'
   import { sectionTree } from './sectionTree'
+  import { conversionNote } from './unreadKeys'
   import VariableEditor from './VariableEditor.svelte'
   import VariablePickers from './VariablePickers.svelte'
   import type { Values } from './variables'
@@ -339,7 +339,7 @@
         ]}
       />
     {/if}
-    {#if isEditing && isSchemaV2}<p class="conflict level-warn" role="note">{CONVERSION_NOTE}</p>{/if}
+    {#if isEditing && isSchemaV2}<p class="conflict level-warn" role="note">{conversionNote(content)}</p>{/if}
     {#if hasConflict && dashboard}
       <p class="row wrap conflict" role="alert">
         <span class="level-warn">Somebody else has changed this dashboard since you opened it.</span>
@@ -350,7 +350,7 @@
     {/if}
   </div>
   <Waiting query={variables} />
-  <QueryNotes />
+  <QueryNotes withScope />
   {#if stored.error}<ErrorBox error={stored.error} retry={() => stored.again()} />{/if}
   {#if isMissing}<RestoreOffer {name} restored={() => stored.again()} />{/if}
   {#if alerts.some(({ state }) => state !== 'offered')}

@@ -1,4 +1,4 @@
-<!-- Says what a dashboard of Grafana has that is not shown here. -->
+<!-- Lists the parts of a Grafana dashboard that are not supported. -->
 <script lang="ts">
   import { unreadKeys } from './unreadKeys'
 
@@ -14,7 +14,7 @@
 {:else}<p>All panels and variables are supported.</p>{/if}
 {#if keys.length > 0}
   <details>
-    <summary class="dim">Further keys that are kept but not read, mostly of appearance: {keys.length}</summary>
+    <summary class="dim">Other keys that have no effect here, mostly on appearance: {keys.length}</summary>
     <p class="mono">{keys.join(', ')}</p>
   </details>
 {/if}

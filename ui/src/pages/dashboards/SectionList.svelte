@@ -147,7 +147,7 @@
     {/if}
   {/if}
 {:else}
-  {#if found}<p class="dim">The conditions of this dashboard hide all that stands here.</p>{/if}
+  {#if found}<p class="dim">The dashboard’s conditions hide these rows and tabs.</p>{/if}
 {/each}
 
 <style>

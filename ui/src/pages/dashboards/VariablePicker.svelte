@@ -73,8 +73,12 @@
       {/snippet}
     </Menu>
     {#if unoffered.length > 0}
-      <span class="level-warn cut value" role="note" title="The query of {title} does not give {unoffered.join(', ')}.">
-        ⚠ not among its values
+      <span
+        class="level-warn cut value"
+        role="note"
+        title="The query of {title} does not return {unoffered.join(', ')}."
+      >
+        ⚠ not among the options
       </span>
     {/if}
   {/if}

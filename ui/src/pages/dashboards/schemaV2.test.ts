@@ -4,7 +4,7 @@ import { moveRow, removeRow } from './edits'
 import { flowed, placed } from './layout'
 import { dashboardOf, relocated, sectionsOf, variablesOf, type Condition, type Dashboard } from './model'
 import { sectionTree, type SectionNode } from './sectionTree'
-import { unreadKeys, unreadNotes } from './unreadKeys'
+import { conversionNote, unreadKeys, unreadNotes } from './unreadKeys'
 import { ALL } from './variables'
 
 const query = (group: string, expr: string) => ({
@@ -156,6 +156,9 @@ test('every key that is not read is named', () => {
     'The layout has no place for these elements: lost.',
   ])
   expect(unreadKeys(NESTED)).toEqual(['cursorSync', 'options.a'])
+  expect(conversionNote(NESTED)).toContain(
+    'dropped: CanvasLayout, RowsLayoutRow.future, cursorSync, timeSettings.nowDelay, elements.lost.',
+  )
 })
 
 test('a document of schema v2 is stored as it is, with or without its envelope', () => {

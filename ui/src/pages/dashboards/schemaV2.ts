@@ -24,10 +24,6 @@ const specOf = (value: unknown): Json => objectOf(objectOf(value).spec)
 /** Nothing, where an optional text is missing. */
 const textOf = (value: unknown): string | undefined => (typeof value === 'string' ? value : undefined)
 
-export const CONVERSION_NOTE =
-  'Saving converts this dashboard from schema v2 to the classic schema. Its tabs, conditions and variables of rows keep working here, ' +
-  'but not in Grafana. The original stays among the versions.'
-
 export const isSchemaV2 = (document: Json): boolean => 'elements' in document && 'layout' in document
 
 /** A query with its data source. Earlier drafts of the schema name its type in `kind`. */
@@ -42,7 +38,12 @@ function panelOf(element: unknown): Panel {
   if (element === undefined) return { type: 'missing element' }
   const spec = specOf(element)
   if (objectOf(element).kind === 'LibraryPanel')
-    return { id: Number(spec.id), type: 'library panel', title: textOf(spec.title) ?? '' }
+    return {
+      id: Number(spec.id),
+      type: 'library panel',
+      title: textOf(spec.title) ?? '',
+      libraryPanel: objectOf(spec.libraryPanel),
+    }
   const data = specOf(spec.data)
   const { kind, group, spec: look } = objectOf(spec.vizConfig)
   const { fieldConfig, options } = objectOf(look)

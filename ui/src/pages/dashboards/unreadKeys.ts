@@ -29,6 +29,8 @@ const CUSTOM = `drawStyle fillOpacity fillBelowTo lineWidth lineInterpolation li
 /** Unread keys that change the data or the times of a dashboard, not only its appearance. */
 const SIGNIFICANT = /\b(timeTo|timeCompare|nowDelay|weekStart|fiscalYearStartMonth|actions|nullValueMode)$/
 
+const ANNOTATION_FILTER = 'annotations.filter'
+
 const SECTION = 'title layout conditionalRendering repeat variables'
 
 /** The keys of `spec` for each kind of schema v2. */
@@ -86,17 +88,22 @@ function walk(value: unknown, unread: string[], placed: Set<string>): void {
   }
 }
 
+const unreadAtRoot = (document: Record<string, unknown>): string[] => [
+  ...under('', document, ROOT),
+  ...under('timeSettings.', document.timeSettings, TIME_SETTINGS),
+]
+
 /** Returns the unread keys of the structure of schema v2, and those of the whole dashboard. */
 function unreadOf(content: unknown): { structure: string[]; others: string[]; unplaced: string[] } {
   const [document, dashboard] = [unwrapped(content), dashboardOf(content)]
   const others = [...under('', dashboard, DASHBOARD), ...panelsOf(dashboard).flatMap(unreadInPanel)]
   const annotations = (dashboard.annotations?.list ?? []).filter(({ builtIn }) => !builtIn)
-  const structure = annotations.some((one) => isSet(objectOf(one).filter)) ? ['annotations.filter'] : []
+  const structure = annotations.some((one) => isSet(objectOf(one).filter)) ? [ANNOTATION_FILTER] : []
   others.push(...under('timepicker.', document.timepicker, '').filter((key) => SIGNIFICANT.test(key)))
   if (!isSchemaV2(document)) return { structure, others, unplaced: [] }
   const [elements, placed] = [objectOf(document.elements), new Set<string>()]
   walk([document.layout, ...Object.values(elements)], structure, placed)
-  others.push(...under('', document, ROOT), ...under('timeSettings.', document.timeSettings, TIME_SETTINGS))
+  others.push(...unreadAtRoot(document))
   return { structure, others, unplaced: Object.keys(elements).filter((name) => !placed.has(name)) }
 }
 
@@ -119,4 +126,17 @@ export function unreadNotes(content: unknown): string[] {
 export function unreadKeys(content: unknown): string[] {
   const { structure, others } = unreadOf(content)
   return distinct([...structure.filter(isOfSize), ...others.filter((key) => !isSignificant(key))])
+}
+
+/** Says what saving an edit does to a dashboard of schema v2. Panels, variables and annotations keep their unread keys. */
+export function conversionNote(content: unknown): string {
+  const { structure, unplaced } = unreadOf(content)
+  const keys = distinct([...structure.filter((key) => key !== ANNOTATION_FILTER), ...unreadAtRoot(unwrapped(content))])
+  const dropped = [...keys, ...unplaced.map((name) => `elements.${name}`)]
+  return [
+    'Saving converts this dashboard from schema v2 to the classic schema.',
+    'Its tabs, conditions and variables of rows keep working here, but not in Grafana.',
+    ...(dropped.length > 0 ? [`These keys are dropped: ${dropped.join(', ')}.`] : []),
+    'You can restore the original under Versions, until newer versions displace it.',
+  ].join(' ')
 }

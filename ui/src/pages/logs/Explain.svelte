@@ -3,6 +3,7 @@
   import { explainLogQuery } from '../../api/loki'
   import Dialog from '../../components/Dialog.svelte'
   import ErrorBox from '../../components/ErrorBox.svelte'
+  import QueryNotes from '../../components/QueryNotes.svelte'
   import { withFixedWindow } from '../../language/windows'
   import { query as ask } from '../../api/query.svelte'
   import { route } from '../../state/route.svelte'
@@ -47,6 +48,7 @@
           </div>{/each}
       </dl>
     {/each}
+    <QueryNotes withScope />
   </div>
 </Dialog>
 

@@ -16,7 +16,7 @@
     query: string
     columns: string[]
     levelField: FieldName
-    /** Lets the query read the levels that the formats of some lines imply. Undefined if there is no need. */
+    /** Lets the query read the levels that the statuses of access logs imply. Undefined if there is no need. */
     readLevels: (() => void) | undefined
     keep: (field: FieldName, value: string, keep: boolean) => void
     run: (query: string) => void
@@ -153,9 +153,9 @@
             <button
               class="button small quiet"
               onclick={readLevels}
-              title="Access logs and other formats imply a level that was not stored"
+              title="The status of an access log implies a level that is not stored"
             >
-              Include implied levels
+              Include the levels of access logs
             </button>
           {/if}
         {/if}

@@ -187,7 +187,7 @@
               class="level level-{level}"
               class:implied
               role="gridcell"
-              title={implied ? `${level}, by the format of the line` : level}
+              title={implied ? `${level}, by the status of the request` : level}
             >
               {level === 'unknown' ? '·' : level.slice(0, levelChars)}
             </span>

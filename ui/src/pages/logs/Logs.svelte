@@ -33,7 +33,7 @@
     wordsToQuery,
     type FieldName,
   } from '../../language/logql'
-  import { isMetricQuery, isSorted, isTableQuery } from '../../language/resultKind'
+  import { isDistinct, isMetricQuery, isTableQuery } from '../../language/resultKind'
   import { addShortcuts } from '../../state/keys.svelte'
   import { copyText, notice } from '../../state/notice.svelte'
   import { loadPart } from '../../state/parts'
@@ -92,10 +92,9 @@
   const hasSeveralServices = $derived(lines.some((line) => line.labels.service_name !== lines[0]?.labels.service_name))
   const columns = $derived((route.get('cols') || (hasSeveralServices ? 'service_name' : '')).split(',').filter(Boolean))
   const implied = $derived(impliedLevels(lines))
+  const hasLevelFilter = $derived(isFiltered(parsed.last, LEVEL_FIELD))
   /** Implied levels need a scan of all lines, so they count unasked only where most lines have one. */
-  const levelParser = $derived(
-    implied.share >= 0.5 && !isFiltered(parsed.last, LEVEL_FIELD) ? implied.field.parser : undefined,
-  )
+  const levelParser = $derived(implied.share >= 0.5 && !hasLevelFilter ? implied.field.parser : undefined)
   const levelField = $derived<FieldName>(
     levelParser ? { ...LEVEL_FIELD, origin: 'line', parser: levelParser } : LEVEL_FIELD,
   )
@@ -103,7 +102,7 @@
   const opened = $derived(openId ? findLine(lines, openId) : undefined)
   const searched = $derived([...searchedTexts(parsed.last), ...(found ? [found] : [])])
   const page = $derived(loader.first.data)
-  const needsCount = $derived(loader.isCurrent && loader.isCut && !isSorted(query))
+  const needsCount = $derived(loader.isCurrent && loader.isCut && !isDistinct(query))
   const count = ask((signal) => {
     if (!needsCount) return undefined
     const { range } = route
@@ -151,7 +150,7 @@
     text = asked
     rememberQuery('logs', asked)
     route.refresh()
-    go({ q: asked, open: null, context: null, partial: null })
+    go({ q: asked, open: null, context: null, partial: null, hide: null, only: null })
   }
 
   const keep = (field: FieldName, value: string, kept: boolean) =>
@@ -318,6 +317,10 @@
           to: Math.round(route.range.endMs),
         })}
     />
+  {:else if hasLevelFilter && !contextId}
+    {#await loadPart(() => import('./ImpliedLevelsNote.svelte')) then part}
+      {#if part}<part.default {query} {run} />{/if}
+    {/await}
   {/if}
   {#if isTable}
     <div class="metric">
@@ -347,7 +350,7 @@
       {keep}
       {run}
       {toggleColumn}
-      readLevels={implied.share > 0 && !levelParser
+      readLevels={implied.share > 0 && !levelParser && !hasLevelFilter
         ? () => parsed.use((syntax) => run(withParser(syntax, implied.field)))
         : undefined}
     />

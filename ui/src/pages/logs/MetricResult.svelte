@@ -1,6 +1,6 @@
 <!-- Answer of a metric query over log lines. -->
 <script lang="ts">
-  import { fetchGridFrame } from '../../api/gridSeries'
+  import { fetchRatioFrame } from '../../api/ratioSeries'
   import { ParsedQuery } from '../../api/parsedQuery'
   import { seriesNames } from '../../api/series'
   import ErrorBox from '../../components/ErrorBox.svelte'
@@ -19,7 +19,7 @@
   const POINTS = 240
 
   const grid = $derived(gridOf(route.range, niceStep(route.range, POINTS), route.zone))
-  const answer = ask((signal) => fetchGridFrame('logql', query, grid, { signal, urgent: true }))
+  const answer = ask((signal) => fetchRatioFrame('logql', query, grid, { signal, urgent: true }))
   const parsed = new ParsedQuery(() => query, 'logql')
   const { title, unit } = $derived(describeQuery(parsed.last))
   const series = $derived.by(() => {

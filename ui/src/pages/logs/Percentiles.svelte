@@ -8,10 +8,11 @@
   import { seriesColour } from '../../components/chartOptions'
   import { QUANTILES } from '../../language/builder/model'
   import { quantileQuery, type FieldName } from '../../language/logql'
+  import { unitOfField } from '../../language/promql'
   import { gridOf } from '../../state/grid'
   import { route } from '../../state/route.svelte'
   import { niceStep } from '../../state/time'
-  import { bytesText, secondsText, shortCount } from '../../state/units'
+  import { unitFormat } from '../../state/units'
 
   interface Props {
     query: string
@@ -54,7 +55,7 @@
           label="Percentiles of {field.name} over time"
           {times}
           {series}
-          format={{ duration: secondsText, bytes: bytesText, '': shortCount }[conversion]}
+          format={unitFormat({ duration: 's', bytes: 'bytes', '': unitOfField(field.name) }[conversion])}
         />{/if}
     </figure>
     <p class="row">

@@ -7,7 +7,9 @@
   import SaveMenu from '../../components/SaveMenu.svelte'
   import Waiting from '../../components/Waiting.svelte'
   import { linesOfRow, orderOf, sortedBy } from '../../language/logql'
+  import { unitOfField } from '../../language/promql'
   import { route } from '../../state/route.svelte'
+  import { unitFormat } from '../../state/units'
   import ResultHeading from './ResultHeading.svelte'
 
   let { query, run }: { query: string; run: (query: string) => void } = $props()
@@ -25,8 +27,14 @@
     ...by.map((title, at) => ({ title, cells: rows.map((row) => row.labels[at] ?? '') })),
     ...statistics.map((title, at) => ({ title, cells: rows.map((row) => row.values[at] ?? null) })),
   ]
-  const numberText = (value: number | null) =>
-    value?.toLocaleString('en', Math.abs(value) < 100 ? { maximumSignificantDigits: 4 } : { maximumFractionDigits: 2 })
+
+  /** A column such as `p95_duration_s` has the unit of its field, unless it counts. */
+  function cellText(value: number | null, column = ''): string {
+    if (value === null) return ''
+    const unit = unitOfField(/^(?:sum|avg|min|max|stddev|median|p\d+)_(.+)/.exec(column)?.[1] ?? '')
+    const digits = Math.abs(value) < 100 ? { maximumSignificantDigits: 4 } : { maximumFractionDigits: 2 }
+    return unit ? unitFormat(unit)(value) : value.toLocaleString('en', digits)
+  }
 </script>
 
 <div class="result">
@@ -56,7 +64,9 @@
         {#each table.rows as row, at (at)}
           <tr>
             {#each row.labels as value, column (column)}<td class="mono">{value}</td>{/each}
-            {#each row.values as value, column (column)}<td class="number">{numberText(value)}</td>{/each}
+            {#each row.values as value, column (column)}<td class="number">
+                {cellText(value, table.statistics[column])}
+              </td>{/each}
             <td class="number">
               <button class="dim" onclick={() => showLines(table.by, row.labels)}>lines</button>
             </td>

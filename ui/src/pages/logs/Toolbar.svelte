@@ -68,8 +68,8 @@
   const sum = $derived.by(() => {
     const shown = fullCount(lines.length)
     if (!isCut) return `${shown} ${lines.length === 1 ? 'line' : 'lines'}`
-    if (isSorted(query)) return `first ${shown} lines`
-    return `${shown} ${isOldestFirst ? 'oldest' : 'newest'} of ${total === undefined ? 'more' : fullCount(total)} lines`
+    const part = isSorted(query) ? `first ${shown}` : `${shown} ${isOldestFirst ? 'oldest' : 'newest'}`
+    return `${part} of ${total === undefined ? 'more' : fullCount(total)} lines`
   })
   const matches = $derived(
     found ? lines.filter((line) => line.text.toLowerCase().includes(found.toLowerCase())).length : 0,

@@ -36,9 +36,7 @@ function parts(line: Line): [message: string, fields: [string, string][]] {
   const values = new Map(all.map(({ name, value }) => [name, value]))
   const isRequest = reading?.format.route !== undefined
   const leading = isRequest ? REQUEST : MESSAGE.filter((name) => values.get(name)).slice(0, 1)
-  // The expression of a format reads only the first line, and a stack trace may follow it.
-  const rest = reading ? (/\n[^]*/.exec(line.text)?.[0] ?? '') : ''
-  const message = leading.map((name) => values.get(name)).join(' ') + rest
+  const message = leading.map((name) => values.get(name)).join(' ') + (reading?.rest ?? '')
   return [
     message.trimEnd(),
     [...values].filter(([name]) => !leading.includes(name) && !(isRequest && name === 'route')),

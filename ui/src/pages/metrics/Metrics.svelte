@@ -14,7 +14,8 @@
   } from '../../api/prometheus'
   import { asApiError } from '../../api/client'
   import { fetchTraceMarks } from '../../api/exemplars'
-  import { seriesNames, type Labels } from '../../api/series'
+  import { fetchRatioFrame } from '../../api/ratioSeries'
+  import { labelsKey, seriesNames, type Labels } from '../../api/series'
   import { parseLeniently } from '../../api/syntax'
   import AddToDashboard from '../../components/AddToDashboard.svelte'
   import AlertWhen from '../../components/AlertWhen.svelte'
@@ -97,7 +98,7 @@
       queries.map(async (query) => {
         const text = await asDrawn(query, signal)
         const [now, before] = await Promise.all([
-          fetchGridFrame('promql', text, grid, { signal, urgent: true }),
+          fetchRatioFrame('promql', text, grid, { signal, urgent: true }),
           shiftMs > 0 ? fetchGridFrame('promql', text, earlierGrid(grid, shiftMs), { signal }) : undefined,
         ])
         return { now, before }
@@ -113,15 +114,13 @@
     const series = frames.flatMap(({ now, before }, index) => {
       const labels = seriesNames(now.series.map((one) => one.labels))
       const letter = frames.length > 1 ? `${String.fromCharCode(65 + index)} ` : ''
-      const earlier = new Map(
-        before?.series.map((one) => [JSON.stringify(Object.entries(one.labels).sort()), one.values]),
-      )
+      const earlier = new Map(before?.series.map((one) => [labelsKey(one.labels), one.values]))
       return now.series.map((one, at): ShownSeries => {
-        const old = earlier.get(JSON.stringify(Object.entries(one.labels).sort()))
+        const old = earlier.get(labelsKey(one.labels))
         return {
           name: letter + (labels[at] === '{}' ? (queries[index] ?? '') : labels[at]),
-          labels: one.labels,
-          values: one.values,
+          ...one,
+          letter,
           before: old,
         }
       })
@@ -147,7 +146,7 @@
     const asked = texts.map((one) => one.trim()).filter(Boolean)
     for (const one of asked) rememberQuery('metrics', one)
     route.refresh()
-    go({ q: asked, ...(asked.join() !== queries.join() && factParams({})) })
+    go({ q: asked, ...(asked.join() !== queries.join() && { ...factParams({}), hide: null, only: null }) })
   }
 
   function setFirst(query: string): void {

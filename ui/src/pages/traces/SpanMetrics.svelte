@@ -1,6 +1,6 @@
 <!-- Answer of a TraceQL metrics query. -->
 <script lang="ts">
-  import { fetchGridFrame } from '../../api/gridSeries'
+  import { fetchRatioFrame } from '../../api/ratioSeries'
   import { ParsedQuery } from '../../api/parsedQuery'
   import { query as ask } from '../../api/query.svelte'
   import { seriesNames } from '../../api/series'
@@ -15,12 +15,12 @@
   import { niceStep } from '../../state/time'
   import { unitFormat } from '../../state/units'
 
-  let { query }: { query: string } = $props()
+  let { query, explain }: { query: string; explain: () => void } = $props()
 
   const POINTS = 240
 
   const grid = $derived(gridOf(route.range, niceStep(route.range, POINTS), route.zone))
-  const answer = ask((signal) => fetchGridFrame('traceql', query, grid, { signal, urgent: true }))
+  const answer = ask((signal) => fetchRatioFrame('traceql', query, grid, { signal, urgent: true }))
   const parsed = new ParsedQuery(() => query, 'traceql')
   const { title, unit } = $derived(describeQuery(parsed.last))
   const series = $derived.by(() => {
@@ -33,6 +33,7 @@
 <section>
   <div class="row wrap">
     <h2>{title}</h2>
+    <button class="button small quiet" onclick={explain}>Explain</button>
     <AddToDashboard queries={[query]} language="traceql" />
     <AlertWhen {query} language="traceql" />
   </div>

@@ -137,7 +137,7 @@
     text = asked
     rememberQuery('traces', asked)
     route.refresh()
-    go({ q: asked, id: null, span: null, box: null })
+    go({ q: asked, id: null, span: null, box: null, hide: null, only: null })
   }
 
   async function costText(signal: AbortSignal): Promise<string> {
@@ -208,7 +208,7 @@
       />
     </form>
     <SpanFields {query} keep={(...value) => parsed.use((syntax) => run(withSpanValue(syntax, ...value)))} />
-    {#if isMetric}<SpanMetrics {query} />{/if}
+    {#if isMetric}<SpanMetrics {query} explain={() => (isExplained = true)} />{/if}
     <section hidden={isMetric}>
       <figure>
         {#if durations.data && durations.data.bounds.length > 0}
@@ -238,7 +238,7 @@
               ? `${isSlowest ? 'Slowest' : 'Newest'} ${fullCount(limit)} traces`
               : countText(sorted.length, 'trace')}{/if}
           {#if traces.data?.mayLackSlower}<span class="level-warn">
-              The range may have slower ones. Choose a shorter range.
+              The range may have slower traces. Choose a shorter range.
             </span>{/if}
         </span>
         {#if sorted.length >= limit}

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { labelsText } from '../../../api/series'
+  import { labelsKey } from '../../../api/series'
   import Chart from '../../../components/Chart.svelte'
   import type { ChartSeries } from '../../../components/chartOptions'
   import { href, open } from '../../../state/route.svelte'
@@ -34,8 +34,7 @@
     const largest = new Set(all.toSorted((a, b) => (sizes.get(b) ?? 0) - (sizes.get(a) ?? 0)).slice(0, SERIES_MAX))
     return all.filter((one) => largest.has(one))
   })
-  const keyOf = ({ name, column }: ShownSeries) =>
-    name + labelsText(Object.fromEntries(Object.entries(column.labels).sort()))
+  const keyOf = ({ name, column }: ShownSeries) => name + labelsKey(column.labels)
   /** The chosen series, or all if none of them is left. */
   const visible = $derived.by(() => {
     const found = shown.filter((one) => isolated.includes(keyOf(one)))

@@ -1,0 +1,41 @@
+<!-- Warns that a filter on the stored level misses the lines of access logs, and offers the query that finds them. -->
+<script lang="ts">
+  import { fetchLines } from '../../api/loki'
+  import { query as ask } from '../../api/query.svelte'
+  import { parseLeniently } from '../../api/syntax'
+  import { isFiltered, LEVEL_FIELD, missingParser, withParser } from '../../language/logql'
+  import { firstSelector } from '../../language/syntax'
+  import { route } from '../../state/route.svelte'
+  import { impliedLevels } from './listFields'
+
+  let { query, run }: { query: string; run: (query: string) => void } = $props()
+
+  const SAMPLE_LINES = 200
+
+  /** The query with the implied levels; empty if it would find the same lines. */
+  const better = ask(async (signal) => {
+    const { range } = route
+    const syntax = await parseLeniently(query, 'logql')
+    if (!isFiltered(syntax, LEVEL_FIELD)) return ''
+    const withoutLevel = `${firstSelector(syntax)} | ${LEVEL_FIELD.name}="unknown"`
+    const { field } = impliedLevels((await fetchLines(withoutLevel, range, { limit: SAMPLE_LINES, signal })).lines)
+    return missingParser(syntax, field) && withParser(syntax, field)
+  })
+  const offered = $derived(better.isAwaited || better.error ? '' : better.data)
+</script>
+
+{#if offered}
+  <p class="row wrap" role="note">
+    <span class="level-warn">
+      This filter takes the lines of access logs for <code>unknown</code>, whatever their status.
+    </span>
+    <button class="button small" onclick={() => run(offered)}>Include the levels of access logs</button>
+  </p>
+{/if}
+
+<style>
+  p {
+    grid-column: 1 / -1;
+    padding: 0 12px 6px;
+  }
+</style>
