@@ -232,7 +232,10 @@ async fn the_server_follows_rules_and_dashboards(cluster: TestCluster) {
     };
     cluster.apply("PrometheusRule", "web", rules(42.into())).await;
     let data = json!({"shop.json": r#"{"title": "Shop", "uid": "shop"}"#, "notes.txt": "none"});
-    let boards_with = |annotations: Value| json!({"metadata": {"labels": {"grafana_dashboard": "1"}, "annotations": annotations}, "data": data});
+    let boards_with = |annotations: Value| {
+        let metadata = json!({"labels": {"grafana_dashboard": "1"}, "annotations": annotations});
+        json!({"metadata": metadata, "data": data})
+    };
     cluster.apply("ConfigMap", "boards", boards_with(json!({}))).await;
     cluster.apply("ConfigMap", "other", json!({"data": data})).await;
     server.start().await;
