@@ -250,8 +250,8 @@ async fn the_server_follows_rules_and_dashboards(cluster: TestCluster) {
     wait_for_value("dashboards", 1, boards).await;
     assert!(get("/api/dashboards/uid/shop").await.contains("\"Shop\""));
     for (annotation, directory, folder) in [
-        ("grafana_folder", "Sales", "Sales"),
         ("k8s-sidecar-target-directory", "/tmp/dashboards/shop/db/", "shop/db"),
+        ("grafana_folder", "Sales", "Sales"),
         ("grafana_folder", "/var/lib/grafana/dashboards/Ops", "Ops"),
     ] {
         cluster.apply("ConfigMap", "boards", boards_with(json!({annotation: directory}))).await;
