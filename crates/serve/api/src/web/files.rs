@@ -1,7 +1,7 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-2819192551f3";
+pub const VERSION: &str = "v-9d26c5fba63f";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
@@ -34,6 +34,7 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("FormDialog.js", include_bytes!("files/FormDialog.js")),
     ("Heatmap.js", include_bytes!("files/Heatmap.js")),
     ("Home.js", include_bytes!("files/Home.js")),
+    ("ImpliedLevelsNote.js", include_bytes!("files/ImpliedLevelsNote.js")),
     ("Incident.js", include_bytes!("files/Incident.js")),
     ("IncidentAlerts.js", include_bytes!("files/IncidentAlerts.js")),
     ("IngestRuleForm.js", include_bytes!("files/IngestRuleForm.js")),
@@ -126,7 +127,6 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("parsedQuery.js", include_bytes!("files/parsedQuery.js")),
     ("prometheus.js", include_bytes!("files/prometheus.js")),
     ("promql.js", include_bytes!("files/promql.js")),
-    ("queryPanel.js", include_bytes!("files/queryPanel.js")),
     ("receiverForm.js", include_bytes!("files/receiverForm.js")),
     ("resultKind.js", include_bytes!("files/resultKind.js")),
     ("rolldown-runtime.js", include_bytes!("files/rolldown-runtime.js")),
@@ -140,6 +140,7 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("tempoTags.js", include_bytes!("files/tempoTags.js")),
     ("traceLink.js", include_bytes!("files/traceLink.js")),
     ("units.js", include_bytes!("files/units.js")),
+    ("unreadKeys.js", include_bytes!("files/unreadKeys.js")),
     ("windows.js", include_bytes!("files/windows.js")),
     ("words.js", include_bytes!("files/words.js")),
 ];

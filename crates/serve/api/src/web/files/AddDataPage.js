@@ -1,1 +1,1 @@
-import{In as e,Pn as t,Xn as n,cr as r}from"./app.js";import i from"./AddData.js";var a=e(`<div class="page svelte-13jd5av"><!></div>`);function o(e){var o=a(),s=n(o);i(s,{}),r(o),t(e,o)}export{o as default};
+import{Fn as e,Ln as t,Zn as n,lr as r}from"./app.js";import i from"./AddData.js";var a=t(`<div class="page svelte-13jd5av"><!></div>`);function o(t){var o=a(),s=n(o);i(s,{}),r(o),e(t,o)}export{o as default};

@@ -1,1 +1,1 @@
-import{It as e,J as t,Nt as n,z as r}from"./app.js";import{i}from"./documents.js";async function a(a){try{let{content:t}=await i(`view`,a);n(`${e}ui/${t.address}`)}catch(e){r.show(`The view could not be opened: ${t(e).message}`)}}export{a as t};
+import{J as e,Lt as t,Pt as n,z as r}from"./app.js";import{i}from"./documents.js";async function a(a){try{let{content:e}=await i(`view`,a);n(`${t}ui/${e.address}`)}catch(t){r.show(`The view could not be opened: ${e(t).message}`)}}export{a as t};
