@@ -5,17 +5,17 @@
   import { href } from '../../state/route.svelte'
   import type { TimeRange } from '../../state/time'
   import { fullCount } from '../../state/units'
-  import { fetchReadings, type Readings } from './measures'
+  import { fetchReadings, type Reading } from './measures'
   import { minutely } from './minutely'
 
   let { range }: { range: TimeRange } = $props()
 
-  const keep = minutely<Readings>()
+  const keep = minutely<Reading[]>()
   const readings = ask((signal) => keep('', () => fetchReadings(range, signal)))
 </script>
 
-{#if readings.error || readings.data?.readings.length}
-  <DataSection title="Top resource usage" query={readings} empty={false} note={readings.data?.note}>
+{#if readings.error || readings.data?.length}
+  <DataSection title="Top resource usage" query={readings} empty={false}>
     <table class="data">
       <thead>
         <tr>
@@ -27,7 +27,7 @@
         </tr>
       </thead>
       <tbody>
-        {#each readings.data?.readings ?? [] as one, at (at)}
+        {#each readings.data ?? [] as one, at (at)}
           <tr>
             <td><a href={href('metrics', { q: one.query })}><b>{one.title}</b></a></td>
             <td class="number">{one.format(one.highest)}</td>

@@ -48,15 +48,6 @@ const KNOWN: Measure[] = [
   },
 ]
 
-/** Gauges that say by their name how busy, full or late something is. */
-const TELLING =
-  /cpu|mem(ory)?_|disk|load|utili[sz]ation|usage|saturation|busy|percent|ratio|queue|backlog|pending|lag|temperature/i
-const NOT_TELLING =
-  /_(total|sum|count|bucket|created|info|max|min|limit|limits|size|capacity|threshold|timestamp(_seconds)?)$|^(node|container|kube|machine|go|process|traces|trefoil|prometheus|scrape|ALERTS)_|^slo:/
-
-/** The measures that a tenant with these metrics has: well-known ones, and those that are guessed from their names. */
-export function measuresOf(names: Set<string>): { known: Measure[]; guessed: Measure[] } {
-  const known = KNOWN.filter((measure) => measure.needs.every((name) => names.has(name)))
-  const guessed = [...names].filter((name) => TELLING.test(name) && !NOT_TELLING.test(name))
-  return { known, guessed: guessed.map((name) => ({ title: name, needs: [name], query: name })) }
-}
+/** The measures that a tenant with these metrics has. */
+export const measuresOf = (names: Set<string>): Measure[] =>
+  KNOWN.filter((measure) => measure.needs.every((name) => names.has(name)))

@@ -18,15 +18,8 @@ export interface Reading {
   series: number
 }
 
-export interface Readings {
-  readings: Reading[]
-  /** Says which measures were left out; empty if none was. */
-  note: string
-}
-
 /** Series of a measure that are fetched. For more, the server computes the median and the count. */
 const SERIES_MAX = 500
-const GUESSED_MAX = 8
 /** Time before the end of the range in which a metric must have samples. */
 const LOOKBACK_MS = 300_000
 
@@ -47,14 +40,7 @@ async function read({ title, query, isShare }: Measure, atMs: number, signal: Ab
 }
 
 /** Readings of all measures at the end of a range. */
-export async function fetchReadings({ endMs }: TimeRange, signal: AbortSignal): Promise<Readings> {
+export async function fetchReadings({ endMs }: TimeRange, signal: AbortSignal): Promise<Reading[]> {
   const names = await fetchMetricLabelValues('__name__', { startMs: endMs - LOOKBACK_MS, endMs }, undefined, signal)
-  const { known, guessed } = measuresOf(new Set(names))
-  const measures = [...known, ...guessed.slice(0, GUESSED_MAX)]
-  const readings = (await Promise.all(measures.map((measure) => read(measure, endMs, signal)))).flat()
-  const more = guessed.length - GUESSED_MAX
-  return {
-    readings,
-    note: more > 0 ? `Metrics that look like resource usage but are not shown: ${more}. The Metrics page has all.` : '',
-  }
+  return (await Promise.all(measuresOf(new Set(names)).map((measure) => read(measure, endMs, signal)))).flat()
 }
