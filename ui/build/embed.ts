@@ -9,7 +9,7 @@ import type { Plugin, Rollup } from 'vite'
 const ALLOWED_LICENCES = new Set(['MIT', 'ISC', 'BSD-2-Clause', 'BSD-3-Clause', 'Apache-2.0'])
 /** Compressed bytes of everything that the first view of the logs loads, and of all files. */
 const FIRST_VIEW_BYTES_MAX = 219_000
-const ALL_BYTES_MAX = 619_000
+const ALL_BYTES_MAX = 625_000
 /** Parts that the first view loads by themselves after the first paint. */
 const FIRST_VIEW_PARTS = ['app', 'Logs', 'codemirror', 'chart']
 

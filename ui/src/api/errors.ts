@@ -19,6 +19,8 @@ export interface ErrorGroup {
   message: string
   language?: string | null
   topFrame?: string | null
+  /** The database or message broker whose client has raised it, such as `postgresql`. */
+  system?: string
   state: ErrorState
   isNew: boolean
   firstSeenMs: number

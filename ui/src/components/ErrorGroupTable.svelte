@@ -1,6 +1,6 @@
 <!-- The first unresolved error groups of a service, or of all services. -->
 <script lang="ts">
-  import { fetchErrors } from '../api/errors'
+  import { fetchErrors, type ErrorGroup } from '../api/errors'
   import type { Scope } from '../api/findings'
   import { query as ask } from '../api/query.svelte'
   import { href, route } from '../state/route.svelte'
@@ -10,7 +10,12 @@
   import DataSection from './DataSection.svelte'
   import { filters, serviceUrl } from './serviceLinks'
 
-  let { scope }: { scope: Scope } = $props()
+  interface Props {
+    scope: Scope
+    title?: string
+    keeps?: (group: ErrorGroup) => boolean
+  }
+  let { scope, title = 'Errors', keeps = () => true }: Props = $props()
 
   const SHOWN_MAX = 6
 
@@ -18,11 +23,13 @@
     const { range, ...filter } = scope
     return fetchErrors(range, filter, signal)
   })
-  const groups = $derived(answer.data?.errors.filter(({ state }) => state !== 'resolved' && state !== 'ignored') ?? [])
+  const groups = $derived(
+    answer.data?.errors.filter((one) => one.state !== 'resolved' && one.state !== 'ignored' && keeps(one)) ?? [],
+  )
 </script>
 
 <DataSection
-  title="Errors"
+  {title}
   query={answer}
   empty={groups.length === 0 &&
     `No unresolved errors in ${answer.data?.coveredSinceMs ? 'the time that was read' : 'this range'}.`}

@@ -58,7 +58,7 @@ function p95Of({ p95Seconds, p95BelowSeconds, p95AboveSeconds }: ServiceCalls): 
 }
 
 /** One call for each pair of client and server, which the server lists by type of connection. */
-function joined(counted: ServiceCalls[]): Call[] {
+export function joined(counted: ServiceCalls[]): Call[] {
   const calls = new Map<string, Call>()
   for (const one of counted.toSorted((a, b) => b.requestsPerSecond - a.requestsPerSecond)) {
     // `user` stands for clients that send no spans, so the server of such a call is a service.

@@ -10,15 +10,17 @@
   interface Props {
     service: string
     calls: Query<Call[]>
+    /** Stands in for the answer of `calls`. */
+    rows?: Call[]
     /** The end of the calls that is listed. */
     end: 'from' | 'to'
   }
-  let { service, calls, end }: Props = $props()
+  let { service, calls, rows, end }: Props = $props()
 
   const SHOWN_MAX = 50
 
   const own = $derived(
-    (calls.data ?? [])
+    (rows ?? calls.data ?? [])
       .filter((call) => (end === 'to' ? call.from === service : call.from !== service))
       .sort((a, b) => b.perSecond * b.failedShare - a.perSecond * a.failedShare || b.perSecond - a.perSecond),
   )

@@ -1,10 +1,11 @@
-<!-- Everything about one service. A database, a queue or an outside host has its findings and callers here. -->
+<!-- Everything about one service. A database or a queue has sections of its own, and an outside host has its findings and callers. -->
 <script lang="ts">
   import { displayNameOf, fetchReport } from '../../api/findings'
   import { server } from '../../api/info.svelte'
   import { query as ask } from '../../api/query.svelte'
   import { fetchCalls } from '../../components/calls'
   import ErrorGroupTable from '../../components/ErrorGroupTable.svelte'
+  import ErrorBox from '../../components/ErrorBox.svelte'
   import FindingList from '../../components/FindingList.svelte'
   import FiringAlerts from '../../components/FiringAlerts.svelte'
   import PinButton from '../../components/PinButton.svelte'
@@ -12,10 +13,13 @@
   import { logsQuery, peerUrl, spansQuery } from '../../components/serviceLinks'
   import { go, href, route } from '../../state/route.svelte'
   import CallTable from './CallTable.svelte'
+  import { fetchDatabase } from './database'
+  import DatabaseSections from './DatabaseSections.svelte'
   import Operations from './Operations.svelte'
-  import { fetchRequests } from './requests'
+  import { callsQuery, fetchRequests } from './requests'
   import RouteTable from './RouteTable.svelte'
   import ServiceCharts from './ServiceCharts.svelte'
+  import { fetchStatements } from './statements'
   import StatementTable from './StatementTable.svelte'
 
   let { service }: { service: string } = $props()
@@ -44,6 +48,24 @@
       calls.data?.some(({ from, to, kind }) => to === service && from !== service && kind !== 'service'),
   )
 
+  const found = ask((signal) =>
+    requests.data?.routes.length === 0 && (!hasTraces || calls.data || calls.error)
+      ? fetchDatabase(requests.data.scope, calls.data ?? [], signal)
+      : undefined,
+  )
+  const database = $derived(found.data ?? undefined)
+  /** Whether it has data of its own, rather than only the spans of its callers. */
+  const sendsData = $derived(database ? database.hasLogs : !isPeer)
+  const charted = $derived(database?.requests ?? requests.data)
+  const named = $derived(
+    database && database.requests.scope.service !== service ? { name: database.requests.scope.service } : own,
+  )
+  const tracesUrl = $derived.by(() => {
+    const selector = database?.calls.length && database.requests.callSelector
+    if (selector) return href('traces', { q: callsQuery(selector) })
+    return isPeer ? peerUrl(service) : href('traces', { q: spansQuery(own) })
+  })
+
   // Routes are chosen further down the page than their charts.
   $effect(() => {
     if (routeName) overview?.scrollIntoView({ block: 'nearest' })
@@ -53,11 +75,12 @@
 <div class="service">
   <header class="row wrap">
     <h2 class="cut">{displayNameOf(own)}</h2>
-    {#if !isPeer}<a class="button" href={href('logs', { q: logsQuery(own) })}>Service logs</a>{/if}
+    {#if database?.product}<span class="tag">{database.product.title}</span>{/if}
+    {#if sendsData}<a class="button" href={href('logs', { q: logsQuery(named) })}>Service logs</a>{/if}
     {#if hasTraces}
-      <a class="button" href={isPeer ? peerUrl(service) : href('traces', { q: spansQuery(own) })}>Service traces</a>
+      <a class="button" href={tracesUrl}>Service traces</a>
     {/if}
-    {#if !isPeer}<PinButton selection={{ services: [displayNameOf(own)] }} large />{/if}
+    {#if sendsData}<PinButton selection={{ services: [displayNameOf(named)] }} large />{/if}
     <span class="gap"></span>
     <ScopeFilters report={report.data} />
   </header>
@@ -68,7 +91,7 @@
     </p>
   {/if}
   {#if server.has('alerts')}<FiringAlerts {service} />{/if}
-  {#if !isPeer}
+  {#if sendsData || database?.calls.length}
     <section
       class="overview"
       class:waiting={!requests.data && requests.loading}
@@ -79,22 +102,35 @@
         <h2 class="cut">{routeName ? `Route ${routeName}` : 'Overview'}</h2>
         {#if routeName}<button class="button small" onclick={() => go({ route: null })}>All routes</button>{/if}
       </div>
-      {#if requests.data}<ServiceCharts requests={requests.data} {routeName} />{/if}
+      {#if charted}<ServiceCharts requests={charted} {routeName} />{/if}
     </section>
   {/if}
   <FindingList {report} {scope} />
-  {#if !isPeer}
-    <RouteTable {requests} />
-    <ErrorGroupTable {scope} />
+  {#if found.error}<ErrorBox error={found.error} retry={() => found.again()} />{/if}
+  {#if database}
+    {#if hasTraces}<CallTable service={database.peer} {calls} rows={database.calls} end="from" />{/if}
+    <DatabaseSections {database} />
+  {:else}
+    {#if !isPeer}
+      <RouteTable {requests} />
+      <ErrorGroupTable {scope} />
+    {/if}
+    {#if hasTraces}
+      <div class="columns">
+        <CallTable {service} {calls} end="from" />
+        {#if !isPeer}<CallTable {service} {calls} end="to" />{/if}
+      </div>
+    {/if}
+    {#if requests.data?.hasSpans}
+      {@const known = requests.data}
+      <StatementTable
+        title="Slow statements"
+        empty="No database spans were found."
+        load={(signal) => fetchStatements(known, signal)}
+      />
+    {/if}
   {/if}
-  {#if hasTraces}
-    <div class="columns">
-      <CallTable {service} {calls} end="from" />
-      {#if !isPeer}<CallTable {service} {calls} end="to" />{/if}
-    </div>
-  {/if}
-  {#if requests.data?.hasSpans}<StatementTable requests={requests.data} />{/if}
-  {#if !isPeer}<div class="columns"><Operations {scope} /></div>{/if}
+  {#if sendsData}<div class="columns"><Operations scope={database?.requests.scope ?? scope} /></div>{/if}
 </div>
 
 <style>

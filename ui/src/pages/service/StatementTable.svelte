@@ -1,33 +1,31 @@
-<!-- The database statements on which a service spends the most time. -->
+<!-- The database statements that took the most time. -->
 <script lang="ts">
   import { query as ask } from '../../api/query.svelte'
   import DataSection from '../../components/DataSection.svelte'
-  import { orDash } from '../../components/figures'
-  import { href } from '../../state/route.svelte'
-  import { fullCount, secondsText } from '../../state/units'
-  import { fetchStatements, RECENT_MINUTES } from './details'
-  import type { Requests } from './requests'
+  import { fullCount, percentText, secondsText } from '../../state/units'
+  import type { Origin, Statements } from './statements'
 
-  let { requests }: { requests: Requests } = $props()
+  interface Props {
+    title: string
+    /** Shown if there are no statements. */
+    empty: string
+    load: (signal: AbortSignal) => Promise<Statements>
+    /** Whether the statements are those of several services. */
+    namesServices?: boolean
+  }
+  let { title, empty, load, namesServices = false }: Props = $props()
 
-  const SHOWN_MAX = 10
+  const ORIGINS_MAX = 2
 
-  const statements = ask((signal) => fetchStatements(requests, signal))
-  const all = $derived(statements.data ?? [])
-  const note = $derived(
-    (requests.family ? `Only the last ${RECENT_MINUTES} minutes of the range were read. ` : '') +
-      (all.length > SHOWN_MAX
-        ? `The ${SHOWN_MAX} of ${all.length} statements with the most total time are shown.`
-        : ''),
-  )
+  const statements = ask((signal) => load(signal))
+  const shown = $derived(statements.data?.shown ?? [])
+  const hasOrigins = $derived(shown.some(({ origins }) => origins.length > 0))
+
+  const originText = ({ service, route }: Origin) =>
+    namesServices ? [service, route].filter(Boolean).join(' for ') : route || 'no request'
 </script>
 
-<DataSection
-  title="Slow statements"
-  query={statements}
-  empty={all.length === 0 && 'No database spans were found.'}
-  {note}
->
+<DataSection {title} query={statements} empty={shown.length === 0 && empty} note={statements.data?.note}>
   <table class="data">
     <thead>
       <tr>
@@ -36,18 +34,34 @@
         <th class="number">Mean</th>
         <th class="number optional">Max</th>
         <th class="number">Total</th>
+        {#if hasOrigins}<th class="optional">{namesServices ? 'Services and routes' : 'Routes'}</th>{/if}
       </tr>
     </thead>
     <tbody>
-      {#each all.slice(0, SHOWN_MAX) as { text, query, calls, totalS, maxS }, at (at)}
+      {#each shown as { text, url, calls, totalS, maxS, origins }, at (at)}
         <tr>
-          <td class="long cut mono" title={text}><a href={href('traces', { q: query })}>{text}</a></td>
+          <td class="long cut mono" title={text}><a href={url}>{text}</a></td>
           <td class="number optional">{fullCount(calls)}</td>
           <td class="number">{secondsText(totalS / calls)}</td>
-          <td class="number optional">{orDash(maxS, secondsText)}</td>
+          <td class="number optional">{secondsText(maxS)}</td>
           <td class="number">{secondsText(totalS)}</td>
+          {#if hasOrigins}
+            {@const shares = origins.map((one) => `${originText(one)}: ${percentText(one.totalS / (totalS || 1))}`)}
+            <td class="optional" title={shares.join('\n')}>
+              <div class="cut origins">
+                {origins.slice(0, ORIGINS_MAX).map(originText).join(', ')}
+                {#if origins.length > ORIGINS_MAX}<span class="dim">and {origins.length - ORIGINS_MAX} more</span>{/if}
+              </div>
+            </td>
+          {/if}
         </tr>
       {/each}
     </tbody>
   </table>
 </DataSection>
+
+<style>
+  .origins {
+    max-width: 36vw;
+  }
+</style>

@@ -1,71 +1,23 @@
-// The statements, pods and SLOs of a service.
+// The pods and SLOs of a service.
 
 import type { Scope } from '../../api/findings'
 import { server } from '../../api/info.svelte'
 import { fetchLogValues } from '../../api/loki'
 import { fetchValues } from '../../api/prometheus'
-import { DB_QUERY, DB_SYSTEM } from '../../api/semconv'
-import { fetchSpanValues } from '../../api/tempo'
 import { fetchTagValues } from '../../api/tempoTags'
 import { logsQuery, spansQuery } from '../../components/serviceLinks'
 import { escapedRegex, quoted } from '../../language/tokens'
 import { incomplete } from '../../state/incomplete.svelte'
 import type { TimeRange } from '../../state/time'
-import { lengthS, valueOf, type Requests } from './requests'
+import { lengthS, valueOf } from './requests'
 
 /** Minutes at the end of the range that are read where the whole range would cost too much. */
 export const RECENT_MINUTES = 5
 
-const recent = ({ startMs, endMs }: TimeRange): TimeRange => ({
+export const recent = ({ startMs, endMs }: TimeRange): TimeRange => ({
   startMs: Math.max(startMs, endMs - RECENT_MINUTES * 60_000),
   endMs,
 })
-
-export interface Statement {
-  text: string
-  /** TraceQL for its spans. */
-  query: string
-  calls: number
-  totalS: number
-  maxS: number | undefined
-}
-
-const has = (name: string) => `span.${name} != nil`
-const lacks = (name: string) => `span.${name} = nil`
-
-/** The attributes with the text of a statement, each with the spans that it is read from. Without a text, the span's name stands in. */
-const STATEMENT_FIELDS: [string, string][] = [
-  ...DB_QUERY.map((name, at): [string, string] => [
-    `span.${name}`,
-    [has(name), ...DB_QUERY.slice(0, at).map(lacks)].join(' && '),
-  ]),
-  ['name', [`(${DB_SYSTEM.map(has).join(' || ')})`, ...DB_QUERY.map(lacks)].join(' && ')],
-]
-
-/** The database statements of a service, those that took the most time first. */
-export async function fetchStatements({ scope, family }: Requests, signal: AbortSignal): Promise<Statement[]> {
-  const range = family ? recent(scope.range) : scope.range
-  const byField = STATEMENT_FIELDS.map(async ([field, condition]) => {
-    const spans = spansQuery(scope.service, condition)
-    const ask = (aggregate: string) => fetchSpanValues(`${spans} | ${aggregate} by (${field})`, range, { signal })
-    const counts = await ask('count_over_time()')
-    if (counts.length === 0) return []
-    const byText = async (aggregate: string) =>
-      new Map((await ask(aggregate)).map(({ labels, value }) => [labels[field], value]))
-    const [sums, maxima] = await Promise.all([byText('sum_over_time(duration)'), byText('max_over_time(duration)')])
-    return counts.map(({ labels: { [field]: text = '' }, value }) => ({
-      text,
-      query: spansQuery(scope.service, `${field} = ${JSON.stringify(text)}`),
-      calls: value,
-      totalS: sums.get(text) ?? 0,
-      maxS: maxima.get(text),
-    }))
-  })
-  return (await Promise.all(byField))
-    .flat()
-    .filter(({ calls }) => calls > 0)
-    .sort((a, b) => b.totalS - a.totalS)
-}
 
 export interface Pod {
   name: string

@@ -22,6 +22,8 @@ interface Family {
   selector: (service: string) => string
   /** Each selects the failed requests; a program has one of these labels. */
   failed: string[]
+  /** The counter of failed requests, if it is another one. */
+  failures?: string
   route: string
 }
 
@@ -77,6 +79,7 @@ const SPANS_RANGE_MS_MAX = 86_400_000
 /** Least window of a rate in seconds: two samples of a target that is scraped once a minute. */
 const WINDOW_S_MIN = 150
 const POINTS = 60
+const CALLER = 'resource.service.name'
 
 export interface Route {
   name: string
@@ -88,11 +91,17 @@ export interface Requests {
   scope: Scope
   /** The metrics that were read; undefined if the spans were. */
   family: Family | undefined
+  /** The TraceQL condition on the spans of its callers, if the service is a database or a queue. */
+  callSelector?: string
   /** Whether the service sends spans. */
   hasSpans: boolean
   /** The busiest first. Empty if the service has no requests. */
   routes: Route[]
 }
+
+/** TraceQL for the client spans of `callSelector` that meet `conditions`. */
+export const callsQuery = (callSelector: string, ...conditions: string[]): string =>
+  `{ ${[`(${callSelector})`, 'kind != server', 'kind != consumer', ...conditions].filter(Boolean).join(' && ')} }`
 
 export const lengthS = ({ startMs, endMs }: TimeRange): number => Math.ceil((endMs - startMs) / 1000)
 
@@ -119,13 +128,14 @@ interface Queries {
 }
 
 /** TraceQL. The quantiles have the label `p`. */
-const spanQueries = (service: string, condition: string, by: string): Queries => ({
-  rates: [
-    `${spansQuery(service, REQUESTS, condition)} | rate()${by}`,
-    `${spansQuery(service, REQUESTS, condition, 'status = error')} | rate()${by}`,
-  ],
-  latency: `${spansQuery(service, REQUESTS, condition)} | quantile_over_time(duration, ${QUANTILES.join(', ')})${by}`,
-})
+function spanQueries(service: string, condition: string, by: string, callSelector?: string): Queries {
+  const spans = (more = '') =>
+    callSelector ? callsQuery(callSelector, more) : spansQuery(service, REQUESTS, condition, more)
+  return {
+    rates: [`${spans()} | rate()${by}`, `${spans('status = error')} | rate()${by}`],
+    latency: `${spans()} | quantile_over_time(duration, ${QUANTILES.join(', ')})${by}`,
+  }
+}
 
 /**
  * PromQL. The latency is given as buckets with the label `le` or, for a native histogram, as quantiles with the label `p`. Without
@@ -136,7 +146,7 @@ function metricQueries(family: Family, service: string, condition: string, by: s
   const rate = (metric: string, more = '') =>
     `rate(${metric}{${[family.selector(service), condition, more].filter(Boolean).join(', ')}}[${window}])`
   const all = `sum by (${by}) (${rate(family.counter)})`
-  const failed = `sum by (${by}) (${family.failed.map((failed) => rate(family.counter, failed)).join(' or ')})`
+  const failed = `sum by (${by}) (${family.failed.map((failed) => rate(family.failures ?? family.counter, failed)).join(' or ')})`
   if (family.buckets) return { rates: [all, failed], latency: `sum by (le, ${by}) (${rate(family.buckets)})` }
   return {
     rates: [`histogram_count(${all})`, `histogram_count(${failed})`],
@@ -151,14 +161,44 @@ function latenciesOf(values: InstantValue[], family: Family | undefined): (numbe
   return QUANTILES.map((p) => quantileOf(p, buckets))
 }
 
-async function fetchSpanRoutes({ service, range }: Scope, signal: AbortSignal): Promise<Route[]> {
-  if (!server.start?.newestNs.traces || range.endMs - range.startMs > SPANS_RANGE_MS_MAX) return []
-  const queries = spanQueries(service, '', ' by (name)').rates
+/** Whether there are few enough spans to read all of the range. */
+async function canReadSpans(range: TimeRange, signal: AbortSignal): Promise<boolean> {
+  if (!server.start?.newestNs.traces || range.endMs - range.startMs > SPANS_RANGE_MS_MAX) return false
   const [counted] = await fetchValues(`sum(increase(${SPAN_METRICS.counter}[${lengthS(range)}s]))`, range.endMs, {
     signal,
   })
-  if ((counted?.value ?? 0) > SPANS_MAX) return []
+  return (counted?.value ?? 0) <= SPANS_MAX
+}
+
+async function fetchSpanRoutes({ service, range }: Scope, signal: AbortSignal): Promise<Route[]> {
+  if (!(await canReadSpans(range, signal))) return []
+  const queries = spanQueries(service, '', ' by (name)').rates
   return routesOf('name', await Promise.all(queries.map((query) => fetchSpanValues(query, range, { signal }))))
+}
+
+/** The requests of a database or queue, whose routes are its callers. Those of the service graph stand in for too many spans. */
+export async function fetchCallRequests(
+  scope: Scope,
+  peer: string,
+  callSelector: string,
+  counted: Route[],
+  signal: AbortSignal,
+): Promise<Requests> {
+  if (await canReadSpans(scope.range, signal)) {
+    const queries = spanQueries('', '', ` by (${CALLER})`, callSelector).rates
+    const values = await Promise.all(queries.map((query) => fetchSpanValues(query, scope.range, { signal })))
+    const routes = routesOf(CALLER, values)
+    if (routes.length > 0) return { scope, family: undefined, callSelector, hasSpans: true, routes }
+  }
+  const family: Family = {
+    counter: 'traces_service_graph_request_total',
+    failures: 'traces_service_graph_request_failed_total',
+    buckets: 'traces_service_graph_request_client_seconds_bucket',
+    selector: () => `server=${quoted(peer)}`,
+    failed: [''],
+    route: 'client',
+  }
+  return { scope, family, callSelector, hasSpans: counted.length > 0, routes: counted }
 }
 
 /** The routes of a service over the range, from the first source that has any. */
@@ -184,25 +224,26 @@ export async function fetchRequests(scope: Scope, signal: AbortSignal): Promise<
 
 /** The latencies of each route over the range, in seconds and in the order of QUANTILES. */
 export async function fetchRouteLatencies(
-  { scope: { service, range }, family }: Requests,
+  { scope: { service, range }, family, callSelector }: Requests,
   signal: AbortSignal,
 ): Promise<Map<string, (number | undefined)[]>> {
+  const field = callSelector ? CALLER : 'name'
   const values = await (family
     ? fetchValues(metricQueries(family, service, '', family.route, lengthS(range)).latency, range.endMs, { signal })
-    : fetchSpanValues(spanQueries(service, '', ' by (name)').latency, range, { signal }))
+    : fetchSpanValues(spanQueries(service, '', ` by (${field})`, callSelector).latency, range, { signal }))
   const routes = new Map<string, InstantValue[]>()
   for (const one of values) {
-    const name = one.labels[family?.route ?? 'name'] ?? ''
+    const name = one.labels[family?.route ?? field] ?? ''
     routes.set(name, [...(routes.get(name) ?? []), one])
   }
   return new Map([...routes].map(([name, own]) => [name, latenciesOf(own, family)]))
 }
 
 /** The queries of the charts, of one route or, if `route` is empty, of all. */
-function chartQueries({ scope: { service }, family }: Requests, route: string): Queries {
+function chartQueries({ scope: { service }, family, callSelector }: Requests, route: string): Queries {
   return family
     ? metricQueries(family, service, route && `${family.route}=${quoted(route)}`, '')
-    : spanQueries(service, route && `name = ${JSON.stringify(route)}`, '')
+    : spanQueries(service, route && `name = ${JSON.stringify(route)}`, '', callSelector)
 }
 
 const fetchFrame = ({ scope: { range }, family }: Requests, query: string, signal: AbortSignal): Promise<Frame> =>
