@@ -120,7 +120,7 @@ export const slowDatabase: Incident = {
     /^(inventory|postgresql) Latency/,
     /inventory/,
     /\b(9|9\.\d|10) s\b.*up from 2\d ms/,
-    /SELECT stock/,
+    /SELECT amount FROM stock/,
     /Ongoing/,
   ],
   make: (endMs) => market(endMs, (ms) => (ms >= before(endMs, 22) ? { stockMs: 9000 } : {})),

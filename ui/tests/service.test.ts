@@ -15,7 +15,7 @@ test('the page of a service has its routes, calls and statements, also for spans
   await section('Now').locator('.finding').waitFor()
   const top = async (name: string) => (await section(name).boundingBox())?.y ?? NaN
   expect(await top('Overview')).toBeLessThan(await top('Now'))
-  await text('Now').toContain('SELECT stock')
+  await text('Now').toContain('SELECT amount FROM stock')
   // Three of ten requests to the market, which gets one a second, are orders.
   await text('Routes').toMatch(/reserve 0\.[23]\d?\/s 0 % [\d.]+ ms [\d.]+ s [\d.]+ s/)
   await text('Callers').toMatch(/checkout ≈ 0\.[23]\d?\/s/)
@@ -28,9 +28,9 @@ test('the page of a service has its routes, calls and statements, also for spans
   await section('Callers').getByRole('link', { name: 'checkout', exact: true }).click()
   const details = section('Now').getByRole('button', { name: 'Details' })
   await details.waitFor()
-  await text('Now').not.toContain('SELECT stock')
+  await text('Now').not.toContain('SELECT amount FROM stock')
   await details.click()
-  await text('Now').toContain('SELECT stock')
+  await text('Now').toContain('SELECT amount FROM stock')
 
   await page.goto(`${url}/ui/service?name=payment&${rangeBefore(endMs)}`)
   await section('Dependencies').getByRole('link', { name: 'api.bank.example' }).click()

@@ -35,7 +35,7 @@ pub struct LoggedError {
     pub fields: Fields,
 }
 
-/// What the reports of an occurrence say about it, apart from its trace. Unknown values are empty.
+/// The user, version and instance that the reports of an occurrence name. Unknown values are empty.
 #[derive(Clone)]
 pub struct Fields([Arc<str>; 3]);
 

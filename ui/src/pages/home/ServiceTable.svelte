@@ -24,7 +24,7 @@
   }
   let { report, wanted }: Props = $props()
 
-  type Figure = Exclude<keyof ServiceSummary, keyof NamedService>
+  type Figure = Exclude<keyof ServiceSummary, keyof NamedService | 'hasSpans'>
   interface Column {
     key: Figure
     title: string
