@@ -1,11 +1,12 @@
 //! Files of the web application. Written by `npm run build` in `ui/`.
 
 /// Part of the files' paths that changes with their content.
-pub const VERSION: &str = "v-9d26c5fba63f";
+pub const VERSION: &str = "v-232bff17e4da";
 
 /// Name and content of each file.
 pub const FILES: &[(&str, &[u8])] = &[
     ("Account2.js", include_bytes!("files/Account2.js")),
+    ("ActionMenu.js", include_bytes!("files/ActionMenu.js")),
     ("AddData.js", include_bytes!("files/AddData.js")),
     ("AddDataPage.js", include_bytes!("files/AddDataPage.js")),
     ("AddToDashboard.js", include_bytes!("files/AddToDashboard.js")),
@@ -19,6 +20,7 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("CutNote.js", include_bytes!("files/CutNote.js")),
     ("DashboardButtons.js", include_bytes!("files/DashboardButtons.js")),
     ("DashboardChoice.js", include_bytes!("files/DashboardChoice.js")),
+    ("DashboardGrid.js", include_bytes!("files/DashboardGrid.js")),
     ("Dashboards.js", include_bytes!("files/Dashboards.js")),
     ("Device.js", include_bytes!("files/Device.js")),
     ("Differs.js", include_bytes!("files/Differs.js")),
@@ -28,6 +30,7 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("Errors2.js", include_bytes!("files/Errors2.js")),
     ("Explain.js", include_bytes!("files/Explain.js")),
     ("ExplainSteps.js", include_bytes!("files/ExplainSteps.js")),
+    ("ExporterCharts.js", include_bytes!("files/ExporterCharts.js")),
     ("FieldDifferences.js", include_bytes!("files/FieldDifferences.js")),
     ("FieldTable.js", include_bytes!("files/FieldTable.js")),
     ("FiringAlerts.js", include_bytes!("files/FiringAlerts.js")),
@@ -110,6 +113,7 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("files.js", include_bytes!("files/files.js")),
     ("gridSeries.js", include_bytes!("files/gridSeries.js")),
     ("icon.svg", include_bytes!("files/icon.svg")),
+    ("ignoredOptions.js", include_bytes!("files/ignoredOptions.js")),
     ("index.html", include_bytes!("files/index.html")),
     ("integrations.js", include_bytes!("files/integrations.js")),
     ("licences.txt", include_bytes!("files/licences.txt")),
@@ -139,6 +143,7 @@ pub const FILES: &[(&str, &[u8])] = &[
     ("tempo.js", include_bytes!("files/tempo.js")),
     ("tempoTags.js", include_bytes!("files/tempoTags.js")),
     ("traceLink.js", include_bytes!("files/traceLink.js")),
+    ("traceql.js", include_bytes!("files/traceql.js")),
     ("units.js", include_bytes!("files/units.js")),
     ("unreadKeys.js", include_bytes!("files/unreadKeys.js")),
     ("windows.js", include_bytes!("files/windows.js")),
