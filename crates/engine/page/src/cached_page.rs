@@ -164,6 +164,18 @@ impl CachedPage {
         self.parts.lock().clone()
     }
 
+    /// A new entry with only the decoded floats. This one keeps its stored bytes, because other scans may rely on them.
+    #[must_use]
+    pub fn with_floats_only(&self) -> Self {
+        let floats = self.values.lock().get(&CacheKey::Floats).cloned();
+        Self {
+            parts: Mutex::default(),
+            held_bytes: AtomicU64::new(floats.as_ref().map_or(0, |(bytes, _)| *bytes)),
+            values: Mutex::new(floats.map(|floats| (CacheKey::Floats, floats)).into_iter().collect()),
+            skips_specific: self.skips_specific,
+        }
+    }
+
     /// Estimated size in memory.
     pub fn held_bytes(&self) -> u64 {
         self.held_bytes.load(Ordering::Relaxed) + size_of::<Self>() as u64

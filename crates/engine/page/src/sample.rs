@@ -15,7 +15,7 @@ mod read;
 mod scale;
 
 pub use encode::encode;
-pub use float_runs::read_floats;
+pub use float_runs::{has_all_floats, read_floats};
 pub use read::{Reader, decode_times};
 
 use crate::section::Tag;

@@ -235,8 +235,8 @@ impl BlockCache {
         &self.read_ahead_memory
     }
 
-    /// Ranges of `page` that are not in memory, unless the local disk has all of them. Does not count as a read of the page.
-    pub fn remote_ranges(&self, block: &Block, page: &PagePlan) -> Vec<Range<u64>> {
+    /// Ranges of `page` that `request` lacks in memory, unless the local disk has all of them. Does not count as a read of the page.
+    pub fn remote_ranges(&self, block: &Block, page: &PagePlan, request: &ScanRequest) -> Vec<Range<u64>> {
         let is_on_disk = |ranges: &[Range<u64>]| self.bucket.is_on_disk(block.name(), ranges);
         if is_on_disk(&page.parts) {
             return Vec::new();
@@ -244,6 +244,9 @@ impl BlockCache {
         let Some(cached) = self.pages.peek(&(block.name().clone(), page.page)) else {
             return page.parts.clone();
         };
+        if cached.page.has_floats_for(request) {
+            return Vec::new();
+        }
         Some(block.missing_ranges(page, &cached.page))
             .filter(|missing| !is_on_disk(missing))
             .unwrap_or_default()

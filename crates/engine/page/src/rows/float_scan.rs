@@ -3,6 +3,7 @@
 use super::TIMES_TAG;
 use super::metadata_reader::lacks_name;
 use super::page_scan::{RunSelection, has_clocks};
+use crate::cached_page::CachedPage;
 use crate::sample;
 use crate::scan_request::ScanRequest;
 use crate::section::PageBody;
@@ -38,4 +39,14 @@ pub fn scan(
     stats.block_bytes.fetch_add(rows * FLOAT_BODY_BYTES as u64, Relaxed);
     stats.rows_passed.fetch_add(rows, Relaxed);
     Ok(Some(floats))
+}
+
+impl CachedPage {
+    /// Whether `request` needs no stored bytes, because it asks only for floats, and these are decoded.
+    pub fn has_floats_for(&self, request: &ScanRequest) -> bool {
+        request.returns_floats()
+            && !request.projection.metadata
+            && !request.filters_rows()
+            && sample::has_all_floats(self)
+    }
 }

@@ -6,7 +6,7 @@ use super::floats::FloatColumn;
 use super::kinds::RowKinds;
 use super::read::lane_lengths;
 use super::{HEADS_TAG, KINDS_TAG, OTHERS_TAG, PLANES_TAG};
-use crate::cached_page::{CacheKey, HeapSize};
+use crate::cached_page::{CacheKey, CachedPage, HeapSize};
 use crate::section::{PageBody, Tag};
 use base::{Error, Result};
 use model::sample::exemplar_body;
@@ -71,6 +71,12 @@ fn are_exemplars(bodies: &[u8], count: usize) -> bool {
     let exemplar = exemplar_body(0.0);
     bodies.len() == count * exemplar.len()
         && bodies.chunks_exact(exemplar.len()).all(|body| body[0] == exemplar[0])
+}
+
+/// Whether [`read_floats`] finds every run in the decoded values of `cached`.
+pub fn has_all_floats(cached: &CachedPage) -> bool {
+    let sections = cached.get::<FloatSections>(&CacheKey::Floats);
+    sections.is_some_and(|sections| sections.places.iter().all(Option::is_some))
 }
 
 /// Floats of the runs at `positions`, without their exemplars. The section `times_tag` has clocks. Only rows in `range` are

@@ -382,7 +382,11 @@ impl CachedPagesScan {
             let cached = cache.cached_page(&open.block, plan.page);
             let bypasses_cache = is_cache_full && cached.is_empty();
             let cached = if bypasses_cache { cache.new_page() } else { cached };
-            let all = open.block.missing_ranges(&plan, &cached.page);
+            let hidden = hidden_pages.of(plan.page).map(|hidden| &hidden.rows);
+            let hidden =
+                hidden.filter(|rows| plan.runs.iter().any(|run| rows.count_in(run.position) > 0)).cloned();
+            let is_decoded = hidden.is_none() && cached.page.has_floats_for(&request);
+            let all = if is_decoded { Vec::new() } else { open.block.missing_ranges(&plan, &cached.page) };
             let is_prefetched = all.iter().any(|range| prefetches.contains(range));
             // A request to an object store takes as long as the transfer of a whole page, so only the disk is read by section.
             let by_section =
@@ -390,9 +394,6 @@ impl CachedPagesScan {
             let first =
                 by_section.then(|| open.block.first_missing_ranges(&plan, &cached.page, &request)).flatten();
             let (missing, attempts_left) = first.map_or((all, 0), |first| (first, ATTEMPTS_MAX));
-            let hidden = hidden_pages.of(plan.page).map(|hidden| &hidden.rows);
-            let hidden =
-                hidden.filter(|rows| plan.runs.iter().any(|run| rows.count_in(run.position) > 0)).cloned();
             PendingPage {
                 plan,
                 hidden,
@@ -522,6 +523,10 @@ impl CachedPagesScan {
             }
         };
         if is_kept {
+            // Floats compress little, so their stored bytes would nearly double the size of the entry.
+            if page.is_miss && page.hidden.is_none() && page.cached.page.has_floats_for(&self.request) {
+                page.cached.page = Arc::new(page.cached.page.with_floats_only());
+            }
             self.cached_bytes.fetch_add(page.cached.page.held_bytes(), Relaxed);
             self.cache.insert_page(block, number, page.cached);
         } else {

@@ -15,6 +15,7 @@ use crate::block_cache::BlockCache;
 use base::ByteBudget;
 use bucket::ranges;
 use model::ScanStats;
+use page::ScanRequest;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -37,6 +38,7 @@ type Requests = BTreeMap<u32, (Arc<OpenBlock>, Vec<Range<u64>>)>;
 /// Tasks of one scan.
 pub struct TaskQueue {
     cache: BlockCache,
+    request: ScanRequest,
     stats: Arc<ScanStats>,
     memory: WindowMemory,
     is_limited: bool,
@@ -61,6 +63,7 @@ impl TaskQueue {
     pub fn new(cache: &BlockCache, plan: &ReadPlan, budget: &ByteBudget) -> Self {
         Self {
             cache: cache.clone(),
+            request: plan.request.clone(),
             stats: plan.stats.clone(),
             memory: WindowMemory::new(budget, cache),
             is_limited: plan.is_limited,
@@ -200,8 +203,10 @@ impl TaskQueue {
 
     fn missing(&self, task: &ScanTask) -> Missing {
         let TaskInput::Pages(open, pages) = &task.input else { return None };
-        let ranges: Vec<_> =
-            pages.iter().flat_map(|page| self.cache.remote_ranges(&open.block, page)).collect();
+        let ranges: Vec<_> = pages
+            .iter()
+            .flat_map(|page| self.cache.remote_ranges(&open.block, page, &self.request))
+            .collect();
         (!ranges.is_empty()).then(|| (task.source, open.clone(), ranges))
     }
 }

@@ -217,3 +217,30 @@ async fn a_trace_in_two_blocks_and_the_head_is_returned_without_duplicates() {
         assert_eq!(spans, of("cart").chain(of("front")).collect::<Vec<_>>());
     }
 }
+
+#[tokio::test]
+async fn the_cache_keeps_floats_without_their_stored_bytes() {
+    let setup = TestSetup::new();
+    let store = Store::open(Signal::Sample, setup.shared()).await.unwrap();
+    store.started().await.unwrap();
+    for number in 0..20 {
+        push_to(&store, NOW_NS - number * SECOND_NS, &model::float_body(number as f64)).await;
+    }
+    store.flush(None).await.unwrap();
+    // Returns the number of rows, and whether anything was fetched for them.
+    let read = async |as_floats: bool| {
+        let budget = ByteBudget::new("test", u64::MAX);
+        let mut selection = Selection::new(Tenant::single(), Signal::Sample, TimeRange::ALL, budget);
+        if as_floats {
+            selection.projection = model::Projection { body: true, metadata: false };
+            selection.reduction = Some(Arc::new(model::Reduction::floats()));
+        }
+        let stats = selection.stats.clone();
+        let runs: Vec<_> = store.select(selection).collect().await;
+        let rows: usize = runs.into_iter().map(|run| run.unwrap().rows.len()).sum();
+        (rows, model::ScanCounts::from(&*stats).fetched_bytes > 0)
+    };
+    assert_eq!([read(true).await, read(true).await], [(20, true), (20, false)]);
+    assert_eq!([read(false).await, read(false).await], [(20, true), (20, false)]);
+    assert_eq!([read(true).await, read(false).await], [(20, false), (20, false)]);
+}
