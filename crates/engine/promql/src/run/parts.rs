@@ -6,6 +6,8 @@
 
 use super::evaluator::{Evaluator, Leaf, Operand, Series};
 use super::fetched_data::FetchedData;
+use super::fetched_series::FetchedSeries;
+use super::sample::Value;
 use super::series_collector::too_many_samples;
 use super::streamed_aggregation::{
     PartialGroups, grouping_of, is_streamed, returns_stored_floats, without_parentheses,
@@ -26,6 +28,9 @@ pub(super) const PART_POINTS: u64 = 400_000;
 
 /// Work for the labels of a series, in the unit of [`PART_POINTS`].
 const SERIES_POINTS: u64 = 100;
+
+/// The results of several leaves without aggregations take at most one part in this many of the memory of the query.
+const HELD_LEAVES_PARTS: u64 = 4;
 
 /// The value of a leaf, or of some of its parts.
 enum LeafValue {
@@ -71,15 +76,34 @@ impl BatchInput {
         if self.data.samples() + self.data.series_count() * series_points >= 2 * part_points {
             find_leaves(&evaluation.expr, evaluation, &self.data, &mut leaves);
         }
+        let mut held_bytes = 0;
         for (node, leaf) in leaves {
             let (input, divided) = (self.clone(), leaf.clone());
-            let parts = pool.run(move || input.divide(&divided, part_points)).await??;
-            if parts.parts.len() > 1 {
+            let divide = move || {
+                let is_worthwhile = input.is_worth_dividing(&divided, part_points, held_bytes)?;
+                is_worthwhile.then(|| input.divide(&divided, part_points)).transpose()
+            };
+            if let Some(parts) = pool.run(divide).await??.filter(|parts| parts.parts.len() > 1) {
                 let whole = self.evaluate_parts(&leaf, parts, pool).await?;
+                held_bytes += whole.lease.bytes();
                 results.push((node, pool.run(move || whole.finish()).await?));
             }
         }
         Ok(results)
+    }
+
+    /// Whether `leaf` has more work than one part, and its result fits beside those of the earlier leaves, which take `held_bytes`. The
+    /// evaluator drops each operand after its use, so it needs less memory for many large leaves.
+    fn is_worth_dividing(&self, leaf: &Evaluation, part_points: u64, held_bytes: u64) -> Result<bool> {
+        let evaluator = self.evaluator(leaf)?;
+        let series = evaluator.stored_series(source_of(&leaf.expr), &leaf.steps)?;
+        let result_points = series.len() as u64 * u64::from(leaf.steps.count());
+        // Parts of an aggregation are added up in another order, so the memory must not decide about them.
+        let fits = matches!(*leaf.expr, Expr::Aggregation(_))
+            || held_bytes == 0
+            || held_bytes + result_points * size_of::<(u32, Value)>() as u64
+                <= self.budget.limit_bytes() / HELD_LEAVES_PARTS;
+        Ok(fits && series.iter().map(|one| work_points(one, leaf)).sum::<u64>() > part_points)
     }
 
     /// Divides the series of `leaf`. Those of a group are neighbours, so that few groups lie in several parts.
@@ -102,7 +126,7 @@ impl BatchInput {
                     points = 0;
                 }
             }
-            points += SERIES_POINTS + u64::from(leaf.steps.count()) + one.count();
+            points += work_points(one, leaf);
             unpacked_bytes = unpacked_bytes.max(one.unpacked_bytes());
         }
         Ok(Parts { parts, unpacked_bytes })
@@ -178,6 +202,11 @@ impl Leaf<LeafValue> {
         };
         Leaf { value, annotations, counts, points, lease }
     }
+}
+
+/// Work for one series of `leaf`, in the unit of [`PART_POINTS`].
+fn work_points(series: &FetchedSeries, leaf: &Evaluation) -> u64 {
+    SERIES_POINTS + u64::from(leaf.steps.count()) + series.count()
 }
 
 /// The selector or the function of a range in a leaf.

@@ -399,3 +399,15 @@ fn parts_change_no_result_and_threads_no_bit() {
         }
     }
 }
+
+#[test]
+fn many_large_leaves_are_not_held_at_once() {
+    let samples = || (0..10).map(|minute| (minute * MINUTE_NS, Sample::Float(1.0))).collect();
+    let store = ListStore::new((0..500).map(|_| samples()), DAY_NS);
+    let query = || at(&["sum(-m_total)"; 30].join(" + "), Steps::instant(9 * MINUTE_NS));
+    let whole = store.evaluate(query(), 1 << 30).unwrap();
+    let limits =
+        Limits { max_query_memory: ByteSize(whole.stats.peak_memory_bytes * 3 / 2), ..Limits::default() };
+    let engine = MetricEngine::new(Arc::new(store.clone()), Pool::inline()).with_part_points(700);
+    assert_same(&block_on(engine.metrics(query(), &limits)).unwrap(), &whole, "a sum of 30 leaves");
+}
