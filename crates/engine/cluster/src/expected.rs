@@ -80,8 +80,9 @@ struct Schedule {
 impl ExpectedMembers {
     /// Tells `members` of the members in the newest revision that `record` knows.
     pub fn new(record: Arc<InstallationRecord>, members: Members) -> Self {
+        let listed = record.current().description.members.clone();
         let expected = Self {
-            observations: Mutex::new(Observations::new(&members)),
+            observations: Mutex::new(Observations::new(&members, listed)),
             record,
             members,
             own_retention: Mutex::default(),

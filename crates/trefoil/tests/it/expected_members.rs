@@ -15,7 +15,7 @@ async fn status(node: &Server) -> Value {
 }
 
 /// Kills `node`, which is called `name`, as soon as its entry is stored. A start waits only a second for that.
-async fn kill_member(node: &mut Server, name: &str, bucket: &Path) {
+pub async fn kill_member(node: &mut Server, name: &str, bucket: &Path) {
     wait_for("the entry of the node", async || {
         let revisions = std::fs::read_dir(bucket.join("cluster/installation")).unwrap().flatten();
         let mut stored = revisions.filter(|entry| entry.file_name().len() == 20);

@@ -1,6 +1,7 @@
 //! A lasting problem of Trefoil itself fails `cluster status`, pages the operator once, and stays firing until it is over.
 
 use crate::alerts::webhook;
+use crate::expected_members::kill_member;
 use crate::harness::{HOUR, MINUTE, Server, TestClock, free_ports, trefoil, wait_for, wait_for_text};
 use crate::idle_cost::object_store::ObjectStore;
 use serde_json::{Value, json};
@@ -290,11 +291,8 @@ async fn each_node_lists_the_rules_of_a_file_that_only_one_has() {
 #[tokio::test]
 async fn a_dead_node_fails_the_status_by_name() {
     let (directory, receiver) = (tempfile::tempdir().unwrap(), Receiver::start().await);
-    let [a, b, mut c] = start_cluster(directory.path(), &receiver).await;
-    // A new node that has not heard of c yet may take itself for its replacement. Then c needs a moment to list itself again.
-    b.wait_for_ring(&[("a", "ACTIVE"), ("b", "ACTIVE"), ("c", "ACTIVE")]).await;
-    tokio::time::sleep(std::time::Duration::from_secs(3)).await;
-    c.kill();
+    let [a, _b, mut c] = start_cluster(directory.path(), &receiver).await;
+    kill_member(&mut c, "c", &directory.path().join("bucket")).await;
     let findings = async || a.get_as("fake", "/cluster/status").await.unwrap()["findings"].to_string();
     wait_for_text("The node c is missing", findings).await;
     // The last heartbeat of c can still arrive through b, and make it seem alive for a moment.

@@ -20,6 +20,8 @@ pub(super) const LEFT_SAY_TIME: Duration = Duration::from_secs(3600);
 #[derive(Clone, Debug)]
 pub(super) struct Observations {
     started_ns: i64,
+    /// Members in the record as this process has first seen it.
+    listed_at_start: Roster,
     /// Time at which this process has last read or changed the record.
     read_ns: i64,
     /// Time of the last update.
@@ -34,10 +36,18 @@ pub(super) struct Observations {
 }
 
 impl Observations {
-    pub fn new(members: &Members) -> Self {
+    pub fn new(members: &Members, listed_at_start: Roster) -> Self {
         let started_ns = members.read(|_, now_ns| now_ns);
         let (now, contemporaries) = (Instant::now(), Some(BTreeSet::new()));
-        Self { started_ns, read_ns: i64::MAX, now, joined_at: None, contemporaries, left: BTreeMap::new() }
+        Self {
+            started_ns,
+            listed_at_start,
+            read_ns: i64::MAX,
+            now,
+            joined_at: None,
+            contemporaries,
+            left: BTreeMap::new(),
+        }
     }
 
     pub fn join(&mut self) {
@@ -133,8 +143,14 @@ impl Observations {
     /// lacks. A missing member comes before one that has left, and then one with the same roles and zone.
     fn predecessor(&self, own: &ExpectedMember, roster: &Roster, view: &View) -> Option<Arc<str>> {
         let contemporaries = self.contemporaries.as_ref().filter(|_| own.is_new)?;
+        // The record can list a later process before gossip tells of it. Incarnations alone would rely on the clocks.
+        let is_later = |name: &str, member: &ExpectedMember| {
+            member.incarnation > own.incarnation
+                && self.listed_at_start.get(name).is_none_or(|first| first.incarnation != member.incarnation)
+        };
         let candidates = roster.iter().filter(|(name, member)| {
             !view.is_own(name)
+                && !is_later(name, member)
                 && !contemporaries.contains(*name)
                 && member.roles.iter().all(|role| own.roles.contains(role))
         });

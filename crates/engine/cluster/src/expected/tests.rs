@@ -138,6 +138,23 @@ async fn a_node_that_dies_before_it_has_announced_its_entry_is_missing() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_new_node_does_not_replace_a_later_one_that_gossip_has_not_told_of() {
+    let mut world = World::of(&[]).await;
+    world.start("b", Role::ALL, Some(90)).await;
+    let (expected, view) = (world.expected("b"), world.nodes["b"].members.view());
+    let keeps_member_of = |incarnation: u64| {
+        let mut roster = expected.record.current().description.members.clone();
+        let mut member = roster["b"].clone();
+        member.incarnation = incarnation;
+        roster.insert("c".into(), member);
+        expected.observe().applied_to(&roster, &view).contains_key("c")
+    };
+    let own = world.nodes["b"].members.own().incarnation;
+    assert!(keeps_member_of(own + 1));
+    assert!(!keeps_member_of(own - 1));
+}
+
+#[tokio::test(start_paused = true)]
 async fn successive_deaths_do_not_lower_the_quorum_until_the_nodes_are_forgotten() {
     let mut world = World::of(&["a", "b", "c"]).await;
     assert_eq!(world.expected("a").forget("b").await.unwrap_err().kind(), ErrorKind::Conflict);
