@@ -132,7 +132,7 @@ impl Layout {
     fn lines(&self, selector: &str, route: &str) -> String {
         let filter = match route::expression(route) {
             Some(path) if self.format.is_some() => {
-                format!(" |~ {}", GoQuoted(&format!(r#"{path}([ ?"]|$)"#)))
+                format!(" |~ {}", GoQuoted(&format!(r#"([ "=]|//[^/ ]+){path}([ ?"]|$)"#)))
             }
             Some(path) if !self.path_label.is_empty() => {
                 format!(" | {}=~{}", self.path_label, GoQuoted(&format!(".*{path}([ ?].*)?")))

@@ -152,13 +152,9 @@ fn filters(exception: &Exception, line: &str, metadata: LabelsRef<'_>) -> String
     if let Some(stage) = ErrorAttributes::new(metadata.iter()).filter(exception) {
         return format!(" {stage}");
     }
-    let constant = if exception.kind.is_empty() {
-        exceptions::pattern_of(&NOISE.replace_all(&exception.message, ""))
-    } else {
-        exception.kind.clone()
-    };
     // A part of the message may come from the metadata.
-    word_filters(&constant, |word| line.contains(word))
+    let of_text = |text: &str| word_filters(text, |word| line.contains(word));
+    of_text(&exception.kind) + &of_text(&exceptions::pattern_of(&NOISE.replace_all(&exception.message, "")))
 }
 
 /// Line filters for the three longest usable words of `text`. Whole phrases may be escaped or cut in the stored line.
@@ -169,6 +165,16 @@ pub fn word_filters(text: &str, is_usable: impl Fn(&str) -> bool) -> String {
     words.sort_by_key(|word| (std::cmp::Reverse(word.len()), *word));
     words.dedup();
     words.iter().filter(|word| is_usable(word)).take(3).map(|word| format!(" |= \"{word}\"")).collect()
+}
+
+/// The line filters that both `a` and `b` have, so that they find the lines of both. Other stages of `a` stay.
+pub fn common_filters(a: &str, b: &str) -> String {
+    const FILTER: &str = " |= ";
+    if !a.starts_with(FILTER) {
+        return a.to_owned();
+    }
+    let shared = a.split(FILTER).skip(1).filter(|word| b.split(FILTER).any(|other| other == *word));
+    shared.flat_map(|word| [FILTER, word]).collect()
 }
 
 #[cfg(test)]

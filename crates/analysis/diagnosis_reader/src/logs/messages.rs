@@ -1,6 +1,6 @@
 //! Groups lines into messages: errors and warnings by their fingerprint, as the Errors page does, and other lines by their pattern.
 
-use super::meaning::{dependency, word_filters};
+use super::meaning::{common_filters, dependency, word_filters};
 use super::sample::{Lines, ServiceLines, fair_share};
 use super::streams::level_matcher;
 use super::variants::Variant;
@@ -71,7 +71,9 @@ fn members(lines: &ServiceLines) -> Vec<Members<'_>> {
         };
         let Message { fingerprint, level, .. } = variant.meaning.message;
         let new = || Members { variants: Vec::new(), filters: filters.clone() };
-        errors.entry((fingerprint, level as u8)).or_insert_with(new).variants.push(variant);
+        let members = errors.entry((fingerprint, level as u8)).or_insert_with(new);
+        members.filters = common_filters(&members.filters, filters);
+        members.variants.push(variant);
     }
     let clusters = others.into_iter().flat_map(|own| cluster(own, |variant| text(variant).as_bytes()));
     let patterns = clusters.map(|cluster| Members {

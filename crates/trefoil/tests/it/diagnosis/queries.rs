@@ -28,7 +28,8 @@ pub async fn check_facts(findings: &[Value], get: impl AsyncFn(&str, &[(&str, &s
             assert!(is_near && found > 0.0, "{query} finds {found} instead of {count}: {text}");
             assert!(stated_times(text).is_none_or(|stated| (stated - count).abs() < 1.0), "{count}: {text}");
         } else {
-            assert!(found > 0.0 || text.starts_with("No "), "{query} finds nothing: {text}");
+            let is_about_absence = text.starts_with("No ") || text.contains(" skipped the log line ");
+            assert!(found > 0.0 || is_about_absence, "{query} finds nothing: {text}");
         }
     }
     facts.len()
