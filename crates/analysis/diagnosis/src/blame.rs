@@ -15,7 +15,7 @@ use crate::system::{Edge, Load, Role, System};
 use crate::thresholds::blame::{
     COMPARED_CALLS_MIN, CONTINUING_SHARE_MIN, DELAY_DIVISOR, LOST_SHARE_MIN, MOST, MUCH, MULTIPLE_MIN,
     RETRIED_SHARE_MIN, SILENT_SHARE_MAX, SLOWER_FACTOR, SUCCESSES_FACTOR_MAX, TIMEOUT_FACTOR,
-    UNAFFECTED_DIVISOR, WRONG_ADDRESS_SHARE_MIN,
+    TIMEOUT_SECONDS_MIN, UNAFFECTED_DIVISOR, WRONG_ADDRESS_SHARE_MIN,
 };
 use crate::timeline::{largest, ratio};
 
@@ -141,7 +141,10 @@ impl<'a> Walk<'a> {
             return self.failed_requests(edge.server, subject, load);
         }
         let (usual, mean) = episode.levels(&edge.calls.seconds, &edge.calls.count);
-        if mean > TIMEOUT_FACTOR * usual && !episode.baseline.is_empty() {
+        if mean > TIMEOUT_FACTOR * usual
+            && mean - usual >= TIMEOUT_SECONDS_MIN
+            && !episode.baseline.is_empty()
+        {
             if self.is_multiplied_more_than_slow(edge) && !self.is_retried(edge) {
                 return verdict(edge.client, Kind::Retries, subject, Kind::Retries);
             }
@@ -278,18 +281,20 @@ impl<'a> Walk<'a> {
         )
     }
 
-    /// Whether a client has begun to call something that has never answered it. Calls to a service that has disappeared look the
-    /// same, because they are counted under its address, so that case is excluded.
+    /// Whether a client has begun to call something that has never answered it. In the service graph, calls to a service that has
+    /// disappeared look the same, because they are counted under its address, so that case is excluded there.
     fn is_wrong_address(&self, edge: &Edge) -> bool {
         let (system, episode) = (self.system, self.episode);
         let is_gone = |(_, other): (usize, &Edge)| {
             system.nodes[other.server].is_instrumented()
                 && self.factor(&other.calls.count) < CONTINUING_SHARE_MIN
         };
+        let is_of_graph =
+            edge.callers.is_empty() && !edge.is_auxiliary && system.nodes[edge.client].role != Role::Proxy;
         system.is_new(edge, episode)
             && system.nodes[edge.server].incoming.len() == 1
             && episode.levels(&edge.calls.failed, &edge.calls.count).1 >= WRONG_ADDRESS_SHARE_MIN
-            && (system.nodes[edge.client].role == Role::Proxy || !system.outgoing(edge.client).any(is_gone))
+            && (!is_of_graph || !system.outgoing(edge.client).any(is_gone))
     }
 
     /// Blames a database or an outside host, unless only this client or some of its instances have the problem.
@@ -306,7 +311,10 @@ impl<'a> Walk<'a> {
         if sign == Kind::Latency && self.system.incoming(edge.client).any(is_delayed) {
             return verdict(edge.client, Kind::Network, subject, sign);
         }
-        if sign == Kind::Errors && self.is_wrong_address(edge) {
+        // A status of 4xx says that the call is wrong, for example because a key has expired.
+        let excess = |counts: &[f64]| episode.excess(counts, &edge.calls.count);
+        let is_rejected = excess(&edge.calls.rejected) > MOST * excess(&edge.calls.failed).max(0.0);
+        if sign == Kind::Errors && (is_rejected || self.is_wrong_address(edge)) {
             self.candidates.push(edge.server);
             return verdict(edge.client, sign, subject, sign);
         }

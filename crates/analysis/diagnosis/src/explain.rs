@@ -2,9 +2,10 @@
 
 use crate::report::{Kind, Unit};
 use crate::symptom::{Standing, Subject, Symptom};
-use crate::system::{System, WHOLE};
+use crate::system::{Role, System, WHOLE};
 use crate::thresholds::explain::{
-    ERRORS_PER_FAILURE_MAX, OVERLOAD_FACTOR, SLACK_SECONDS, SURGE_FACTOR, TIMEOUT_SEVERITY_MIN,
+    ERRORS_PER_FAILURE_MAX, OVERLOAD_FACTOR, SERVING_SHARE_MIN, SLACK_SECONDS, SURGE_FACTOR,
+    TIMEOUT_SEVERITY_MIN,
 };
 use crate::timeline::ratio;
 use std::collections::BTreeMap;
@@ -94,14 +95,18 @@ impl Rules<'_> {
             return false;
         }
         if !is_side_effect {
-            // Calls that name no peer and get no answer belong to no edge, so they look like the caller's own failures.
+            // Calls that name no peer and get no answer belong to no edge, so they look like the caller's own failures. A caller
+            // whose threads all wait accepts its own requests late, which looks like a slow network.
             return cause.kind == Kind::Unreachable
                 && cause.is_harmful
-                && matches!(effect.kind, Kind::Errors | Kind::Latency)
+                && matches!(effect.kind, Kind::Errors | Kind::Latency | Kind::Network)
                 && a.start.abs_diff(b.start) <= self.slack
                 && self.system.calls(effect.cause, cause.cause);
         }
         if cause.is_wrong_answer() && effect.kind == Kind::MissingOperation && effect.cause == cause.node {
+            return true;
+        }
+        if is_absence && self.is_held_back(cause, effect) {
             return true;
         }
         let passes = cause.path.contains(&effect.cause) || cause.node == effect.cause;
@@ -132,6 +137,19 @@ impl Rules<'_> {
             Kind::QueueLag => false,
             _ => self.disturbs_caller(cause, effect),
         }
+    }
+
+    /// Whether the requests that a proxy fails by itself are missing further down. An upstream that gets none at all may be down.
+    fn is_held_back(&mut self, cause: &Symptom, effect: &Symptom) -> bool {
+        let system = self.system;
+        let is_serving = |server: &usize| {
+            let (usual, rate) = cause.episode.rates(&system.nodes[*server].requests.count);
+            rate > SERVING_SHARE_MIN * usual
+        };
+        let is_of_proxy =
+            cause.sign == Kind::Errors && cause.is_harmful && system.nodes[cause.cause].role == Role::Proxy;
+        let mut upstreams = system.outgoing(cause.cause).map(|(_, edge)| edge.server).filter(is_serving);
+        is_of_proxy && upstreams.any(|server| server == effect.cause || self.reaches(server, effect.cause))
     }
 
     /// Whether more calls have overloaded a node further down.

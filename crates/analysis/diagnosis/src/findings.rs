@@ -134,6 +134,9 @@ impl Group<'_> {
         });
         let deployment =
             deployments.iter().find(|(id, _)| *id == lead.cause).map(|(_, deployment)| *deployment);
+        let is_recent = |one: &&Deployment| {
+            system.deployments(latest.start, RELATED_DEPLOYMENT_SECONDS_MAX).any(|(_, recent)| recent == *one)
+        };
         Finding {
             id,
             service: system.name(lead.cause).to_owned(),
@@ -144,7 +147,7 @@ impl Group<'_> {
                 (true, false) => Section::Earlier,
                 (false, _) => Section::WorthALook,
             },
-            headline: headline::of(system, self, deployment),
+            headline: headline::of(system, self, deployment.filter(is_recent)),
             summary,
             cause,
             confidence: if is_clear && is_conclusive && doubts.is_empty() {

@@ -138,7 +138,7 @@ pub struct Span {
     pub is_failed: bool,
     /// Whether only its HTTP status says that it has failed.
     pub lacks_error_status: bool,
-    /// Whether it has a status of 4xx, and has not failed.
+    /// Whether it has a status of 4xx. A request with such a status has not failed, but a call may have.
     pub is_rejected: bool,
     pub weight: Weight,
     /// Exception or status message.

@@ -139,7 +139,7 @@ pub enum Basis {
 pub struct Evidence {
     /// One sentence without a time of day.
     pub text: String,
-    /// Time of an event, such as a deployment.
+    /// Time of an event, such as a deployment, or of a fact from before the latest occurrence.
     pub time_ms: Option<i64>,
     pub query: Option<Query>,
     /// The time that the sentence is about.

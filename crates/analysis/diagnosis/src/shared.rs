@@ -279,6 +279,19 @@ impl Inquiry<'_> {
             .rfind(|index| self.suspects[*index].cause == node && self.coincide(*index, other))
     }
 
+    /// The suspect that harms the requests of a node, from about the time at which another suspect began.
+    fn suspect_behind(&self, node: usize, other: usize) -> Option<usize> {
+        let is_harm = |one: &Symptom| {
+            one.node == node
+                && one.is_incident()
+                && matches!(one.sign, Kind::Errors | Kind::Latency | Kind::Network)
+        };
+        let harms =
+            |index: usize| self.suspects[index].symptoms.iter().any(|at| is_harm(&self.symptoms[*at]));
+        (0..self.suspects.len())
+            .rfind(|index| *index != other && self.coincide(*index, other) && harms(*index))
+    }
+
     /// Adds a suspect without symptoms at a node, with the time of another one.
     fn add_suspect(&mut self, node: usize, other: usize) -> usize {
         let Suspect { period, is_incident, .. } = &self.suspects[other];

@@ -402,6 +402,8 @@ pub mod blame {
     pub const LOST_SHARE_MIN: f64 = 0.1;
     /// Share of the usual rate that counts as none.
     pub const SILENT_SHARE_MAX: f64 = 0.02;
+    /// Rise of their mean duration that timeouts cause at least.
+    pub const TIMEOUT_SECONDS_MIN: f64 = 0.05;
 }
 
 /// Side effects.
@@ -416,6 +418,8 @@ pub mod explain {
     pub const ERRORS_PER_FAILURE_MAX: f64 = 10.0;
     /// Severity from which slowness explains errors, which are then timeouts.
     pub const TIMEOUT_SEVERITY_MIN: f64 = 0.5;
+    /// Share of its usual requests that shows that an upstream still works.
+    pub const SERVING_SHARE_MIN: f64 = 0.2;
 }
 
 /// Suspects.
@@ -442,6 +446,14 @@ pub mod named {
     pub const FAILURE_SHARE_MIN: f64 = 0.05;
     /// A harmed service ranks higher by this much among equals if its clients name it.
     pub const NAMED_SIZE_BONUS: f64 = 0.3;
+    /// Share of a problem's time in which its errors must name the dependency.
+    pub const COVERED_SHARE_MIN: f64 = 0.25;
+    /// Errors that must name a dependency to explain slow requests.
+    pub const SLOWNESS_ERRORS_MIN: f64 = 5.0;
+    /// Requests that show that a route of a proxy works.
+    pub const HEALTHY_ROUTE_REQUESTS_MIN: f64 = 20.0;
+    /// Share of them that may fail.
+    pub const HEALTHY_ROUTE_SHARE_MAX: f64 = 0.05;
 }
 
 /// Links between suspects.
@@ -510,6 +522,8 @@ pub mod groups {
     pub const ONGOING_SIGNIFICANCE_MIN: f64 = 9.0;
     /// Significance that a finding needs after it has ended.
     pub const ENDED_SIGNIFICANCE_MIN: f64 = 14.0;
+    /// Problems of one cause that are closer are one finding.
+    pub const GROUP_GAP_SECONDS_MAX: f64 = 150.0;
 }
 
 /// The score of a finding.
@@ -548,7 +562,7 @@ pub mod findings {
     pub const CLEAR_SIGNIFICANCE_MIN: f64 = 1.5 * super::change::SIGNIFICANCE_STRONG;
     /// The score of an effect is divided by this, so that its guessed cause comes first.
     pub const GUESSED_EFFECT_DIVISOR: f64 = 2.0;
-    /// The deployment of an involved service that is not the cause is listed if it was at most this long before.
+    /// A headline names a deployment that was at most this long before. So does the evidence, for a service that is not the cause.
     pub const RELATED_DEPLOYMENT_SECONDS_MAX: f64 = 180.0;
     /// Time by which the onsets of the findings of one incident may differ.
     pub const SAME_ONSET_SECONDS_MAX: f64 = 180.0;

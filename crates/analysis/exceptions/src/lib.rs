@@ -269,11 +269,6 @@ impl Exception {
         [self.unparsed_fingerprints[1].or_else(of_hosts), of_databases]
     }
 
-    /// A fingerprint that also tells public hosts apart.
-    pub fn fingerprint_with_host(&self) -> u64 {
-        fingerprint::with_host(self, fingerprint::host_of(self))
-    }
-
     /// The database or message broker whose client has raised this error, such as `postgresql`.
     pub fn system(&self) -> Option<&'static str> {
         systems::of(self)

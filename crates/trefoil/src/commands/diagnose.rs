@@ -79,12 +79,16 @@ fn report(answer: &Value, colors: Colors) -> String {
     if !missing.is_empty() && findings.is_empty() && !items(&answer["services"]).is_empty() {
         paragraphs.push(format!("Not examined: {}.", missing.join("; ")));
     }
+    let is_part = |part: &Value, whole: &Value| part["partOf"].is_string() && part["partOf"] == whole["id"];
+    let incidents = findings.iter().filter(|one| !findings.iter().any(|whole| is_part(one, whole)));
     for (section, heading) in SECTIONS {
-        for (at, finding) in findings.iter().filter(|finding| finding["section"] == section).enumerate() {
+        for (at, finding) in incidents.clone().filter(|finding| finding["section"] == section).enumerate() {
             rank += 1;
             let heading = if at == 0 { format!("{}\n", colors.bold(heading)) } else { String::new() };
-            paragraphs
-                .push(format!("{heading}{rank:>3}. {}", finding_lines(finding, colors).join("\n     ")));
+            let mut lines = finding_lines(finding, colors);
+            let parts = findings.iter().filter(|part| is_part(part, finding));
+            lines.extend(parts.map(|part| format!("At the same time: {}", text(&part["summary"]))));
+            paragraphs.push(format!("{heading}{rank:>3}. {}", lines.join("\n     ")));
         }
     }
     let notes: Vec<_> = items(&answer["notes"]).iter().map(|note| format!("Note: {}", text(note))).collect();

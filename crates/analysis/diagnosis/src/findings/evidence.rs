@@ -91,9 +91,9 @@ impl Group<'_> {
         let current =
             || [lead].into_iter().chain(self.symptoms.iter().copied().filter(|one| !self.is_past(one)));
         for signs in [&[Kind::Errors, Kind::Unreachable][..], &[Kind::Latency]] {
-            evidence.extend(
-                current().filter(|one| signs.contains(&one.sign)).find_map(|one| commonest(system, one)),
-            );
+            let mut nearest_first = Vec::from_iter(current().filter(|one| signs.contains(&one.sign)));
+            nearest_first.sort_by_key(|one| one.path.len());
+            evidence.extend(nearest_first.into_iter().find_map(|one| commonest(system, one)));
         }
         let mut others: Vec<&Symptom> = self.symptoms.clone();
         // A database says best what is wrong with its calls, whoever is to blame.
@@ -107,7 +107,9 @@ impl Group<'_> {
             *count += 1;
             if *count <= 2 && evidence.len() < EVIDENCE_MAX {
                 let mut item = evidence_of(system, symptom);
-                item.trace_id.take_if(|_| self.is_past(symptom));
+                if self.is_past(symptom) {
+                    (item.trace_id, item.time_ms) = (None, item.start_ms);
+                }
                 evidence.push(item);
             }
         }

@@ -5,9 +5,10 @@ use crate::report::{Kind, Unit};
 use crate::symptom::{Subject, Symptom};
 use crate::system::System;
 use crate::thresholds::groups::{
-    ENDED_SIGNIFICANCE_MIN, ONGOING_SIGNIFICANCE_MIN, PAUSE_SECONDS_MIN, RESTART_SECONDS_MAX,
+    ENDED_SIGNIFICANCE_MIN, GROUP_GAP_SECONDS_MAX, ONGOING_SIGNIFICANCE_MIN, PAUSE_SECONDS_MIN,
+    RESTART_SECONDS_MAX,
 };
-use crate::timeline::{PRESENT_SECONDS, overlap, total};
+use crate::timeline::{overlap, total};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -72,13 +73,18 @@ fn groups<'a>(system: &System<'_>, symptoms: &'a [Symptom]) -> Vec<Group<'a>> {
     let mut sorted: Vec<&Symptom> = symptoms.iter().collect();
     // Harm decides the bounds of a group, so that a long harmless change does not join separate incidents.
     sorted.sort_by_key(|symptom| (symptom.cause, !symptom.is_incident(), symptom.episode.steps.start));
-    let slack = system.timeline.steps_in(PRESENT_SECONDS / 2.0);
+    let slack = system.timeline.steps_in(GROUP_GAP_SECONDS_MAX);
     let mut groups = Vec::new();
     for symptoms in sorted.chunk_by(|a, b| a.cause == b.cause) {
         let mut parts: Vec<(Range<usize>, Vec<&Symptom>)> = Vec::new();
         for &symptom in symptoms {
             let steps = &symptom.episode.steps;
-            match parts.iter_mut().rev().find(|(part, _)| overlap(part, steps, slack)) {
+            // A harmless change can lead up to an incident, but one that begins after its end is another matter.
+            let pause = system.timeline.steps_in(PAUSE_SECONDS_MIN);
+            let joins = |part: &Range<usize>| {
+                overlap(part, steps, slack) && (symptom.is_incident() || steps.start < part.end + pause)
+            };
+            match parts.iter_mut().rev().find(|(part, _)| joins(part)) {
                 Some((part, members)) => {
                     if symptom.is_incident() || !members[0].is_incident() {
                         part.end = part.end.max(steps.end);

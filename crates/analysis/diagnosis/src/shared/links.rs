@@ -124,6 +124,8 @@ fn is_linked(inquiry: &Inquiry<'_>, origin: &Suspect, effect: &Suspect) -> bool 
     let is_open = !node.has_known_calls() || cause.role == Role::Database && effect.shows(&[Kind::Errors]);
     let is_explained = (is_open && origin.is_incident || is_reporting && effect.is_incident)
         && (cause.role != Role::Database || began_with_lead(inquiry, origin, effect));
+    // The walk has already followed the failures of a proxy that its upstream shares.
+    let is_explained = is_explained && !(node.role == Role::Proxy && effect.standing == Standing::OwnError);
     node.runs_only_in(origin.cause) && effect.standing < origin.standing
         || system.calls(effect.cause, origin.cause) && is_explained && effect.standing <= Standing::OwnError
 }
@@ -147,6 +149,7 @@ fn may_explain(inquiry: &Inquiry<'_>, origin: &Suspect, effect: &Suspect) -> boo
         let is_common =
             !matches!(cause.role, Role::Service | Role::Proxy) || origin.standing == Standing::Surge;
         return is_common
+            && !(node.role == Role::Proxy && cause.role == Role::Database)
             && cause.incoming.is_empty()
             && origin.standing >= Standing::Complaint
             && effect.standing <= Standing::OwnError;

@@ -4,8 +4,11 @@ use super::Inquiry;
 use crate::report::Kind;
 use crate::signs::is_connection_failure;
 use crate::symptom::{Standing, Symptom};
-use crate::system::{Accusation, Role};
-use crate::thresholds::named::{ERROR_SHARE_MIN, FAILURE_SHARE_MIN, NAMED_SIZE_BONUS};
+use crate::system::{Accusation, Load, Role};
+use crate::thresholds::named::{
+    COVERED_SHARE_MIN, ERROR_SHARE_MIN, FAILURE_SHARE_MIN, HEALTHY_ROUTE_REQUESTS_MIN,
+    HEALTHY_ROUTE_SHARE_MAX, NAMED_SIZE_BONUS, SLOWNESS_ERRORS_MIN,
+};
 use crate::timeline::largest;
 use crate::wording::names;
 use peer::address::is_anonymous;
@@ -41,8 +44,11 @@ pub fn blame(inquiry: &mut Inquiry<'_>) {
             inquiry.suspects[complaint.suspect].rivals.push(target);
             continue;
         }
-        let parent = known.unwrap_or_else(|| inquiry.add_suspect(target, complaint.suspect));
-        if inquiry.attach(complaint.suspect, parent) {
+        // A service that is harmed by another one passes the blame on.
+        let parent = known
+            .or_else(|| inquiry.suspect_behind(target, complaint.suspect))
+            .unwrap_or_else(|| inquiry.add_suspect(target, complaint.suspect));
+        if inquiry.attach(complaint.suspect, parent) && inquiry.suspects[parent].cause == target {
             clients.entry(parent).or_default().push(complaint);
         }
     }
@@ -78,7 +84,18 @@ fn complaint_of<'a>(inquiry: &Inquiry<'a>, index: usize) -> Option<Complaint<'a>
     let ((symptom, blamed), _) =
         largest(of_target.map(|(index, blamed, events)| ((*index, *blamed), *events)))?;
     let unresolved = naming.iter().filter(|one| one.1.resolver.is_some()).map(|one| one.1.named).collect();
-    (is_enough && suspect.parent.is_none()).then_some(Complaint {
+    // Errors that accompany only a moment of a long problem, as at a rollout, do not explain it.
+    let steps_of = |index: usize| inquiry.symptoms[index].episode.steps.len() as f64;
+    let harms =
+        symptoms().filter(|(_, one)| one.is_incident() && matches!(one.sign, Kind::Errors | Kind::Latency));
+    let latest_harm = harms.max_by_key(|(_, one)| (one.episode.steps.end, one.episode.steps.len()));
+    let is_lasting = latest_harm.is_none_or(|(index, harm)| {
+        let during =
+            naming.iter().filter(|one| key(one.1) == target && inquiry.symptoms[one.0].overlaps(harm));
+        during.map(|one| steps_of(one.0)).sum::<f64>() >= COVERED_SHARE_MIN * steps_of(index)
+            && (harm.sign == Kind::Errors || events >= SLOWNESS_ERRORS_MIN)
+    });
+    (is_enough && is_lasting && suspect.parent.is_none()).then_some(Complaint {
         suspect: index,
         symptom,
         blamed,
@@ -125,7 +142,18 @@ fn is_own_fault(
     // A process that ends because it cannot reach its database is no cause.
     let is_troubled = matches!(suspect.standing, Standing::Deployed | Standing::Exhausted | Standing::Surge)
         || suspect.symptoms.iter().any(|index| is_trouble(&inquiry.symptoms[*index]));
-    is_new_address || is_troubled && standing < Standing::OwnError && !is_failing
+    // A server that refuses connections does so for all routes, so the proxy has sent some of them to the wrong place.
+    let client = &system.nodes[suspect.cause];
+    let is_healthy = |load: &Load| {
+        let count = episode.during(&load.count);
+        count >= HEALTHY_ROUTE_REQUESTS_MIN && episode.during(&load.failed) <= HEALTHY_ROUTE_SHARE_MAX * count
+    };
+    let is_misrouted = matches!(client.outgoing[..], [edge] if system.edges[edge].is_auxiliary && system.edges[edge].server == target)
+        && client.role == Role::Proxy
+        && is_connection_failure(&inquiry.symptoms[complaint.symptom].text)
+        && suspect.shows(&[Kind::Errors])
+        && client.operations.iter().any(|(_, load)| is_healthy(load));
+    is_new_address || is_misrouted || is_troubled && standing < Standing::OwnError && !is_failing
 }
 
 /// Raises the standing of a dependency that clients name, and quotes their errors if the dependency provides little evidence

@@ -274,3 +274,78 @@ fn one_early_failure_does_not_make_an_outage_doubtful() {
     let clean = findings(&system(&["shop"], vec![serving("shop", 20.0, 0.05)], Vec::new()));
     assert!(found[0].score > 0.95 * clean[0].score, "{} and {}", found[0].score, clean[0].score);
 }
+
+#[test]
+fn a_proxy_keeps_the_blame_for_its_own_limit_and_for_a_wrong_route() {
+    let cause = |message: Message, of_items: f64| {
+        let of_proxy =
+            [route("nginx", "GET /cart", 40.0, 40.0), route("nginx", "GET /items", 40.0, of_items)];
+        let passed = |sent: &Requests| Requests {
+            count: sent.count.iter().zip(&sent.failed).map(|(all, failed)| all - failed).collect(),
+            seconds: Vec::new(),
+            ..route("shop", &sent.operation, 0.0, 0.0)
+        };
+        let requests = of_proxy.iter().map(passed).chain(of_proxy.clone()).collect();
+        let found = findings(&system(&["nginx", "shop"], requests, vec![message]));
+        Vec::from_iter(found.into_iter().filter(|it| it.section == Now).map(|it| it.service))
+    };
+    let refused = || error("nginx", "connection refused", peer("127.0.0.1", 8000, ""));
+    assert_eq!(cause(error("nginx", "limiting requests in the zone one", None), 0.0), ["nginx"]);
+    assert_eq!(cause(refused(), 0.0), ["nginx"]);
+    assert_eq!(cause(refused(), 40.0), ["shop"], "all routes fail");
+    assert_eq!(
+        cause(error("cron", "late", None), 40.0).iter().find(|name| *name != "cron").unwrap(),
+        "shop",
+        "without an error log"
+    );
+}
+
+/// The cause if the calls of `web` fail from the onset, and `change` is applied to them.
+fn cause_of_failed_calls(change: impl Fn(&mut Span)) -> String {
+    let mut observations = nothing();
+    trace(&mut observations, "web", |_, _| vec![("stock", 3)]);
+    let is_late = |span: &Span| span.start_ns >= ONSET as i64 * STEP_NS;
+    observations.spans.retain(|span| !(is_late(span) && &*span.source.service == "stock"));
+    for span in &mut observations.spans {
+        span.is_failed = is_late(span);
+        if span.kind == SpanKind::Client {
+            span.peer = Some((PeerKind::Service, "10.0.0.1:80".into()));
+            change(span);
+        }
+    }
+    findings(&observations).remove(0).service
+}
+
+#[test]
+fn a_client_is_blamed_for_a_new_address_that_never_answers() {
+    let moved = |span: &mut Span| {
+        span.peer = Some((PeerKind::Service, format!("10.0.0.{}:80", 1 + u8::from(span.is_failed)).into()))
+    };
+    assert_eq!([cause_of_failed_calls(moved), cause_of_failed_calls(|_| {})], ["web", "stock"]);
+}
+
+#[test]
+fn a_client_is_blamed_for_calls_that_an_outside_host_rejects() {
+    let cause = |is_rejected: bool| {
+        let mut observations = querying(0, 20);
+        for span in &mut observations.spans {
+            span.is_failed = span.start_ns >= ONSET as i64 * STEP_NS;
+            if span.peer.is_some() {
+                (span.peer, span.is_rejected) =
+                    (Some((PeerKind::Service, "api.bank.example".into())), is_rejected && span.is_failed);
+            }
+        }
+        findings(&observations).remove(0).service
+    };
+    assert_eq!([cause(true), cause(false)], ["web", "api.bank.example"]);
+}
+
+#[test]
+fn errors_of_a_moment_do_not_explain_a_long_slowness() {
+    let mut refused = error("web", "connection refused", peer("billing", 80, ""));
+    let mut cause = |end: usize| {
+        refused.count = (0..STEPS).map(|step| 20.0 * f64::from((ONSET..end).contains(&step))).collect();
+        findings(&system(&["web"], vec![serving("web", 0.0, 2.0)], vec![refused.clone()])).remove(0).service
+    };
+    assert_eq!([cause(ONSET + 1), cause(STEPS)], ["web", "billing"]);
+}

@@ -99,6 +99,10 @@ fn describe(exception: &Exception, level: Level, is_of_database: bool) -> Messag
     };
     // A message blames one host, also where its group of errors has several.
     let host = match &dependency {
+        // On the caller's own host, only the port tells the services apart.
+        Some(Dependency::Peer { host, port: Some(port), .. }) if peer::address::is_local(host) => {
+            u64::from(*port)
+        }
         Some(Dependency::Peer { host, .. }) if !host.is_empty() => {
             model::stream::fingerprint(exceptions::pattern_of(host).as_bytes())
         }

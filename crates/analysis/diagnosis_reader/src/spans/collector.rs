@@ -282,6 +282,8 @@ impl Collector {
                 message.or(kind.filter(|text| http_status.is_none() || text.parse().ok() != http_status));
             error = described.map(str::to_owned).or_else(|| http_status.map(|code| format!("HTTP {code}")));
         }
+        // A timeout and a rate limit are no mistakes of the caller.
+        let is_wrong_call = kind == SpanKind::Client && !matches!(http_status, Some(408 | 429));
         let is_statement =
             matches!(peer, Some((PeerKind::Database, _))) && stored.duration_ns >= STATEMENT_NS_MIN;
         let statement =
@@ -297,7 +299,7 @@ impl Collector {
             duration_ns: stored.duration_ns.max(0),
             is_failed,
             lacks_error_status: is_failed && stored.status != STATUS_ERROR,
-            is_rejected: !is_failed && matches!(http_status, Some(400..500)),
+            is_rejected: matches!(http_status, Some(400..500)) && (!is_failed || is_wrong_call),
             weight,
             error: error.map(|text| self.name(&text)),
             statement: statement.map(|text| self.name(&without_values(text))),
@@ -346,8 +348,9 @@ impl Collector {
                 Value::String(text) => Some((name.as_str(), text.as_str())),
                 _ => None,
             }))?;
-        let (title, key) =
-            (exception.innermost_title(), (source.service.clone(), exception.fingerprint_with_host()));
+        let level = if span.status == STATUS_ERROR { Level::Error } else { Level::Warning };
+        let (title, described) = (exception.innermost_title(), message_of_exception(&exception, level));
+        let key = (source.service.clone(), described.fingerprint);
         let held_bytes = self.occurrences.held_bytes();
         let is_new = self.occurrences.add(&source.service, span, event.ts_ns, &exception);
         self.new_bytes += self.occurrences.held_bytes().saturating_sub(held_bytes);
@@ -356,13 +359,12 @@ impl Collector {
                 self.new_bytes += self.grid.steps * size_of::<f64>() + title.len();
                 let service = self.scope.services.selectors(&source.service).spans;
                 let text = format!("{{ {service} && event.exception.type = {} }}", GoQuoted(&exception.kind));
-                let level = if span.status == STATUS_ERROR { Level::Error } else { Level::Warning };
                 let message = Message {
                     service: source.service.clone(),
                     count: grid::zeros(self.grid),
                     query: (!exception.kind.is_empty())
                         .then_some(Query { language: Language::Traceql, text }),
-                    ..message_of_exception(&exception, level)
+                    ..described
                 };
                 (message, Examples::default())
             });

@@ -201,7 +201,6 @@ fn calls_of_different_hosts_are_different_errors() {
     assert_eq!(call("http://10.0.0.1/").fingerprint(), call("http://10.0.0.2/").fingerprint());
     let [ann, bob] = ["https://ann.example/hook", "https://hooks.bob.example:443/a"].map(call);
     assert_eq!(ann.fingerprint(), bob.fingerprint(), "public hosts are values");
-    assert_ne!(ann.fingerprint_with_host(), bob.fingerprint_with_host());
     assert_ne!(call("http://a.shop.svc/").fingerprint(), call("http://b.shop.svc/").fingerprint());
     assert_eq!(orders.previous_fingerprints()[0], Some(call("/a").fingerprint()));
 }
