@@ -198,10 +198,14 @@ pub fn query_of(
             let names = BTreeSet::from_iter(
                 spans().filter(|span| span.kind != SpanKind::Server).map(|span| &*span.name),
             );
-            let callee = match system.observations.call_conditions.get(server) {
-                Some(calls) if names.len() != 1 => format!(" && {calls}"),
-                _ => queries::any_name(&names),
-            };
+            let peers =
+                BTreeSet::from_iter(spans().map(|span| span.peer.as_ref().map_or(server, |peer| &peer.1)));
+            let callee =
+                match queries::any_peer(system, if peers.is_empty() { [server].into() } else { peers }) {
+                    Some(peer) if names.len() == 1 => peer + &queries::any_name(&names),
+                    Some(peer) => peer,
+                    None => queries::any_name(&names),
+                };
             queries::spans(
                 system,
                 client,

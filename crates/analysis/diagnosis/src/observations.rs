@@ -67,7 +67,7 @@ pub struct Observations {
     pub notes: Vec<String>,
     /// Selectors for the services whose names alone do not select their rows, such as `api (staging)`.
     pub selectors: BTreeMap<Name, Selectors>,
-    /// For each database, a condition of TraceQL for the spans that call it.
+    /// For each database and called host, a condition of TraceQL for the spans that call it.
     pub call_conditions: BTreeMap<Name, String>,
 }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 /// The further condition for the spans that can be requests.
 pub const NO_CALLS: &str = " && kind != client && kind != producer";
-/// A query names at most this many operations.
+/// A query names at most this many operations or peers.
 const NAMES_MAX: usize = 8;
 
 fn http_status_from(code: u16) -> String {
@@ -68,6 +68,13 @@ pub fn any_name(names: &BTreeSet<&str>) -> String {
         2..=NAMES_MAX => format!(" && ({})", all.join(" || ")),
         _ => String::new(),
     }
+}
+
+/// The further condition for the calls of one of `peers`. It is `None` if one of them has no condition, or if there are too many.
+pub fn any_peer(system: &System<'_>, peers: BTreeSet<&str>) -> Option<String> {
+    let condition = |peer| system.observations.call_conditions.get(peer).map(String::as_str);
+    let all: Vec<&str> = peers.into_iter().map(condition).collect::<Option<_>>()?;
+    (all.len() <= NAMES_MAX).then(|| format!(" && ({})", all.join(" || ")))
 }
 
 pub fn slower_than(seconds: f64) -> String {

@@ -94,6 +94,15 @@ impl Database {
     }
 }
 
+/// A condition of TraceQL for the spans that call the same host or service as one with these attributes.
+pub fn calls_of_same_peer<'a>(attribute: impl Fn(Names) -> Option<&'a str>) -> Option<String> {
+    let peer = Database::new(
+        Database::identity_of(&attribute),
+        attribute(semconv::PEER_SERVICE).unwrap_or_default(),
+    );
+    (!peer.host.is_empty() || !peer.fallback.is_empty()).then(|| peer.condition())
+}
+
 /// The names of all databases that are called in a range.
 #[derive(Clone, Debug, Default)]
 pub struct DatabaseNames(BTreeMap<Database, String>);

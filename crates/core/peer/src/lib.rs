@@ -5,7 +5,7 @@ pub mod address;
 mod database;
 mod software;
 
-pub use database::{Database, DatabaseNames, server_pattern};
+pub use database::{Database, DatabaseNames, calls_of_same_peer, server_pattern};
 pub use software::{Software, SoftwareKind};
 
 #[cfg(test)]

@@ -75,6 +75,8 @@ pub struct Collector {
     descriptions: HashMap<(SpanKind, u64), Description>,
     /// The called databases, each under the name that its spans have until all of them are known.
     databases: BTreeMap<Database, Name>,
+    /// See [`CollectedSpans::call_conditions`]. Those of databases are added at the end.
+    host_conditions: BTreeMap<Name, String>,
     occurrences: Occurrences,
     /// By service and fingerprint.
     exceptions: BTreeMap<(Name, u64), (Message, Examples)>,
@@ -201,6 +203,7 @@ impl Collector {
             names: HashSet::new(),
             descriptions: HashMap::new(),
             databases: BTreeMap::new(),
+            host_conditions: BTreeMap::new(),
             occurrences: Occurrences::default(),
             exceptions: BTreeMap::new(),
             senders: HashMap::new(),
@@ -219,7 +222,7 @@ impl Collector {
 
     /// The spans, each once and in an order that does not depend on the store.
     pub async fn finish(self, context: &Context<'_>) -> Result<CollectedSpans> {
-        let Self { mut spans, exceptions, senders, databases, scope, memory, .. } = self;
+        let Self { mut spans, exceptions, senders, databases, mut host_conditions, scope, memory, .. } = self;
         context.keep(memory);
         if exceptions.len() >= EXCEPTIONS_MAX {
             context.note("Spans have so many different exceptions that some are missing.".to_owned());
@@ -234,8 +237,8 @@ impl Collector {
             spans.sort_unstable_by_key(|span| (key(span), std::cmp::Reverse(span.duration_ns)));
             spans.dedup_by_key(|span| key(span));
             separate_shared_ids(&mut spans);
-            let call_conditions = name_databases(&scope, &databases, &mut spans);
-            (spans, call_conditions)
+            host_conditions.extend(name_databases(&scope, &databases, &mut spans));
+            (spans, host_conditions)
         };
         let group = |(message, traces): (Message, Examples)| Message { trace_ids: traces.ids(), ..message };
         let (spans, call_conditions) = context.reader.pool.run(job).await?;
@@ -329,6 +332,13 @@ impl Collector {
             }
             None => is_call.then(|| all.peer()).flatten().map(|(kind, name)| (kind, self.name(&name))),
         };
+        if let Some((PeerKind::Service, name)) = &peer
+            && !self.host_conditions.contains_key(name)
+            && let Some(condition) = peer::calls_of_same_peer(|names| all.first(names))
+        {
+            self.new_bytes += condition.len() + TEXT_BYTES;
+            self.host_conditions.insert(name.clone(), condition);
+        }
         let description = Description {
             http_status: status.and_then(|code| code.parse().ok()),
             peer,

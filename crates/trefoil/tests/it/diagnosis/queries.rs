@@ -11,6 +11,7 @@ const MISMATCH_MAX: f64 = 3.0;
 pub async fn check_facts(findings: &[Value], get: impl AsyncFn(&str, &[(&str, &str)]) -> Value) -> usize {
     let facts = findings.iter().flat_map(|finding| finding["evidence"].as_array().unwrap());
     let facts = Vec::from_iter(facts.filter(|fact| fact["query"].is_object()));
+    let mut mismatches = Vec::new();
     for fact in &facts {
         let (text, query) = (fact["text"].as_str().unwrap(), fact["query"]["text"].as_str().unwrap());
         let [start, end] = ["startMs", "endMs"].map(|name| (fact[name].as_i64().unwrap() / 1000).to_string());
@@ -25,13 +26,19 @@ pub async fn check_facts(findings: &[Value], get: impl AsyncFn(&str, &[(&str, &s
             rows_of(&get(path, &Vec::from_iter(range.into_iter().chain(step).chain([(name, query)]))).await);
         if let Some(count) = fact["count"].as_f64() {
             let is_near = (found - count).abs() <= MISMATCH_MAX.max(MISMATCH_SHARE_MAX * count);
-            assert!(is_near && found > 0.0, "{query} finds {found} instead of {count}: {text}");
+            mismatches.extend(
+                (!is_near || found <= 0.0)
+                    .then(|| format!("{query} finds {found} instead of {count}: {text}")),
+            );
             assert!(stated_times(text).is_none_or(|stated| (stated - count).abs() < 1.0), "{count}: {text}");
         } else {
             let is_about_absence = text.starts_with("No ") || text.contains(" skipped the log line ");
-            assert!(found > 0.0 || is_about_absence, "{query} finds nothing: {text}");
+            mismatches.extend(
+                (found <= 0.0 && !is_about_absence).then(|| format!("{query} finds nothing: {text}")),
+            );
         }
     }
+    assert!(mismatches.is_empty(), "{mismatches:#?}");
     facts.len()
 }
 
