@@ -76,10 +76,15 @@ impl Group<'_> {
                 || system.calls(*id, lead.cause)
         };
         all.retain(|(id, _)| !lead.episode.is_against_day_before() && is_involved(id));
-        let recent = Vec::from_iter(system.deployments(self.latest().start, RELATED_DEPLOYMENT_SECONDS_MAX));
-        all.retain(|one| one.0 == lead.cause || recent.contains(one));
+        all.retain(|(id, one)| *id == lead.cause || self.is_recent(system, one));
         all.sort_by_key(|(id, one)| (*id != lead.cause, std::cmp::Reverse(one.at_ns)));
         all
+    }
+
+    fn is_recent(&self, system: &System<'_>, deployment: &Deployment) -> bool {
+        system
+            .deployments(self.latest().start, RELATED_DEPLOYMENT_SECONDS_MAX)
+            .any(|(_, one)| one == deployment)
     }
 
     /// The start of the first failed or slow span in the first step, or else the start of that step.
@@ -134,9 +139,6 @@ impl Group<'_> {
         });
         let deployment =
             deployments.iter().find(|(id, _)| *id == lead.cause).map(|(_, deployment)| *deployment);
-        let is_recent = |one: &&Deployment| {
-            system.deployments(latest.start, RELATED_DEPLOYMENT_SECONDS_MAX).any(|(_, recent)| recent == *one)
-        };
         Finding {
             id,
             service: system.name(lead.cause).to_owned(),
@@ -147,7 +149,7 @@ impl Group<'_> {
                 (true, false) => Section::Earlier,
                 (false, _) => Section::WorthALook,
             },
-            headline: headline::of(system, self, deployment.filter(is_recent)),
+            headline: headline::of(system, self, deployment.filter(|one| self.is_recent(system, one))),
             summary,
             cause,
             confidence: if is_clear && is_conclusive && doubts.is_empty() {
