@@ -187,6 +187,7 @@ pub const SUITES: &[Suite] = &[
         content: Content::Ignored(&["Chromium and the packages of the UI"]),
         paths: &[&[
             "crates/analysis/",
+            "crates/core/peer/",
             "crates/serve/api/src/query",
             "crates/trefoil/tests/it/reference_company",
             "testkit/company/",
@@ -214,6 +215,7 @@ pub const SUITES: &[Suite] = &[
         content: Content::Step,
         paths: &[&[
             "crates/analysis/",
+            "crates/core/peer/",
             "crates/app/demo/",
             "crates/engine/hidden_fields/",
             "crates/engine/policy/",
