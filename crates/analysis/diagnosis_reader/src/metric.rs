@@ -243,7 +243,8 @@ impl Partial {
                 // A counter that appears later than the other series of its target began at 0, as an error counter does with the
                 // first error.
                 let is_late = first.0.saturating_sub(target_start_ns) > interval_ns / 2;
-                // So did one of a new process. Without its first value, each release would look like a drop of traffic.
+                // The counter of a new process began at 0 too. Without its first value, a release would look like a drop of
+                // traffic.
                 let usual_increase =
                     grid::total(&self.values) * interval_ns as f64 / (last.0 - first.0).max(1) as f64;
                 let is_young =
