@@ -2,6 +2,7 @@
 
 use crate::report::{ServiceSummary, Trend};
 use crate::system::{Node, System};
+use crate::thresholds::time::START_EVENTS_MIN;
 use crate::timeline::{Timeline, first_step, quantile, total, weighted_quantile};
 use std::ops::Range;
 
@@ -17,9 +18,13 @@ pub fn summaries(system: &System<'_>) -> Vec<ServiceSummary> {
 
 fn summary(system: &System<'_>, node: &Node) -> ServiceSummary {
     let (timeline, requests, first) = (&system.timeline, &node.requests, system.first_step());
+    let recent = recent_steps(timeline, node);
+    let trend = |is_known, figure: &dyn Fn(Range<usize>) -> f64| {
+        if is_known { trend(timeline, recent.clone(), figure) } else { Trend::default() }
+    };
     let rate = |counts: &[f64]| {
         // Time before the first data, and time whose data has not arrived yet, would lower the rate.
-        trend(system, !counts.is_empty(), &|steps| {
+        trend(!counts.is_empty(), &|steps| {
             let end =
                 if steps.start < timeline.settled { steps.end.min(timeline.settled) } else { steps.end };
             let steps = steps.start.max(first)..end;
@@ -27,7 +32,7 @@ fn summary(system: &System<'_>, node: &Node) -> ServiceSummary {
         })
     };
     let share = |hits: &[f64], counts: &[f64]| {
-        trend(system, !counts.is_empty(), &|steps| total(hits, &steps) / total(counts, &steps))
+        trend(!counts.is_empty(), &|steps| total(hits, &steps) / total(counts, &steps))
     };
     let mut durations = vec![Vec::new(); timeline.steps];
     if node.p95_seconds.is_empty() {
@@ -49,22 +54,25 @@ fn summary(system: &System<'_>, node: &Node) -> ServiceSummary {
         has_spans: node.is_instrumented() && requests.queries.is_empty(),
         requests_per_second: rate(&count),
         failed_share: share(&requests.failed, &count),
-        p95_seconds: trend(system, node.is_instrumented(), &p95),
+        p95_seconds: trend(node.is_instrumented(), &p95),
         lines_per_second: rate(&node.lines),
         error_line_share: share(&node.error_lines, &node.lines),
     }
 }
 
-fn trend(system: &System<'_>, is_known: bool, figure: &dyn Fn(Range<usize>) -> f64) -> Trend {
-    if !is_known {
-        return Trend::default();
-    }
-    let (start, steps) = (system.timeline.range_start, system.timeline.steps - system.timeline.range_start);
+/// Returns the last five minutes, or the time since the service has started if that is shorter.
+fn recent_steps(timeline: &Timeline, node: &Node) -> Range<usize> {
+    let present = timeline.present();
+    let activity = timeline.sum([&node.requests.count, &node.requests.strays, &node.lines]);
+    let is_busy = total(&activity, &present) >= START_EVENTS_MIN;
+    if is_busy { first_step(&activity).max(present.start)..present.end } else { present }
+}
+
+/// Computes `figure` for the `recent` steps, and for evenly spaced parts of the range.
+fn trend(timeline: &Timeline, recent: Range<usize>, figure: &dyn Fn(Range<usize>) -> f64) -> Trend {
+    let (start, steps) = (timeline.range_start, timeline.steps - timeline.range_start);
     let points = steps.min(POINTS_MAX);
     let values =
         (0..points).map(|point| figure(start + point * steps / points..start + (point + 1) * steps / points));
-    Trend {
-        recent: Some(figure(system.timeline.present())).filter(|value| value.is_finite()),
-        values: values.collect(),
-    }
+    Trend { recent: Some(figure(recent)).filter(|value| value.is_finite()), values: values.collect() }
 }

@@ -19,6 +19,9 @@ pub mod change {
 pub mod time {
     /// A problem that was seen within this time before the end is ongoing.
     pub const PRESENT_SECONDS: f64 = 300.0;
+    /// Minimum number of requests and lines for a service's first data to count as its start. With fewer, the
+    /// service may just be rarely used.
+    pub const START_EVENTS_MIN: f64 = 10.0;
 }
 
 /// The model of the system.

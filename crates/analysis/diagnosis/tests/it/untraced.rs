@@ -599,3 +599,16 @@ fn a_service_without_requests_is_unreachable_if_calls_to_it_are_lost() {
     };
     assert_eq!([kind(3.0), kind(0.0)], [Some(Kind::Unreachable), Some(Kind::Silence)]);
 }
+
+#[test]
+fn the_recent_rate_of_a_service_does_not_depend_on_when_it_started() {
+    let recent_rate = |count: Series| {
+        let new = Requests { service: "new".into(), count, ..Requests::default() };
+        let report = diagnose(&system(&[], vec![new, serving("old", 0.0, 0.05)], Vec::new()));
+        report.services[0].requests_per_second.recent.unwrap()
+    };
+    for steps_ago in 1..=STEPS {
+        assert_eq!(recent_rate(jump(0.0, STEPS - steps_ago, 30.0)), 2.0, "started {steps_ago} steps ago");
+    }
+    assert_eq!(recent_rate(jump(0.0, STEPS - 1, 3.0)), 0.01, "a rarely used service has not just started");
+}
