@@ -4,9 +4,17 @@ use crate::sparse_time::SparseTimes;
 use serde::Serialize;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Declares the counters. Nodes exchange the values in declaration order, so add new counters at the end.
+/// The way in which the counters of several nodes are combined.
+#[derive(Clone, Copy)]
+enum Merge {
+    Sum,
+    Max,
+}
+
+/// Declares the counters, each with its [`Merge`]. Nodes exchange the values in declaration order, so add new
+/// counters at the end.
 macro_rules! counters {
-    ($($(#[doc = $doc:literal])+ $name:ident,)+) => {
+    ($($(#[doc = $doc:literal])+ $name:ident: $merge:ident,)+) => {
         /// Counters of the work that a selection causes, updated while it runs.
         #[derive(Debug, Default)]
         pub struct ScanStats {
@@ -31,8 +39,8 @@ macro_rules! counters {
         }
 
         impl ScanStats {
-            fn counters(&self) -> impl Iterator<Item = &AtomicU64> {
-                [$(&self.$name,)+].into_iter()
+            fn counters(&self) -> impl Iterator<Item = (&AtomicU64, Merge)> {
+                [$((&self.$name, Merge::$merge),)+].into_iter()
             }
         }
     };
@@ -40,56 +48,55 @@ macro_rules! counters {
 
 counters! {
     /// Blocks that overlap the time range.
-    blocks,
+    blocks: Sum,
     /// Pages of these blocks that have rows of matching streams in the time range.
-    pages_considered,
+    pages_considered: Sum,
     /// Pages that filters ruled out.
-    pages_skipped,
+    pages_skipped: Sum,
     /// Pages that were answered from their table of row counts, without reading rows.
-    pages_counted,
+    pages_counted: Sum,
     /// Pages whose rows were read.
-    pages_read,
+    pages_read: Sum,
     /// Bytes read from the bucket or its disk cache.
-    fetched_bytes,
+    fetched_bytes: Sum,
     /// Requests to the bucket that the disk cache could not serve.
-    bucket_requests,
+    bucket_requests: Sum,
     /// Longest sequence of bucket requests that had to wait for each other, in any one block.
-    bucket_rounds,
+    bucket_rounds: Max,
     /// Nanoseconds that threads spent searching and decoding rows.
-    scan_ns,
+    scan_ns: Sum,
     /// Stored bytes of the pages that were read.
-    compressed_bytes,
+    compressed_bytes: Sum,
     /// Bytes of bodies and metadata that were scanned in blocks.
-    block_bytes,
+    block_bytes: Sum,
     /// Rows that were scanned in blocks.
-    block_rows,
+    block_rows: Sum,
     /// Bytes of bodies and metadata that were scanned in heads.
-    head_bytes,
+    head_bytes: Sum,
     /// Rows that were scanned in heads.
-    head_rows,
+    head_rows: Sum,
     /// Bytes of metadata among `block_bytes` and `head_bytes`.
-    metadata_bytes,
+    metadata_bytes: Sum,
     /// Rows that match all predicates.
-    rows_passed,
+    rows_passed: Sum,
     /// Rows dropped as duplicates.
-    duplicates,
+    duplicates: Sum,
 }
 
 impl ScanStats {
     /// Values of all counters, for another node.
     pub fn values(&self) -> Vec<u64> {
-        self.counters().map(|counter| counter.load(Ordering::Relaxed)).collect()
+        self.counters().map(|(counter, _)| counter.load(Ordering::Relaxed)).collect()
     }
 
     /// Adds the work of another node, from its [`ScanStats::values`].
     pub fn add_values(&self, values: &[u64]) {
-        self.counters().zip(values).for_each(|(counter, value)| {
-            if std::ptr::eq(counter, &self.bucket_rounds) {
-                counter.fetch_max(*value, Ordering::Relaxed);
-            } else {
-                counter.fetch_add(*value, Ordering::Relaxed);
-            }
-        });
+        for ((counter, merge), &value) in self.counters().zip(values) {
+            match merge {
+                Merge::Sum => counter.fetch_add(value, Ordering::Relaxed),
+                Merge::Max => counter.fetch_max(value, Ordering::Relaxed),
+            };
+        }
     }
 }
 
