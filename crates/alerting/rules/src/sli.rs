@@ -1,4 +1,11 @@
-//! Service level indicators: the expressions that count all requests and the bad ones of an SLO.
+//! Service level indicators: the PromQL expressions that count all requests of an SLO, and the bad ones.
+//!
+//! This module has the indicators that come from spans, and `counters` those that come from a user's own
+//! counters.
+
+mod counters;
+
+pub(crate) use counters::{counter_rates, uncertain_counters};
 
 use crate::expression::Expression;
 use base::unit::Period;
@@ -12,15 +19,6 @@ pub(crate) const REQUEST_RATE: &str = "slo:requests:rate5m";
 /// Counters that the span metrics have for each [`SpanSli`].
 const REQUESTS: &str = "traces_slo_requests_total";
 const BAD_REQUESTS: &str = "traces_slo_bad_requests_total";
-
-/// A counter series is not new if it has a sample within this time before the range.
-const GAP_MAX: &str = "1h";
-
-/// Longest usual time between two samples, in seconds. A counter that is really new has only the requests of that time.
-const SAMPLE_SECONDS_MAX: u32 = 60;
-
-/// Value that a new counter may have even on an idle target.
-const FIRST_VALUE_ALLOWED: u32 = 100;
 
 /// A service level indicator that is counted when spans are ingested.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -64,114 +62,41 @@ impl SpanSli {
 pub(crate) fn span_rates(service: &str, latency: Option<Period>, range: Period) -> (String, String) {
     let (service, range) = (quote(service), range.prometheus_text());
     let seconds = latency.map(|latency| (latency.ns() as f64 / 1e9).to_string()).unwrap_or_default();
-    let own =
+    let slo_counter =
         |metric: &str| format!("sum(rate({metric}{{service={service}, latency=\"{seconds}\"}}[{range}]))");
-    let general = |metric: &str, more: &str| {
+    let span_metric = |suffix: &str, more_matchers: &str| {
         let kinds = "span_kind=~\"SPAN_KIND_(SERVER|CONSUMER)\"";
-        format!("rate(traces_spanmetrics_{metric}{{service={service}, {kinds}{more}}}[{range}])")
+        format!("rate(traces_spanmetrics_{suffix}{{service={service}, {kinds}{more_matchers}}}[{range}])")
     };
-    let all =
-        format!("sum({})", general(if latency.is_some() { "latency_count" } else { "calls_total" }, ""));
+    let count_suffix = if latency.is_some() { "latency_count" } else { "calls_total" };
+    let all = format!("sum({})", span_metric(count_suffix, ""));
     let bad = match latency {
+        // Buckets are cumulative, so the smallest of those at or above the threshold counts the fast requests.
         Some(_) => {
-            let buckets = general("latency_bucket", &format!(", le=~\"{}\"", at_least(&seconds)));
+            let buckets = span_metric("latency_bucket", &format!(", le=~\"{}\"", at_least(&seconds)));
             format!("clamp_min({all} - sum(min without (le) ({buckets})), 0)")
         }
         // The error counter exists only after the first error, so it defaults to 0.
         None => {
-            format!("sum({}) or 0 * {all}", general("calls_total", ", status_code=\"STATUS_CODE_ERROR\""))
+            let failed = span_metric("calls_total", ", status_code=\"STATUS_CODE_ERROR\"");
+            format!("sum({failed}) or 0 * {all}")
         }
     };
-    (format!("({} or {all})", own(REQUESTS)), format!("({} or {bad})", own(BAD_REQUESTS)))
+    (format!("({} or {all})", slo_counter(REQUESTS)), format!("({} or {bad})", slo_counter(BAD_REQUESTS)))
 }
 
-/// Like [`span_rates`] over five minutes, for the selectors of a user's counters.
+/// Returns a regular expression for the bucket bounds that are at least `number`, a decimal without trailing
+/// zeros in its fraction. PromQL cannot compare the label `le` as a number.
 ///
-/// `rate` ignores the first sample of a series, but libraries create a series with its first error. So that sample is added, unless
-/// the series is an old counter that was relabelled, or is scraped for the first time.
-pub(crate) fn counter_rates(requests: &str, errors: &str) -> (String, String) {
-    let rate = |selector: &str| format!("sum(rate({selector}[5m]))");
-    let targets = target_matchers(requests);
-    let first = |selector: &str| {
-        let reported = reported_first_samples(selector, requests, &targets);
-        let estimated = estimated_first_samples(selector, requests);
-        let is_scraped = format!("on (job, instance) scrape_series_added{targets}");
-        format!("(sum(({reported}) or ({estimated} unless {is_scraped})) / 300 or vector(0))")
-    };
-    let all = rate(requests);
-    (format!("{all} + {}", first(requests)), format!("({} or 0 * {all}) + {}", rate(errors), first(errors)))
-}
-
-/// A query for the pushed error counters that have just appeared above 0, if `errors` comes from [`counter_rates`]. Nothing stored
-/// tells whether those errors are new.
-pub(crate) fn uncertain_counters(errors: &Expression) -> Option<String> {
-    let (selector, rest) = errors.text.strip_prefix("(sum(rate(")?.split_once("[5m])) or 0 * ")?;
-    rest.contains("min_over_time(").then(|| {
-        format!(
-            "min_over_time({selector}[5m]) > 0 unless last_over_time({selector}[{GAP_MAX}] offset 5m) \
-             unless on (job, instance) scrape_series_added{}",
-            target_matchers(selector)
-        )
-    })
-}
-
-/// The matchers of `selector` on `job` and `instance`, so that an SLO does not read the reports of all targets.
-fn target_matchers(selector: &str) -> String {
-    // The check of the rules reports an invalid selector.
-    let matchers = query::promql::parse_selector(selector).unwrap_or_default();
-    let of_target = matchers.iter().filter(|one| one.name == "job" || one.name == "instance");
-    format!("{{{}}}", Vec::from_iter(of_target.map(ToString::to_string)).join(", "))
-}
-
-/// First samples of the series that, by the scraper's report, a target has added to its `requests`. A scraper that starts, or whose
-/// relabelling changes, reports all series as added. A change behind the scraper makes more series appear than it reports.
-fn reported_first_samples(selector: &str, requests: &str, targets: &str) -> String {
-    let appeared = |selector: &str| format!("(first_over_time({selector}[5m]) unless {selector} offset 5m)");
-    let (first, first_requests) = (appeared(selector), appeared(requests));
-    // A series that returns has continued unless its value is lower, as in `rate`.
-    let increase = format!("{first} - last_over_time({selector}[{GAP_MAX}] offset 5m) >= 0 or {first}");
-    let added = format!(
-        "sum_over_time(scrape_series_added{targets}[5m]) < scrape_samples_post_metric_relabeling{targets}"
-    );
-    let is_reported =
-        format!("count by (job, instance) ({first} or {first_requests}) <= sum by (job, instance) ({added})");
-    format!("({increase}) and on (job, instance) {requests} offset 5m and on (job, instance) {is_reported}")
-}
-
-/// First samples of pushed series, whose start is not stored. A series must be new beside an older one of its target. It does not
-/// count if it may continue one that has ended, or if its value fits the target's past but not its current traffic.
-fn estimated_first_samples(selector: &str, requests: &str) -> String {
-    // The times are compared because a series that ends without a stale marker has a value for five more minutes.
-    let older = format!("max by (job, instance) (timestamp({requests}) and {requests} offset 5m)");
-    let traffic = format!(
-        "clamp_min({SAMPLE_SECONDS_MAX} * sum by (job, instance) (rate({requests}[5m])), {FIRST_VALUE_ALLOWED})"
-    );
-    let past = format!("sum by (job, instance) ({requests} offset 5m)");
-    let of_target = "on (job, instance) group_left ()";
-    let unknown = |selector: &str| {
-        format!("(min_over_time({selector}[5m]) unless last_over_time({selector}[{GAP_MAX}] offset 5m))")
-    };
-    let old = |selector: &str| format!("{} > {of_target} {traffic} <= {of_target} {past}", unknown(selector));
-    let beside_older = format!("timestamp({selector}) <= {of_target} {older}");
-    let ended = format!("min by (job, instance) ({selector} offset 5m unless {selector})");
-    let renamed = format!("{selector} >= {of_target} {ended}");
-    let mut new = format!("{} and {beside_older} unless {renamed}", unknown(selector));
-    // Excludes the whole target. Excluding only its large series would count a few old errors without the
-    // many old requests that they belong to.
-    new += &format!(" unless on (job, instance) {}", old(requests));
-    if selector != requests {
-        new += &format!(" unless {}", old(selector));
-    }
-    new
-}
-
-/// A regular expression for the bucket bounds that are at least `number`, a decimal without trailing zeros in its fraction.
+/// For `2.5`, a bound must be `+Inf`, or begin with `2.5`, with two digits, with `[3-9]` or with `2.[6-9]`.
 fn at_least(number: &str) -> String {
     let integer_digits = number.find('.').unwrap_or(number.len());
-    let mut prefixes = vec![number.to_owned(), "[0-9]".repeat(integer_digits + 1)];
+    let longer_integer = "[0-9]".repeat(integer_digits + 1);
+    let mut prefixes = vec![number.to_owned(), longer_integer];
+    // The other bounds equal `number` up to some digit, and have a higher digit there.
     for (at, digit) in number.bytes().enumerate().filter(|(_, digit)| (b'0'..=b'8').contains(digit)) {
-        let rest = "[0-9]".repeat(integer_digits.saturating_sub(at + 1));
-        prefixes.push(format!("{}[{}-9]{rest}", &number[..at], char::from(digit + 1)));
+        let rest_of_integer = "[0-9]".repeat(integer_digits.saturating_sub(at + 1));
+        prefixes.push(format!("{}[{}-9]{rest_of_integer}", &number[..at], char::from(digit + 1)));
     }
     format!("({})[0-9.]*|[+]Inf", prefixes.join("|").replace('.', "[.]"))
 }

@@ -150,17 +150,13 @@ impl Review {
             return Some((path, KeyEffect::Refused(UNKNOWN_KEY.with_advice(&advice))));
         }
         let (KeyEffect::Ignored(reason) | KeyEffect::Refused(reason)) = effect else { return None };
-        let drops_section = || {
-            let meant = spelling::nearest(path, SELECTING);
-            !holds_anchors && !tree::is_empty(value) && meant.is_some() && meant == self.nearest(path)
-        };
         let reason = || match self.nearest(path) {
             Some(meant) => reason.with_advice(&format!("did you mean `{meant}`?")),
             None => reason.clone(),
         };
         match (is_unknown, is_refused) {
             (false, _) => None,
-            _ if path.starts_with(OWN_SECTION) || drops_section() => {
+            _ if path.starts_with(OWN_SECTION) || !holds_anchors && self.misspells_section(path, value) => {
                 Some((path.to_owned(), KeyEffect::Refused(reason())))
             }
             // Prometheus rejects such a key with any value.
@@ -168,6 +164,13 @@ impl Review {
             (true, true) => (!tree::is_off(value)).then(|| (path.to_owned(), KeyEffect::Refused(reason()))),
             (true, false) => (!value.is_null()).then(|| (path.to_owned(), KeyEffect::Ignored(reason()))),
         }
+    }
+
+    /// Whether `path` has content and is a misspelling of a whole section in [`SELECTING`], such as
+    /// `scrape_config`. Ignoring it would drop that content.
+    fn misspells_section(&self, path: &str, value: &Value) -> bool {
+        let meant = spelling::nearest(path, SELECTING);
+        !tree::is_empty(value) && meant.is_some() && meant == self.nearest(path)
     }
 
     /// Finds the first key at or below `path` that is a misspelling of a key that retains or selects data, and returns both. An unknown key
