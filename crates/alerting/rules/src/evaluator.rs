@@ -483,8 +483,7 @@ impl GroupEvaluator {
                 .or_else(|| self.blind.warning(at))
                 .or(estimate)
                 .or_else(|| own_record::warning(rule))
-                .or_else(|| rule.expression.absence_warning().map(str::to_owned))
-                .or_else(|| query::logql::parse::size_warning(&rule.expression.text)),
+                .or_else(|| rule.expression_warning.clone()),
             blind: self.blind.of_rule(at),
             frozen_since_ns: state.and_then(|state| Some(state.freeze?.since_ns)),
             alerts: state.iter().flat_map(|state| state.alerts.active()).cloned().collect(),

@@ -135,6 +135,8 @@ pub struct ParsedRule {
     /// Hash of kind, name, labels and policy. A rule keeps its state in a new version of its group while the hash is the same.
     pub id: u64,
     pub expression: Expression,
+    /// A warning if the expression probably does not do what its author means.
+    pub expression_warning: Option<String>,
     pub reads_logs_or_spans: bool,
     /// Parsed templates of an alerting rule; `None` for a recording rule.
     pub templates: Option<Arc<AlertTemplates>>,
@@ -424,6 +426,8 @@ impl ParsedRule {
             id: rule_id(&definition, &group.policy()),
             provenance: Arc::new(Provenance { reports_events, ..provenance(&definition, group.policy()) }),
             notifies_if_blind: is_set(NOTIFY_IF_BLIND),
+            expression_warning: (expression.absence_warning(ambiguous).map(str::to_owned))
+                .or_else(|| query::logql::parse::size_warning(&expression.text)),
             expression,
             reads_logs_or_spans,
             templates,

@@ -81,7 +81,7 @@ pub trait OtherRulers: Send + Sync {
 pub struct Ruler {
     environment: Arc<Environment>,
     assignment: Option<Arc<dyn Assignment>>,
-    is_loaded: Mutex<BTreeMap<GroupSource, bool>>,
+    is_loaded: watch::Sender<BTreeMap<GroupSource, bool>>,
     unknown_files: Mutex<UnknownFiles>,
     defaults: GroupDefaults,
     /// Threads for replays, for which the evaluation of rules must not wait.
@@ -115,7 +115,7 @@ impl Ruler {
         Self {
             environment: Arc::new(environment),
             assignment: None,
-            is_loaded: Mutex::default(),
+            is_loaded: watch::Sender::default(),
             unknown_files: Mutex::default(),
             defaults,
             replay_pool,
@@ -302,7 +302,17 @@ impl Ruler {
 
     /// Notes whether all groups of `source` are loaded. Until they are, a missing one does not count as removed.
     pub fn set_loaded(&self, source: GroupSource, is_loaded: bool) {
-        self.is_loaded.lock().insert(source, is_loaded);
+        self.is_loaded.send_modify(|sources| _ = sources.insert(source, is_loaded));
+    }
+
+    /// Waits until the rule files and the groups in the bucket have been read for the first time, which
+    /// happens just after the server has become ready. Returns false if that takes longer than `patience`.
+    pub async fn wait_for_first_load(&self, patience: Duration) -> bool {
+        let mut sources = self.is_loaded.subscribe();
+        let has_loaded = sources.wait_for(|sources| {
+            [GroupSource::Files, GroupSource::Api].iter().all(|source| sources.get(source) != Some(&false))
+        });
+        tokio::time::timeout(patience, has_loaded).await.is_ok()
     }
 
     /// Records the rule files that could not be loaded. Their groups do not count as removed.
@@ -318,7 +328,7 @@ impl Ruler {
 
     pub fn ability(&self, key: &GroupKey) -> Ability {
         let Some(group) = self.groups.lock().get(key).map(|task| task.group.clone()) else {
-            let is_loading = self.is_loaded.lock().get(&key.source()) == Some(&false)
+            let is_loading = self.is_loaded.borrow().get(&key.source()) == Some(&false)
                 || self.unknown_files.lock().may_have(key);
             return if is_loading { Ability::Loading } else { Ability::Lacking };
         };

@@ -2,6 +2,7 @@
 
 use base::metrics::{Gauge, Metric, Registry};
 use base::{Warning, Warnings};
+use parking_lot::Mutex;
 
 static RELOAD_FAILED: Warning = Warning {
     cause: "the last reload of the configuration has failed, so the previous one is in force, with its users and permissions",
@@ -18,6 +19,9 @@ static SUCCESSFUL: Metric = Metric::gauge(
     "Whether the last attempt to load the configuration has succeeded.",
     &[],
 );
+
+/// Serialises the reports, so that the gauge ends with the state of the warnings after the last one.
+static REPORTING: Mutex<()> = Mutex::new(());
 
 /// The gauge and the warnings. All instances for one registry share their state.
 pub struct ReloadResult {
@@ -39,6 +43,7 @@ impl ReloadResult {
     }
 
     fn report(&self, warning: &'static Warning, has_failed: bool) {
+        let _reporting = REPORTING.lock();
         self.warnings.set(warning, "", has_failed);
         let has_any_failed = self.warnings.holds(&RELOAD_FAILED) || self.warnings.holds(&INVALID_RULE_FILE);
         self.successful.set(f64::from(u8::from(!has_any_failed)));

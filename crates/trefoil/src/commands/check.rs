@@ -18,6 +18,7 @@ use migrate::{FileKind, KeyEffect, LoadedConfig, Product, RefusedKey, product};
 use model::Signal;
 use query::logql::run::compile_predicate;
 use report::{print_attention, print_differences, print_effects, print_untranslated};
+use rules::expression::Ambiguous;
 use rules::source::RuleFiles;
 use serde_json::Value;
 use server::{ConfigSource, Installation, error_text};
@@ -245,8 +246,9 @@ fn check_config(options: &CheckOptions, suggested: Product, file: &Value) -> Res
 /// Fails for an invalid rule file. A missing or unreadable one is only named, because the check often runs on another host.
 fn check_rule_files(config: &Config) -> Result<()> {
     let files = RuleFiles { patterns: config.rule_files.clone(), tenant_directory: config.rule_directory() };
+    let ambiguous = Ambiguous::preferring(config.ruler.prefer_promql);
     match files.read() {
-        Ok(groups) => groups.iter().for_each(|(_, group)| super::rules::print_warnings(group)),
+        Ok(groups) => groups.iter().for_each(|(_, group)| super::rules::print_warnings(group, ambiguous)),
         Err(error) if files.has_invalid_file() => bail!("{error}"),
         Err(error) => println!("The rule files were not checked: {error}"),
     }

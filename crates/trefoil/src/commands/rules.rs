@@ -44,7 +44,7 @@ fn check(files: &[PathBuf]) -> Result<()> {
             Ok(file) => {
                 let rules: Vec<_> = file.groups.iter().flat_map(|group| &group.rules).collect();
                 println!("  {}: {} rules found", Colors::stdout().success("SUCCESS"), rules.len());
-                file.groups.iter().for_each(print_warnings);
+                file.groups.iter().for_each(|group| print_warnings(group, Ambiguous::default()));
                 let mut known = BTreeSet::new();
                 for rule in rules {
                     if !known.insert((rule.name(), &rule.labels)) {
@@ -70,14 +70,14 @@ fn check(files: &[PathBuf]) -> Result<()> {
 }
 
 /// Names the filters in `group` that select other lines than in Loki, and the rules that cannot notice missing lines.
-pub fn print_warnings(group: &RuleGroup) {
+pub fn print_warnings(group: &RuleGroup, ambiguous: Ambiguous) {
     for rule in &group.rules {
         for (filter, difference) in query::logql::parse::loki_differences::find(&rule.expr) {
             let mark = Colors::stdout().warning("differs from Loki");
             println!("  {mark}: {filter} in the rule {}: {}", rule.name(), difference.advice());
         }
-        let expression = Expression::parse(&rule.expr, Ambiguous::LogQl).ok();
-        if let Some(warning) = expression.and_then(|expression| expression.absence_warning()) {
+        let expression = Expression::parse(&rule.expr, ambiguous).ok();
+        if let Some(warning) = expression.and_then(|expression| expression.absence_warning(ambiguous)) {
             println!("  {} in the rule {}: {warning}", Colors::stdout().warning("warning"), rule.name());
         }
     }

@@ -80,3 +80,22 @@ async fn long_lists_are_complete_and_say_what_is_truncated() {
     assert!(server.metric("trefoil_rule_alerts_truncated_total", "").await >= 3.0);
     assert!(server.metric("trefoil_object_memory_bytes", "rule_alert").await > 300_000.0);
 }
+
+#[tokio::test]
+async fn the_first_list_after_a_start_has_all_groups_of_the_files_or_a_warning() {
+    const GROUPS: usize = 200;
+    let mut server = Server::new("");
+    let group = |number| {
+        let rule = json!({"record": format!("r{number}"), "expr": "sum by (job) (rate(requests_total[5m]))"});
+        json!({"name": format!("g{number}"), "interval": "1h", "rules": [rule]})
+    };
+    let file = server.dir().join("rules.yaml");
+    std::fs::write(&file, json!({"groups": Vec::from_iter((0..GROUPS).map(group))}).to_string()).unwrap();
+    let config = std::fs::read_to_string(server.config()).unwrap();
+    std::fs::write(server.config(), format!("{config}\nrule_files: [{}]\n", file.display())).unwrap();
+    server.start().await;
+    let answer = reqwest::get(format!("{}/prometheus/api/v1/rules", server.url())).await.unwrap();
+    let list: Value = serde_json::from_str(&answer.text().await.unwrap()).unwrap();
+    let (listed, warnings) = (list["data"]["groups"].as_array().unwrap().len(), list["warnings"].to_string());
+    assert!(listed == GROUPS || warnings.contains("has not loaded all rule groups"), "{listed} groups");
+}

@@ -1,6 +1,6 @@
 //! Warnings about expressions that are meant to notice missing log lines, and cannot.
 
-use super::{Expression, Syntax, all_selectors, has_metric_name, operands};
+use super::{Ambiguous, Expression, Syntax, all_selectors, has_metric_name, operands};
 use query::logql::parse::ast::{BinaryOp, Expr as LogExpr, MetricExpr, RangeOp, VectorOp};
 use query::promql::parse::ast::Expr as PromExpr;
 use query::promql::parse::functions::Function;
@@ -12,9 +12,13 @@ const NEVER_ZERO: &str = "this condition never holds, because a stream without l
 
 impl Expression {
     /// A warning if the expression tests for missing lines with `absent()`, or by comparing their count with zero.
-    pub fn absence_warning(&self) -> Option<&'static str> {
+    ///
+    /// `absent()` without a metric name is suspect only where such a selector otherwise means log lines.
+    pub fn absence_warning(&self, ambiguous: Ambiguous) -> Option<&'static str> {
         match &self.syntax {
-            Syntax::PromQl(expr) => has_nameless_absent(expr).then_some(READS_METRICS),
+            Syntax::PromQl(expr) => {
+                (ambiguous == Ambiguous::LogQl && has_nameless_absent(expr)).then_some(READS_METRICS)
+            }
             Syntax::LogQl => match query::logql::parse(&self.text) {
                 Ok(LogExpr::Metric(expr)) => expects_zero_lines(&expr).then_some(NEVER_ZERO),
                 _ => None,
@@ -58,7 +62,6 @@ fn line_count(expr: &MetricExpr) -> Option<RangeOp> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::expression::Ambiguous;
 
     #[test]
     fn only_conditions_that_cannot_see_missing_lines_have_a_warning() {
@@ -76,10 +79,16 @@ mod tests {
             (r#"sum_over_time({app="a"} | json | unwrap queued [5m]) == 0"#, None),
         ] {
             assert_eq!(
-                Expression::parse(text, Ambiguous::LogQl).unwrap().absence_warning(),
+                Expression::parse(text, Ambiguous::LogQl).unwrap().absence_warning(Ambiguous::LogQl),
                 expected,
                 "{text}"
             );
         }
+    }
+
+    #[test]
+    fn rules_that_were_written_for_prometheus_may_omit_the_metric_name() {
+        let expression = Expression::parse(r#"absent({job="a"})"#, Ambiguous::PromQl).unwrap();
+        assert_eq!(expression.absence_warning(Ambiguous::PromQl), None);
     }
 }

@@ -18,9 +18,13 @@ use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::iter::once;
 use std::sync::Arc;
+use std::time::Duration;
 
 /// Time of an evaluation that has not taken place: Go's zero time.
 const NEVER: &str = "0001-01-01T00:00:00Z";
+
+/// Longest time for which a request waits for a server that has just started to load its rules.
+const FIRST_LOAD_PATIENCE: Duration = Duration::from_secs(1);
 
 /// Lazily generated fragments of a JSON document.
 pub type Parts = Box<dyn Iterator<Item = String> + Send>;
@@ -67,6 +71,11 @@ impl Listing {
     async fn gather_all(context: &Context, tenants: &Tenants, missing: &MissingData) -> HttpResult<Self> {
         let mut listing = Self { groups: Vec::new(), leases: Vec::new(), warnings: Vec::new() };
         let Some(rules) = &context.services().rules else { return Ok(listing) };
+        if !rules.ruler.wait_for_first_load(FIRST_LOAD_PATIENCE).await {
+            missing.completeness().report_doubt(
+                "this node has not loaded all rule groups since its start, so some may be missing; try again later".into(),
+            );
+        }
         for tenant in tenants.all() {
             let mut lease = context.request_resources(tenant).memory.lease(0)?;
             let mut others: BTreeMap<_, _> = match &rules.others {
